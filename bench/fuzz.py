@@ -18,7 +18,7 @@ from qoslint.cli.main import run_command
 ROOT = Path(__file__).parents[1]
 EXAMPLES = [
     *(ROOT / "examples" / name for name in ("gitops", "pressure", "right-sizing", "shop")),
-    ROOT / "bench/templates",
+    *(ROOT / "bench" / name for name in ("deployers", "templates", "tools")),
 ]
 TIMEOUT_SECONDS = 120
 COMMANDS = [
@@ -50,12 +50,14 @@ VALUES = [
 
 
 def mutate(text: str, rng: random.Random) -> str:
-    """Replace a value or a block, or delete or move a line."""
+    """Replace a value or a block, or shorten, delete or move a line."""
     lines = text.splitlines() or [""]
     index = rng.randrange(len(lines))
     line = lines.pop(index)
     parts = line.split(":")
-    if len(parts) > 1 and rng.random() < 0.8:
+    if " = " in line and rng.random() < 0.8:  # Terraform
+        lines.insert(index, f"{line.partition(' = ')[0]} = {rng.choice(VALUES)}")
+    elif len(parts) > 1 and rng.random() < 0.8:
         indent = " " * (len(line) - len(line.lstrip(" -")) + 1)
         while index < len(lines) and lines[index].startswith(indent):
             del lines[index]
@@ -64,6 +66,8 @@ def mutate(text: str, rng: random.Random) -> str:
         lines.insert(
             index, f"{key}: {rng.choice(VALUES)}{'}' * (key.count('{') - key.count('}'))}{closing}"
         )
+    elif rng.random() < 0.3:  # Keep a list item without its first key, or cut a call short.
+        lines.insert(index, line[: line.find("-") + 1 or rng.randint(0, len(line))])
     elif rng.random() < 0.5:
         lines.insert(rng.randint(0, len(lines)), line)
     return "\n".join(lines) + "\n"

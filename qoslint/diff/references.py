@@ -8,7 +8,8 @@ revision is evidence that it does not:
     web needs gold, defined here  web needs glod                  broken
     web needs gold, not here      the same                        it may exist elsewhere
 
-Classes, the ConfigMaps and Secrets that Flux reads, and values files are all compared in this way.
+Classes, the ConfigMaps, Secrets and variables that Flux reads, and values files are all compared in
+this way.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import chain
 from typing import NamedTuple
 
@@ -31,13 +32,17 @@ from qoslint.core.findings import FieldPart, FieldRef, ObjectId
 from qoslint.diff.coverage import pair_alike
 from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
-from qoslint.gitops.objects import SECRET_GENERATORS, find_provided_data
+from qoslint.gitops.flux.variable_uses import iter_variable_uses
+from qoslint.gitops.objects import SECRET_GENERATORS, GitOpsObject, find_provided_data
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
-from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route
+from qoslint.render.kustomize.documents import split_build_output
+from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route, parse_if_text
 from qoslint.source.paths import PathSet
 
 PATH = "path"
 """The kind of a reference to a values file or chart directory."""
+VARIABLE = "variable"
+"""The kind of a reference to a Flux `postBuild` variable."""
 _DATA = "data"
 """The kind of a reference to a ConfigMap or Secret, which can replace each other."""
 
@@ -103,6 +108,8 @@ class ReferenceReader:
             for obj in self.inventory.by_kind.get(kind, ()):
                 yield from self._iter_data_references(obj, field)
         yield from self._iter_path_references()
+        # Of one user's references to a name, the last counts. One use without a default is enough.
+        yield from sorted(self._iter_variable_references(), key=lambda item: not item.provider)
 
     def _iter_class_references(self, evaluated: EvaluatedWorkload) -> Iterator[Reference]:
         if evaluated.effective is None:
@@ -187,6 +194,26 @@ class ReferenceReader:
             if not (is_undeployed and graph.find_clusters(user)):
                 return Provider(_locate_file(obj), obj.target.name)
         return None
+
+    def _iter_variable_references(self) -> Iterator[Reference]:
+        plan = self.discovery.plan
+        targets = {item.definition.id: item.definition for item in plan.targets if item.definition}
+        split = cache(lambda text: [item.text for item in split_build_output(text)])
+        for document in self.discovery.documents:
+            source = document.source
+            if source.rendered is None or "${" not in source.rendered.unsubstituted:
+                continue
+            # A value can contain a document separator, and so add documents.
+            text = "".join(split(source.rendered.unsubstituted)[document.number :][:1])
+            data, target = parse_if_text(text) if "${" in text else None, targets[source.id]
+            title = GitOpsObject(document, as_mapping(data), ()).title
+            # Several Kustomizations may deploy one manifest, each under another name.
+            label = target.name if "${" in title else truncate_label(title)
+            for name, path, is_supplied in iter_variable_uses(data, target):
+                provider = Provider(target.declared_at.file, target.name) if is_supplied else None
+                ref = FieldRef(ObjectId(source.id, document.number, ()), path)
+                for cluster in sorted(self.router.find_names(source.route)):
+                    yield Reference(VARIABLE, f"variable {name}", label, cluster, provider, ref)
 
     def _iter_path_references(self) -> Iterator[Reference]:
         for target in self.discovery.plan.targets:

@@ -16,6 +16,7 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.render.options import ChartEnvironment, RemoteRelease, RenderOptions
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer, build_chart_remote
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 
@@ -89,6 +90,7 @@ def _describe_missing_chart(
         layers=target.spec.layers,
         parent_file="" if file == target.file else target.file,
         variant=target.variant,
+        failure_kind=UnreadReason.REMOTE,
         is_configured=True,
     )
 

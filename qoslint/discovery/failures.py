@@ -159,8 +159,9 @@ def apply_failures(
     policy = _FailurePolicy(batch.graph, context.checkout, named, has_working_target)
 
     results = _withhold_dependents(batch.results, failed, context)
-    results = _downgrade_other_revisions(results, batch.unresolved)
-    unresolved = tuple(_confirm_errors(batch.unresolved, batch.graph, failed))
+    pinned = _find_pinned_targets(batch)
+    results = _downgrade_other_revisions(results, pinned)
+    unresolved = tuple(_confirm_errors(batch, pinned, failed))
     loaded = [target for target in unresolved if not target.digest]
     return batch._replace(
         results=tuple(_classify_failures(result, policy) for result in results),
@@ -171,13 +172,24 @@ def apply_failures(
     )
 
 
+def _find_pinned_targets(batch: RenderBatch) -> set[str]:
+    """Return the ids of the targets that deploy another revision than the checked one."""
+    reported = {
+        (item.name, item.route)
+        for item in batch.unresolved
+        if item.failure_kind is UnreadReason.OTHER_REVISION
+    }
+    targets = (result.target for result in batch.results)
+    return {
+        item.id for item in targets if item.is_other_revision or (item.name, item.route) in reported
+    }
+
+
 def _downgrade_other_revisions(
-    results: Iterable[RenderResult], unresolved: Iterable[UnresolvedTarget]
+    results: Iterable[RenderResult], pinned: Collection[str]
 ) -> Iterator[RenderResult]:
-    pinned = {(item.name, item.route) for item in unresolved if item.is_other_revision}
     for result in results:
-        target = result.target
-        if result.failures and (target.is_other_revision or (target.name, target.route) in pinned):
+        if result.failures and result.target.id in pinned:
             yield downgrade_failures(result, ". It deploys another Git revision, which may differ")
         else:
             yield result
@@ -190,9 +202,18 @@ def _report_unresolved(
         is_named = target.is_configured or not policy.named.isdisjoint(target.files)
         yield replace(
             failure,
-            inputs=_list_values_files(target.layers),
+            inputs=list_unresolved_inputs(target, context.checkout),
             is_optional=policy.graph.is_unreached(target.route) and not is_named,
         )
+
+
+def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tuple[str, ...]:
+    """Return a target's values files and, if it is broken, the others that it keeps undeployed."""
+    files = _list_values_files(target.layers)
+    if not target.is_certain:
+        return files
+    chart = () if target.directory is None else checkout.list_chart_files(target.directory)
+    return (*files, *target.found_paths, *chart)
 
 
 def _list_values_files(layers: Iterable[ValuesLayer]) -> tuple[str, ...]:
@@ -228,21 +249,24 @@ def _classify_failures(result: RenderResult, policy: _FailurePolicy) -> RenderRe
 
 
 def _confirm_errors(
-    unresolved: Sequence[UnresolvedTarget], graph: DeploymentGraph, failed: FailedInputs
+    batch: RenderBatch, pinned: Collection[str], failed: FailedInputs
 ) -> Iterator[UnresolvedTarget]:
-    """Keep `is_error` only for objects that are used as they were read, from this revision."""
-    uncertain_files = set(failed.patchers)
-    uncertain_files.update(item.route.file for item in unresolved if item.is_other_revision)
-    # An unresolved GitRepository includes another, or follows another revision. Either may hold
-    # a path that is missing here.
-    has_other_content = any(item.deployer == "GitRepository" for item in unresolved)
-    for item in unresolved:
-        # A path that is missing here may be meant for elsewhere, unless the object is deployed.
-        is_certain = not item.missing_paths or bool(graph.find_clusters(item.route))
-        if is_certain and item.route.file not in uncertain_files and not has_other_content:
-            yield item
+    """Keep a failure certain only if its object is deployed as it was read.
+
+    `pinned` has the ids of the targets that deploy another revision.
+    """
+    graph = batch.graph
+    pinned_outputs = tuple(f"{target_id}: " for target_id in pinned)
+    for item in batch.unresolved:
+        may_differ = item.route.file in failed.patchers or graph.is_example(item.route)
+        if item.declared_by:
+            may_differ |= f"{item.declared_by[0]}: ".startswith(pinned_outputs)
+            # A path that is missing here may be meant for elsewhere, unless the object is deployed.
+            may_differ |= bool(item.missing_paths) and graph.is_unreached(item.route)
+        if item.is_certain and may_differ:
+            yield item._replace(failure_kind=UnreadReason.UNSUPPORTED)
         else:
-            yield item._replace(is_error=False)
+            yield item
 
 
 def _find_missing_sources(

@@ -23,6 +23,7 @@ from qoslint.gitops.argocd.plugins import find_plugin_commands, has_plugin_defin
 from qoslint.gitops.argocd.resolver import list_registered_clusters, resolve_argocd_targets
 from qoslint.gitops.deployer_rows import DeployerRows
 from qoslint.gitops.destinations import normalize_destination
+from qoslint.gitops.flux.ignore import is_git_ignored
 from qoslint.gitops.flux.kustomization import KUSTOMIZATION_GROUP
 from qoslint.gitops.flux.resolver import resolve_flux_targets
 from qoslint.gitops.go_templates import GoTemplateEngine
@@ -171,7 +172,9 @@ class GitOpsResolver:
         def may_be_unlisted(path: str) -> bool:
             # The walk does not follow every link, such as one to a parent directory.
             is_linked = self._tree.resolve(path) not in (path, None)
-            return is_linked or is_sparse_checkout(git) or f"{path}/".startswith(unlisted)
+            if is_linked or is_sparse_checkout(git) or f"{path}/".startswith(unlisted):
+                return True
+            return is_git_ignored(path, self._checkout.read_text)  # A pipeline may generate it.
 
         def is_checked_revision(name: str) -> bool:
             return any(fnmatchcase(name, pattern) for pattern in revisions)

@@ -240,14 +240,15 @@ def _describe_result(result: RenderResult) -> TargetStatus:
 
 
 def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | None) -> TargetStatus:
-    reason = UnreadReason((failure and failure.reason) or target.reason)
+    reason = UnreadReason((failure and failure.reason) or target.failure_kind)
     if failure and failure.is_optional and reason not in _REMOTE_REASONS:
         reason = UnreadReason.STANDALONE
+    values_files = tuple(layer.file for layer in target.layers if layer.document is None)
     return TargetStatus(
         name=target.name,
         route=target.route,
         files=target.files,
-        inputs=tuple(layer.file for layer in target.layers if layer.document is None),
+        inputs=failure.inputs if failure else values_files,
         declared_by=target.declared_by,
         reason=reason,
         failure=target.message,

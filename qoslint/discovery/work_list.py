@@ -29,7 +29,12 @@ from qoslint.discovery.builds import Builds, DiscoveryNeeds
 from qoslint.discovery.chart_targets import iter_root_charts, resolve_remote_releases
 from qoslint.discovery.chart_values import StandaloneCharts
 from qoslint.discovery.crds import CustomApis, list_custom_apis
-from qoslint.discovery.failures import apply_failures, find_deployers, find_failed_inputs
+from qoslint.discovery.failures import (
+    apply_failures,
+    find_deployers,
+    find_failed_inputs,
+    list_unresolved_inputs,
+)
 from qoslint.discovery.gitops_resolver import (
     FileReleases,
     GitOpsResolver,
@@ -395,7 +400,10 @@ class WorkList:
             for part in self._builds.by_id[result.target.id].parts:
                 yield Part(part.key, status, part.digest, part.summary, part.is_loaded)
         for target, status in zip(unresolved, statuses[len(results) :], strict=True):
-            data = target.digest or (target.message, [item.text for item in target.layers])
+            data: object = target.digest or (target.message, [item.text for item in target.layers])
+            if target.is_certain:  # An edit to one of its inputs is not deployed.
+                inputs = list_unresolved_inputs(target, self._runner.context.checkout)
+                data = data, [*map(self._runner.context.tree.identify, inputs)]
             digest = compute_digest(data, target.missing_paths, target.found_paths)
             key = _identify_unresolved(target)
             yield Part(key, status, digest, VALUES_SUMMARY, not status.is_skipped)

@@ -59,6 +59,8 @@ class Violation:
     help: str = ""
     size: SuggestedSize | None = None
     values_keys: tuple[FieldPath, ...] = ()
+    is_guessed: bool = False
+    """Whether it would be an error, but rests on Helm values that another tool may replace."""
 
     @property
     def message(self) -> str:

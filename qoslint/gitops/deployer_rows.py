@@ -16,6 +16,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.serialization import compute_digest, register_constant, register_types
 from qoslint.core.span import FileLine
 from qoslint.gitops.go_templates import GoTemplateEngine
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import (
     DirectorySpec,
@@ -36,7 +37,7 @@ _OMITTED_DOCUMENT = Document(Source("", "", ""), 0, 0, None)
 
 register_constant("Document", _OMITTED_DOCUMENT)
 register_types(RenderTarget, UnresolvedTarget, Notice, NoticeKind, FileLine, RemoteDependency)
-register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer)
+register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer, UnreadReason)
 
 
 @dataclass(eq=False)

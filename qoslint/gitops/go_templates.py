@@ -21,7 +21,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, pairwise
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.cache import NO_CACHE, Cache
 from qoslint.core.fields import Fields, as_string_map, get_field
@@ -39,6 +39,9 @@ MAX_OUTPUT_LENGTH = 1_000_000
 _MAX_TOTAL_LENGTH = 200_000_000
 _MAX_TOTAL_SECONDS = 60
 _BATCH_SIZE = 50
+
+_Failure: TypeAlias = dict[str, Any]
+"""The arguments of a TemplateError, in a form that the cache can hold."""
 
 
 class _PendingError(Exception):
@@ -100,8 +103,8 @@ class GoTemplateEngine:
         self._identify = identify
         self._record_use = record_use
         self._queue: dict[_Job, None] = {}
-        self._outputs: dict[_Job, list[str] | str] = {}
-        """The output of each template of a job, or an error message."""
+        self._outputs: dict[_Job, list[str] | _Failure] = {}
+        """The output of each template of a job, or its failure."""
         self._seconds = 0.0
         self._length = 0
         self.is_reliable = True
@@ -143,8 +146,8 @@ class GoTemplateEngine:
             self._queue[job] = None
             raise _PendingError
         output = self._outputs[job]
-        if isinstance(output, str):
-            raise TemplateError(output)
+        if isinstance(output, dict):
+            raise TemplateError(**output)
         return output
 
     @property
@@ -160,7 +163,7 @@ class GoTemplateEngine:
         except RendererUnavailableError as error:
             self.is_reliable = False
             for job in chain.from_iterable(batches):
-                self._outputs[job] = str(error)
+                self._outputs[job] = {"message": str(error)}
 
     def _take_uncached_jobs(self) -> list[_Job]:
         """Empty the queue. Record the output of cached jobs, and return the others."""
@@ -212,7 +215,7 @@ class GoTemplateEngine:
             self._cache.put(self._build_key(jobs[0]), output)
         return ()
 
-    def _record(self, job: _Job, output: list[str] | str) -> None:
+    def _record(self, job: _Job, output: list[str] | _Failure) -> None:
         self._outputs[job] = output
         self._length += sum(map(len, output))
 
@@ -396,19 +399,27 @@ def _build_request(chart: Path, jobs: Sequence[_Job]) -> HelmRequest:
 
 
 _ERROR_CONTEXT = re.compile(r".*(?:error at \([^()\s]+\)|>):\s+", re.DOTALL)
+_HELM_FUNCTION = re.compile(r"\b(?:for|calling) (?:include|tpl)\b")
+"""Matches an error in a function that only stands in for one of the controller."""
 
 
-def _parse_response(response: HelmResponse, count: int) -> list[str] | str:
-    """Return the output of each template, or an error message."""
+def _parse_response(response: HelmResponse, count: int) -> list[str] | _Failure:
+    """Return the output of each template, or the failure."""
     if response.error:
         error = response.error.split("\n\nUse --debug flag")[0][-2000:]
         context = _ERROR_CONTEXT.match(error)
         if context:
             error = error[context.end() :]
         cause = " ".join(error.split())
-        return f"a Go template failed: {cause[:300]}"
+        is_certain = bool(context) and response.cacheable and not _HELM_FUNCTION.search(cause)
+        return {
+            "message": f"a Go template failed: {cause[:300]}",
+            "is_certain": is_certain,
+            "is_syntax_error": is_certain and "parse error at (" in response.error,
+        }
     _prefix, *encoded = "".join(response.templates.values()).strip().split(",")
     with contextlib.suppress(ValueError, TemplateError):
         if len(encoded) == count:
             return [join_output([base64.b64decode(text).decode()]) for text in encoded]
-    return f"the output of a template is not text or exceeds {MAX_OUTPUT_LENGTH:,} characters"
+    limit = f"{MAX_OUTPUT_LENGTH:,} characters"
+    return {"message": f"the output of a template is not text or exceeds {limit}"}

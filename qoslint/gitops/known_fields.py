@@ -1,4 +1,4 @@
-"""Notices for the fields of Argo CD, Flux and helmfile that qoslint does not apply.
+"""The fields of Argo CD, Flux and helmfile that qoslint does not apply, or that are malformed.
 
 data/deployers/fields.yaml lists the known fields rather than the unsupported ones, so that a new
 upstream feature cannot change a result silently.
@@ -7,33 +7,42 @@ upstream feature cannot change a result silently.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Mapping
 from functools import cache
 from itertools import islice
 from typing import TypeAlias
 
-from qoslint.core.fields import as_list, as_mapping, get_field
+from qoslint.core.fields import as_list, as_mapping, as_str, get_field
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.package_data import find_data_dir
-from qoslint.core.span import FieldPath
-from qoslint.gitops.objects import GitOpsObject
+from qoslint.core.span import FieldPath, format_field_path
+from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.source.document import load_yaml
 
 _Schema: TypeAlias = Mapping[str, "_Schema | None"]
-"""The schema of each known field, or None if everything below it is known."""
+"""The schema of each known field, or None if everything below it is known.
+
+A field that is a list also has an entry with `[]` after its name.
+"""
 
 _MAX_NOTICES = 10
+_PLACEHOLDER = re.compile(r"\$\{|\{\{")
 
 
-def report_unknown_fields(
+def check_fields(
     owner: GitOpsObject, kind: str, value: object, *root: str | int, title: str = ""
-) -> Iterator[Notice]:
+) -> Iterator[TargetResolution]:
     """Yield a notice for each field of `value` that is set, but not listed under `kind`.
 
+    The first field that should be a list or a mapping, and is not, gives an error.
     `value` is written at the path `root` in `owner`, or generated from it. `title` replaces the
     title of `owner`. Nothing is reported for a kind that has no list.
     """
     schema = _load_schemas().get(kind)
+    for path, expected in islice(_iter_malformed_fields(value, schema, ()), 1):
+        error = owner.build_error(f"{format_field_path(path)} must be {expected}", *root, *path)
+        yield error._replace(name=title or owner.title)
     for path in islice(_iter_unknown_fields(value, schema, ()), _MAX_NOTICES):
         field = ".".join(key for key in path if isinstance(key, str))
         entry = f"{kind}.{field}"
@@ -44,6 +53,26 @@ def report_unknown_fields(
             kind=NoticeKind.UNCHECKED,
             unknown_field=entry,
         )
+
+
+def _iter_malformed_fields(
+    value: object, schema: _Schema | None, path: FieldPath
+) -> Iterator[tuple[FieldPath, str]]:
+    """Yield the path of each field that has the wrong type, and the right type."""
+    if schema is None:
+        return
+    for key, child in as_mapping(value).items():
+        if not child or _PLACEHOLDER.search(as_str(child)):
+            continue
+        if f"{key}[]" in schema:
+            if not isinstance(child, list):
+                yield (*path, key), "a list"
+            for index, item in enumerate(as_list(child)):
+                yield from _iter_malformed_fields(item, schema[key], (*path, key, index))
+        elif schema.get(key) and not isinstance(child, Mapping):
+            yield (*path, key), "a mapping"
+        else:
+            yield from _iter_malformed_fields(child, schema.get(key), (*path, key))
 
 
 def _iter_unknown_fields(
@@ -78,7 +107,7 @@ def _parse_schema(entries: object) -> _Schema:
     schema: dict[str, _Schema | None] = {}
     for entry in as_list(entries):
         if isinstance(entry, str):
-            schema[entry] = None
+            schema[entry] = schema[entry.removesuffix("[]")] = None
         for name, children in as_mapping(entry).items():
-            schema[name] = _parse_schema(children)
+            schema[name] = schema[name.removesuffix("[]")] = _parse_schema(children)
     return schema

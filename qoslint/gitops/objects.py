@@ -11,6 +11,7 @@ from qoslint.core.span import FieldPath, FileLine
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import TemplateError
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
 from qoslint.source.document import Document, LocationQuery, RemoteDependency
@@ -39,8 +40,9 @@ def collect_layers(items: Iterable[ValuesLayer | UnresolvedTarget]) -> tuple[Val
     """Return the values of a release, among which an unavailable file is an UnresolvedTarget.
 
     Raises:
-        UnresolvedTargetError: The first unavailable file. The error also lists every other file,
-            so that a change cannot remove one of them unnoticed.
+        UnresolvedTargetError: The first file that is certainly missing, or else the first that is
+            unavailable. It also lists every other file, so that a change cannot remove one of them
+            unnoticed.
     """
     layers, failures = [], []
     for item in items:
@@ -51,7 +53,8 @@ def collect_layers(items: Iterable[ValuesLayer | UnresolvedTarget]) -> tuple[Val
     if failures:
         missing = tuple(path for failure in failures for path in failure.missing_paths)
         found = tuple(layer.file for layer in layers if layer.is_file)
-        raise UnresolvedTargetError(failures[0]._replace(missing_paths=missing, found_paths=found))
+        first = max(failures, key=lambda failure: failure.is_certain)
+        raise UnresolvedTargetError(first._replace(missing_paths=missing, found_paths=found))
     return tuple(layers)
 
 
@@ -68,7 +71,9 @@ def parse_selector(value: object) -> LabelSelector:
         raise TemplateError("a selector is malformed; label values must be strings") from error
     for requirement in selector.match_expressions:
         if requirement.operator not in ("In", "NotIn", "Exists", "DoesNotExist"):
-            raise TemplateError(f"unknown selector operator '{requirement.operator}'")
+            raise TemplateError(
+                f"unknown selector operator '{requirement.operator}'", is_certain=True
+            )
     return selector
 
 
@@ -138,6 +143,12 @@ class GitOpsObject(NamedTuple):
         rendered = self.document.source.rendered
         return self.assumption or (rendered.uncertainty if rendered else "")
 
+    def is_certain(self, error: TemplateError, *, has_exact_parameters: bool) -> bool:
+        """Return whether the controller fails on the object's templates too."""
+        if error.is_syntax_error:
+            return True
+        return error.is_certain and has_exact_parameters and "${" not in self.document.text
+
     def locate(self, *path: str | int) -> FileLine:
         """Return the line that declares a field, or its nearest existing parent."""
         rendered, full_path = self.document.source.rendered, (*self.root, *path)
@@ -168,26 +179,53 @@ class GitOpsObject(NamedTuple):
     def build_unresolved(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None
     ) -> UnresolvedTarget:
-        """Describe why the object cannot be rendered, pointing at the field `path`."""
+        """Describe what qoslint lacks to render the object, pointing at the field `path`."""
         file, line = self.locate(*path)
         if self.caveat and not remote:
             message = f"{message}. {self.caveat}"
         parent_file = "" if file == self.file else self.file
         # Tracing renders again, which is not worthwhile for a source that only needs fetching.
         field = self.build_query(*path) if self.document.source.rendered and not remote else None
+        kind = UnreadReason.REMOTE if remote else UnreadReason.UNSUPPORTED
         return UnresolvedTarget(
-            self.title, file, line, message, remote, parent_file=parent_file, field=field
+            self.title,
+            file,
+            line,
+            message,
+            remote,
+            parent_file=parent_file,
+            field=field,
+            failure_kind=kind,
         )
+
+    def build_error(
+        self, message: str, *path: str | int, is_certain: bool = True
+    ) -> UnresolvedTarget:
+        """Describe a mistake in the field `path`, on which the deployer fails too if `is_certain`.
+
+        No mistake is certain in an object that is suspended, or may be deployed in another form.
+        """
+        unresolved = self.build_unresolved(message, *path)
+        if not is_certain or self.caveat or get_field(self.data, "spec", "suspend"):
+            return unresolved
+        return unresolved._replace(failure_kind=UnreadReason.RENDER_FAILED)
 
     def reject(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None
     ) -> NoReturn:
-        """Raise UnresolvedTargetError, pointing at the field `path`."""
+        """Raise UnresolvedTargetError with the result of `build_unresolved`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def build_missing_path(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
+    def fail(self, message: str, *path: str | int, is_certain: bool = True) -> NoReturn:
+        """Raise UnresolvedTargetError with the result of `build_error`."""
+        raise UnresolvedTargetError(self.build_error(message, *path, is_certain=is_certain))
+
+    def build_missing_path(
+        self, missing: str, message: str, *path: str | int, is_certain: bool
+    ) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
-        return self.build_unresolved(message, *path)._replace(missing_paths=(missing,))
+        error = self.build_error(message, *path, is_certain=is_certain)
+        return error._replace(missing_paths=(missing,))
 
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""

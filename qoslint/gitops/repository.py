@@ -23,13 +23,14 @@ from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo_url
 from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ArgoCluster, DocumentOrigin
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.recorder import Recorder
-from qoslint.source.remote import RemoteSource, redact_url, split_mount
+from qoslint.source.remote import RemoteSource, is_mounted, redact_url, split_mount
 
 ReadText: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to the file's text, or None if unreadable."""
@@ -41,7 +42,7 @@ MAX_TARGETS = 20_000
 _MAX_TOP_ENTRIES = 200
 _FLUX_SYNC_FILE = "flux-system/gotk-sync.yaml"
 """The file in which `flux bootstrap` records the repository's own URL."""
-_LITERAL_PATH = re.compile(r"[\w./-]+")
+_LITERAL_PATH = re.compile(r"[\w./*@+-]+")
 
 
 class LimitError(Exception):
@@ -106,7 +107,7 @@ class LocalRepository(NamedTuple):
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
     may_be_unlisted: Callable[[str], bool] = lambda _: False
-    """Whether Git may have a directory that `files` omits, as in a sparse checkout."""
+    """Whether a deployer may see a path that `files` omits, as in a sparse checkout."""
     record: Callable[[str, str], None] = lambda *_: None
     """See `Recorder.record`."""
 
@@ -145,14 +146,18 @@ class LocalRepository(NamedTuple):
         """Return whether the path is a file, a directory or the root."""
         return not path or self.is_file(path) or self.is_directory(path)
 
-    def is_certainly_missing(self, url: str, path: str) -> bool:
-        """Return whether `url` is known to be this repository, and cannot contain `path`."""
+    def has_url(self, url: str) -> bool:
+        """Return whether `url` is known to be this repository, and not only assumed to be."""
         mapped = {normalize_repo_url(key): value for key, value in self.remotes.items()}
         roots = dict.fromkeys(map(normalize_repo_url, self.origins), ".") | mapped
+        return roots.get(normalize_repo_url(url)) in ("", ".")
+
+    def is_certainly_missing(self, path: str) -> bool:
+        """Return whether a path has no placeholder, and no checkout of this revision has it."""
         submodules = _LITERAL_PATH.findall(self.read(".gitmodules") or "")
         return (
-            roots.get(normalize_repo_url(url)) in ("", ".")
-            and _LITERAL_PATH.fullmatch(path) is not None
+            _LITERAL_PATH.fullmatch(path) is not None
+            and not is_mounted(path)
             and not (self.is_directory(path) or self.may_be_unlisted(path))
             # A symlink that was not followed is listed as a file.
             and not any(p in submodules or self.is_file(p) for p in (path, *iter_parents(path)))
@@ -406,7 +411,8 @@ def report_revision_mismatch(
     is_checked = name in ("", "HEAD", "main", "master") or "${" in name
     if not is_checked and not repository.is_checked_revision(name):
         message = f"it deploys revision '{revision}', but the working tree was checked instead"
-        yield owner.build_unresolved(message, *path)._replace(is_other_revision=True)
+        unresolved = owner.build_unresolved(message, *path)
+        yield unresolved._replace(failure_kind=UnreadReason.OTHER_REVISION)
 
 
 def _get_repo_name(key: str) -> str:

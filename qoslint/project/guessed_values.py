@@ -1,13 +1,17 @@
-"""Rejections of standalone charts whose real values come from a tool that qoslint does not run."""
+"""Rejections of standalone charts whose real values come from a tool that qoslint does not run.
+
+Such a rejection is a warning, because the real values may avoid it. The guess excuses only what was
+already there: `change.gate` makes it an error again if the base revision lacks it.
+"""
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.findings import Severity
-from qoslint.discovery.failures import is_broken_file
 from qoslint.engine.runner import Violation
 from qoslint.project.selection_types import get_route
 from qoslint.project.state import ProjectState
@@ -18,32 +22,26 @@ def lower_guessed_rejections(
     violations: Iterable[Violation], state: ProjectState
 ) -> Iterator[Violation]:
     """Yield the violations, with a warning for each rejection that rests on guessed values."""
-    tool_files = _index_tool_files(state)
+    tool_files = {
+        route: file for file, gap in state.discovery.tools.items() for route in gap.guessed
+    }
     for violation in violations:
         route = _find_rejected_route(violation, state) if tool_files else None
         if route is None or route not in tool_files:
             yield violation
             continue
         advice = violation.help or violation.rule.describe().help
-        assumption = f"The values are guessed: {tool_files[route]} may set others."
-        yield replace(violation, severity=Severity.WARNING, help=f"{advice} {assumption}".strip())
+        text = f"{advice} {_format_assumption(tool_files[route], route)}".strip()
+        yield replace(violation, severity=Severity.WARNING, help=text, is_guessed=True)
 
 
-def _index_tool_files(state: ProjectState) -> dict[Route, str]:
-    """Return the file that names each guessed target. A change cannot make a target guessed."""
-    tool_files = {
-        route: file for file, gap in state.discovery.tools.items() for route in gap.guessed
-    }
-    if state.base is None:
-        return tool_files
-    before = state.base.discovery
-    charts = {target.route.file for target in before.plan.targets}
-    guessed_charts = {route.file for gap in before.tools.values() for route in gap.guessed}
-    return {
-        route: file
-        for route, file in tool_files.items()
-        if route.file in guessed_charts or (route.file not in charts and file in before.tools)
-    }
+def _format_assumption(tool_file: str, route: Route) -> str:
+    chart = posixpath.dirname(route.file) or "."
+    environment = "{ENV: {values: [FILE], set: {KEY: VALUE}}}"
+    return (
+        f"The values are guessed: {tool_file} may set others. If it does, state those of each "
+        f"environment in .qoslint.yaml: `charts: [{{path: {chart}, environments: {environment}}}]`."
+    )
 
 
 def _find_rejected_route(violation: Violation, state: ProjectState) -> Route | None:
@@ -54,12 +52,6 @@ def _find_rejected_route(violation: Violation, state: ProjectState) -> Route | N
     document = state.documents.get((obj.source, obj.document))
     if document is None or RuleTrait.ADMISSION not in rule.page.traits:
         return None
-    route = get_route(document)
-    if isinstance(document, InvalidDocument):
-        # Defaults can make a chart fail, but no values repair a syntax error or a change's damage.
-        is_new = state.base is not None and route not in state.base.discovery.plan.failed_routes
-        # Only the embedded Helm returns output that is not YAML. The executable fails on it.
-        is_bad_output = not document.route or "converting YAML to JSON" in document.message
-        if is_new or (is_broken_file(document.message) and not is_bad_output):
-            return None
-    return route
+    if isinstance(document, InvalidDocument) and not document.depends_on_values:
+        return None
+    return get_route(document)

@@ -160,8 +160,10 @@ class Selector:
         return self.has_route(part.route) and (is_reached or self.has_part_under_paths(part))
 
     def _locate_route(self, route: Route) -> Hashable:
-        """Return all that decides where the objects of a route apply."""
-        return self.router.find_names(route), self._discovery.plan.graph.is_ignored(route)
+        """Return where the objects of a route apply, and whether their values are guessed."""
+        discovery = self._discovery
+        is_guessed = any(route in gap.guessed for gap in discovery.tools.values())
+        return self.router.find_names(route), discovery.plan.graph.is_ignored(route), is_guessed
 
     def has_path(self, file: str) -> bool:
         """Return whether the paths and the change select a file."""

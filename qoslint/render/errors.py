@@ -20,11 +20,13 @@ class RenderError(Exception):
         *,
         remote: RemoteDependency | None = None,
         cacheable: bool = False,
+        depends_on_values: bool = False,
     ) -> None:
         """Store the error. `file` is relative to the root, and `line` is 1-based.
 
         `remote` is the dependency that the repository lacks, if any. `cacheable` marks an error
         that recurs for the same inputs, unless they use the time or randomness.
+        `depends_on_values` marks one that other Helm values may avoid, unlike a syntax error.
         """
         super().__init__(message)
         self.message = message
@@ -32,9 +34,18 @@ class RenderError(Exception):
         self.line = line
         self.remote = remote
         self.cacheable = cacheable
+        self.depends_on_values = depends_on_values
         self.siblings: tuple[RenderError, ...] = ()
         """The other missing dependencies of the same chart."""
 
 
 class TemplateError(Exception):
     """A template or its input cannot be evaluated. The message has no final period."""
+
+    def __init__(
+        self, message: str, *, is_certain: bool = False, is_syntax_error: bool = False
+    ) -> None:
+        """Store whether the controller fails too, given the same parameters or given any."""
+        super().__init__(message)
+        self.is_certain = is_certain
+        self.is_syntax_error = is_syntax_error

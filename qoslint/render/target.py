@@ -206,9 +206,8 @@ class UnresolvedTarget(NamedTuple):
     destination: str = ""
     directory: str | None = None
     """The local directory that would have been rendered, if it is known."""
-    is_other_revision: bool = False
-    is_error: bool = False
-    """Whether the GitOps controller is certain to fail too."""
+    failure_kind: UnreadReason = UnreadReason.UNSUPPORTED
+    """RENDER_FAILED if the deployer is certain to fail too; otherwise what qoslint lacks."""
     missing_paths: tuple[str, ...] = ()
     """The values files or chart directory that it needs, and that the repository lacks."""
     found_paths: tuple[str, ...] = ()
@@ -231,13 +230,9 @@ class UnresolvedTarget(NamedTuple):
         return (self.parent_file, self.file) if self.parent_file else (self.file,)
 
     @property
-    def reason(self) -> UnreadReason:
-        """The category of the failure."""
-        if self.is_other_revision:
-            return UnreadReason.OTHER_REVISION
-        if self.is_error:
-            return UnreadReason.RENDER_FAILED
-        return UnreadReason.REMOTE if self.remote else UnreadReason.UNSUPPORTED
+    def is_certain(self) -> bool:
+        """Whether the deployer would fail too."""
+        return self.failure_kind is UnreadReason.RENDER_FAILED
 
 
 class RenderedText(NamedTuple):

@@ -93,6 +93,8 @@ class RenderInfo(NamedTuple):
     """Whether a remote dependency was left out."""
     is_fleet: bool = False
     """Whether a generator may send the same objects to clusters that are not in Git."""
+    unsubstituted: str = ""
+    """For a Flux Kustomization, its output before `postBuild`."""
 
 
 class Route(NamedTuple):
@@ -219,6 +221,8 @@ class InvalidDocument:
     """Advice that replaces the general one of the rule."""
     is_optional: bool = False
     """Whether nothing shows that it must render, so that it is only listed as unchecked."""
+    depends_on_values: bool = False
+    """Whether a chart failed in a way that other Helm values may avoid."""
 
 
 class SkippedDocument(NamedTuple):

@@ -86,7 +86,7 @@ class RenderContext(NamedTuple):
         """Represent a Helm value that the target needs as an invalid document."""
         [invalid] = self._iter_failures(target, [RenderError(value.key, value.file, value.line)])
         message = f"{OBJECT} does not render without {value.key}, which no values file sets"
-        return replace(invalid, message=message, inputs=inputs)
+        return replace(invalid, message=message, inputs=inputs, depends_on_values=True)
 
     def report_unresolved(self, targets: Sequence[UnresolvedTarget]) -> Iterator[InvalidDocument]:
         """Represent each unresolved target as an invalid document, at the line to edit."""
@@ -99,7 +99,7 @@ class RenderContext(NamedTuple):
             location = FileLine(target.file, target.line)
             if target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
-            reason = self._classify(target, remote) if remote else target.reason
+            reason = self._classify(target, remote) if remote else target.failure_kind
             if error := _find_values_error(target):  # It fails with any chart.
                 message, remote = self._describe(error.message, None)
                 location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
@@ -124,7 +124,7 @@ class RenderContext(NamedTuple):
             invalid = self._build_invalid_document(
                 target, message, location, reason, (location.file,)
             )
-            yield replace(invalid, remote=remote)
+            yield replace(invalid, remote=remote, depends_on_values=error.depends_on_values)
 
     def _classify(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency

@@ -24,7 +24,7 @@ from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.parsing import ParsedFile, parse_source
-from qoslint.render.records import BuiltOverlay, Overlay
+from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import (
     DirectorySpec,
     PostRenderer,
@@ -69,6 +69,9 @@ def parse_output(
     parsed_files = []
     for source, original in zip(sources, output.texts, strict=True):
         parsed = parse_source(source, context.kind_filter, context.alias_budget)
+        if isinstance(target.spec, ChartSpec):
+            invalid = tuple(replace(item, depends_on_values=True) for item in parsed.invalid)
+            parsed = parsed._replace(invalid=invalid) if invalid else parsed
         parsed_files.append(_name_unset_variables(parsed, original.text, target))
 
     is_empty = not any(item.documents or item.unparsed or item.invalid for item in parsed_files)
@@ -93,6 +96,7 @@ def _describe_render(
 ) -> RenderInfo:
     link_targets = filter(None, map(context.tree.resolve, output.inputs))
     has_encrypted_variables = None in (target.variables or {}).values()
+    has_post_build = target.deployer == "Kustomization"
     return RenderInfo(
         target=target.name,
         source_map=context.source_map,
@@ -111,6 +115,7 @@ def _describe_render(
         assumed_release=target.assumed_release,
         is_partial=bool(output.omitted),
         is_fleet=target.is_fleet,
+        unsubstituted="".join(item.text for item in output.texts) if has_post_build else "",
     )
 
 

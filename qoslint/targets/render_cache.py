@@ -219,15 +219,17 @@ def _decode_notice(data: CachedJson) -> Notice:
 
 
 def _encode_error(error: RenderError) -> object:
-    return [error.message, error.file, error.line, error.remote]
+    return [error.message, error.file, error.line, error.remote, error.depends_on_values]
 
 
 def _decode_error(data: CachedJson) -> RenderError:
-    message, file, line, remote = data
+    message, file, line, remote, depends_on_values = data
     if remote:
         url, is_chart, source = remote
         remote = RemoteDependency(url, is_chart, source and RemoteSource(*source))
-    return RenderError(message, file, line, remote=remote, cacheable=True)
+    return RenderError(
+        message, file, line, remote=remote, cacheable=True, depends_on_values=depends_on_values
+    )
 
 
 def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:

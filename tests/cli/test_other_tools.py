@@ -194,7 +194,6 @@ def test_findings_point_at_declared_value(repository, file, text, line):
         ("fleet.yaml", f"{FLEET}  valuesFiles: [../x.yaml]", "'../x.yaml' is not in the"),
         ("helmfile.yaml", RELEASE % "values: [/etc/passwd]", "'/etc/passwd' is not in the"),
         ("helmfile.yaml", RELEASE % "values: [v.yaml.gotmpl]", "not plain YAML"),
-        ("helmfile.yaml", RELEASE % "values: ['*']", "matches several files"),
         ("helmfile.yaml", RELEASE % "jsonPatches: [a]", "jsonPatches is not supported"),
         ("helmfile.yaml", RELEASE % "namespace: {{ .Values.a }}", "does not run helmfile"),
         ("helmfile.yaml.gotmpl", RELEASE % "namespace: {{ .Values.a }}", "does not run helmfile"),
@@ -410,7 +409,7 @@ def test_helmfile_inheritance_and_version_match_real_helmfile(pods, check, real_
 def test_missing_or_circular_helmfile_template(check, templates):
     text = f"templates: {templates}\n" + RELEASE % "inherit: [template: a]"
     status, output = check({**CHART, "helmfile.yaml": text})
-    assert (status, "template 'a' does not exist or inherits" in output) == (0, True), output
+    assert (status, "template 'a' does not exist or inherits" in output) == (1, True), output
 
 
 @pytest.mark.slow

@@ -185,7 +185,7 @@ def test_printed_command(read_remedy, repository, qoslint):
         ),
         (
             "missing input",
-            {**CHART, "helmfile.yaml": RELEASE % "values: [size.yaml]"},
+            {**CHART, "helmfile.yaml": RELEASE % "values: [size.yaml]", ".gitignore": "size.*"},
             "'size.yaml' is not in the repository",
             {"size.yaml": VALUES % "1Gi"},
         ),

@@ -316,9 +316,20 @@ def test_change_cannot_lower_a_severity(check, repository, base):
 
 
 @pytest.mark.slow
-def test_change_to_a_chart_that_was_already_guessed(check, repository):
+def test_guess_excuses_only_a_rejection_that_was_already_there(check, repository):
     repository.write(VALID | TOOL).commit()
-    assert check(REJECTED, "--since", "HEAD")[:2] == (0, ["warning"])
+    assert check(REJECTED, "--since", "HEAD")[:2] == (1, ["error"])
+    repository.commit()
+    edited = {file: text.replace("2Gi", "3Gi") for file, text in REJECTED.items()}
+    assert check(edited, "--since", "HEAD")[:2] == (0, ["warning"])
+
+
+@pytest.mark.slow
+def test_stating_the_real_values_ends_a_guess(repository):
+    [finding] = repository.write(REJECTED | TOOL).commit().check().findings
+    [setting] = re.findall("`(charts: .*?)`", finding.help)
+    config = setting.replace("FILE", "").replace("KEY: VALUE", "app.memory: 1Gi")
+    assert not repository.write({".qoslint.yaml": config}).check().findings
 
 
 @pytest.mark.slow

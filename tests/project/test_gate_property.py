@@ -6,7 +6,9 @@ model of the project. A change must fail if, and only if:
 
 - the head has an error that the base lacks;
 - it edits a line that has an error, or an input of a deployed target that does not render; or
-- a reference that the repository satisfied is no longer satisfied, and its user still exists.
+- a reference that the repository satisfied is no longer satisfied, and its user still exists;
+- it deploys an application or environment that its deployer cannot render; or
+- a pod is rejected that was not, even if another tool may supply other values.
 
 With `--config-from`, the same is also asked of the head under the base's configuration and context.
 A change that stops deploying something that still exists must fail `--require-complete`.
@@ -39,7 +41,7 @@ URL = "https://git.example/deploy"
 GITOPS = ("argocd", "flux")
 DEPLOYERS = ("standalone", *GITOPS)
 PACKAGINGS = ("plain", "kustomize", "helm")
-RANDOM_TRAITS = ("exported", "complete", "broken", "secret", "optional")
+RANDOM_TRAITS = ("exported", "complete", "broken", "secret", "optional", "tool")
 FLUX_SOURCE = {"kind": "GitRepository", "name": "flux-system"}
 
 
@@ -67,6 +69,23 @@ class App:
     exists: bool = True
     is_deployed: bool = True
     renders: bool = True
+    environments: dict[str, str | None] = field(default_factory=dict)
+    """For a chart, its environments besides production, each with its limit or without values."""
+    ignores_missing: bool = False
+    """Whether its deployer ignores a missing values file."""
+    variable: str = ""
+    """A Flux expression that is written in place of its limit."""
+    substitutes: str | None = None
+    """The variable that Flux sets to its limit, "" for none, or None without `postBuild`."""
+
+    def list_missing_values(self):
+        """Return the values files that its deployer names and needs, but that do not exist."""
+        if self.packaging != "helm" or self.ignores_missing:
+            return []
+        missing = [f"values-{name}.yaml" for name, limit in self.environments.items() if not limit]
+        return (
+            missing if self.source == self.source_reference else [*missing, self.source_reference]
+        )
 
 
 @dataclass
@@ -91,6 +110,8 @@ class Project:
     platform_directory: str = "platform/shared"
     is_platform_deployed: bool = True
     readme: str = "Deployments.\n"
+    has_tool: bool = False
+    """Whether a Tiltfile sets a value of each chart."""
 
     @property
     def web(self):
@@ -121,7 +142,17 @@ class Project:
                     resolved[app.name, kind] = (kind, name) in available
             if app.packaging == "helm" and self.deployer in GITOPS:
                 resolved[app.name, "values file"] = app.source == app.source_reference
+            if app.variable:
+                is_set = app.substitutes and app.variable.startswith(f"${{{app.substitutes}")
+                has_default = app.substitutes is not None and ":=" in app.variable
+                resolved[app.name, "variable"] = bool(is_set or has_default)
         return resolved
+
+    def list_failing_targets(self):
+        """Return (application, file) for each values file that Argo CD or Flux does not find."""
+        deployed = [app for app in self.apps.values() if app.exists and app.is_deployed]
+        failing = {(app.name, file) for app in deployed for file in app.list_missing_values()}
+        return failing if self.deployer in GITOPS else set()
 
 
 def create_app(name, packaging, **fields):
@@ -140,6 +171,9 @@ def generate_project(deployer, packaging, traits):
     - ignored: the rule of the old error is ignored.
     - broken: Argo CD or Flux deploys a target that does not render.
     - secret, optional: Flux reads a Secret instead of a ConfigMap, or can do without it.
+    - tool: a Tiltfile names the charts, so the values of a standalone one are only guessed.
+    - variable: Flux substitutes the limit of `web`.
+    - incomplete: an environment of `web` lacks its values file.
     """
     classes = {"PriorityClass": "gold", "RuntimeClass": "sandbox"}
     settings = {}
@@ -154,6 +188,10 @@ def generate_project(deployer, packaging, traits):
     ]
     if "broken" in traits and deployer in GITOPS:
         apps.append(create_app("draft", "kustomize", renders=False))
+    if "variable" in traits:
+        apps[0] = replace(apps[0], variable="${LIMIT}", substitutes="LIMIT", references=classes)
+    if "incomplete" in traits:
+        apps[0].environments["qa"] = None
     config = Config(is_complete="complete" in traits)
     if "ignored" in traits:
         config.rules["ignore"] = ["QOS203"]
@@ -161,7 +199,8 @@ def generate_project(deployer, packaging, traits):
     if "context" in traits:
         config.context["Namespace"] = "other"
     (config.context if "exported" in traits else platform).update(classes, LimitRange="1Gi")
-    return Project(deployer, {app.name: app for app in apps}, platform, config)
+    by_name = {app.name: app for app in apps}
+    return Project(deployer, by_name, platform, config, has_tool="tool" in traits)
 
 
 # The files of a project.
@@ -216,13 +255,13 @@ def build_deployment(app, limit):
 def build_app_files(app):
     """Return the files of an application, relative to its directory."""
     if app.packaging == "plain":
-        return {app.manifest: app.comment + dump(build_deployment(app, app.limit))}
+        return {app.manifest: app.comment + dump(build_deployment(app, app.variable or app.limit))}
     if app.packaging == "kustomize":
         overlay = {"resources": [f"../../{app.source_reference}"]}
         files = {"overlays/prod/kustomization.yaml": dump(overlay)}
         if app.source:
             resources = [app.manifest] if app.renders else [app.manifest, "missing.yaml"]
-            deployment = dump(build_deployment(app, app.limit))
+            deployment = dump(build_deployment(app, app.variable or app.limit))
             files[f"{app.source}/kustomization.yaml"] = dump({"resources": resources})
             files[f"{app.source}/{app.manifest}"] = app.comment + deployment
         return files
@@ -234,6 +273,9 @@ def build_app_files(app):
     if app.source:
         files[app.source] = f"{app.comment}# The production values of {app.name}.\n"
         files[app.source] += dump({"limit": app.limit})
+    for name, limit in app.environments.items():
+        if limit:
+            files[f"values-{name}.yaml"] = dump({"limit": limit})
     return files
 
 
@@ -256,7 +298,11 @@ def build_deployer(deployer, app):
     """Return the Argo CD or Flux object that deploys an application."""
     path = f"{app.directory}/overlays/prod" if app.packaging == "kustomize" else app.directory
     if deployer == "argocd":
-        source = {"helm": {"valueFiles": [app.source_reference]}} if app.packaging == "helm" else {}
+        helm = {
+            "valueFiles": [app.source_reference],
+            "ignoreMissingValueFiles": app.ignores_missing,
+        }
+        source = {"helm": helm} if app.packaging == "helm" else {}
         return build_application(app.name, path, **source)
     settings = [
         {"kind": kind, "name": name, "optional": app.is_optional}
@@ -264,9 +310,13 @@ def build_deployer(deployer, app):
         if not kind.endswith("Class")
     ]
     if app.packaging != "helm":
-        return build_flux_kustomization(app.name, path, postBuild={"substituteFrom": settings})
+        post_build = {"substituteFrom": settings}
+        if app.substitutes is not None:
+            post_build["substitute"] = {app.substitutes or "TEAM": app.limit}
+        return build_flux_kustomization(app.name, path, postBuild=post_build)
     values_files = [f"{path}/values.yaml", f"{path}/{app.source_reference}"]
     chart = {"chart": f"./{path}", "sourceRef": FLUX_SOURCE, "valuesFiles": values_files}
+    chart["ignoreMissingValuesFiles"] = app.ignores_missing
     values_from = [source | {"valuesKey": "SETTINGS"} for source in settings]
     spec = {"interval": "1h", "chart": {"spec": chart}, "valuesFrom": values_from}
     return manifest("helm.toolkit.fluxcd.io/v2", "HelmRelease", app.name, "flux-system", spec=spec)
@@ -287,6 +337,13 @@ def build_gitops_files(project):
     for app in project.apps.values():
         if app.exists and app.is_deployed:
             files[f"{directory}/{app.name}.yaml"] = dump(build_deployer(project.deployer, app))
+            for name in app.environments:
+                other = replace(
+                    app, name=f"{app.name}-{name}", source_reference=f"values-{name}.yaml"
+                )
+                files[f"{directory}/{other.name}.yaml"] = dump(
+                    build_deployer(project.deployer, other)
+                )
     return files
 
 
@@ -312,6 +369,9 @@ def build_files(project):
     files = {"README.md": project.readme, **build_config_files(project)}
     if project.deployer in GITOPS:
         files |= build_gitops_files(project)
+    if project.has_tool:
+        charts = [app.directory for app in project.apps.values() if app.packaging == "helm"]
+        files["Tiltfile"] = "".join(f"k8s_yaml(helm('{path}', set=['a=b']))\n" for path in charts)
     directory = project.platform_directory
     files[f"{directory}/namespace.yaml"] = dump(build_object("Namespace", "shop"))
     for kind, value in project.platform.items():
@@ -336,6 +396,8 @@ class Edit(NamedTuple):
     """The traits that the base must have."""
     avoids: tuple[str, ...] = ()
     """The traits that would make the edit pointless."""
+    first: str = ""
+    """The deployer of its first round, if not the quickest."""
 
 
 def set_app(name, **fields):
@@ -370,8 +432,12 @@ def move_source(app, name):
     return set_app(app, source=name, source_reference=name)
 
 
-def add_app(**fields):
-    return lambda project: project.apps.update(new=create_app("new", "plain", **fields))
+def add_app(packaging="plain", **fields):
+    return lambda project: project.apps.update(new=replace(create_app("new", packaging), **fields))
+
+
+def add_environment(limit):
+    return lambda project: project.web.environments.update(staging=limit)
 
 
 def export_priority_class(project):
@@ -400,7 +466,38 @@ def list_reference_edits(kind, label, **scope):
     return {name.format(label): Edit(apply, **scope) for name, apply in functions.items()}
 
 
+def list_onboarding_edits():
+    """Return the ways to add an application or environment, with and without a Tiltfile."""
+    functions = {
+        "add an application": add_app("helm"),
+        "add a rejected application": add_app("helm", limit="1500Mi"),
+        "add an application without its values": add_app("helm", source=None),
+        "add an application without optional values": add_app(
+            "helm", source=None, ignores_missing=True
+        ),
+        "add an environment": add_environment("700Mi"),
+        "add a rejected environment": add_environment("1500Mi"),
+        "add an environment without its values": add_environment(None),
+    }
+    edits = {}
+    for name, apply in functions.items():
+        # Only a deployer can name a file that is missing, and only without one are values guessed.
+        is_incomplete = "without" in name
+        edits[name] = Edit(apply, GITOPS, ("helm",), avoids=("tool",))
+        deployers = GITOPS if is_incomplete else DEPLOYERS
+        edits[f"{name}, beside a Tiltfile"] = Edit(
+            apply,
+            deployers,
+            ("helm",),
+            needs=("tool",),
+            first="flux" if is_incomplete else "standalone",
+        )
+    return edits
+
+
 HELM = {"packagings": ("helm",)}
+VARIABLE = {"deployers": ("flux",), "packagings": PACKAGINGS[:2], "needs": ("variable",)}
+GUESSED = {"deployers": ("standalone",), **HELM}
 KUSTOMIZE = {"packagings": ("kustomize",)}
 EXPORTED = {"needs": ("exported",)}
 IN_PLATFORM = {"avoids": ("exported",)}
@@ -417,6 +514,35 @@ EDITS = {
     "add an error": Edit(REJECT_WEB),
     "trade one error for another": Edit(combine(REJECT_WEB, set_app("old", exists=False))),
     "add a user of an unknown class": Edit(add_app(references={"PriorityClass": "unknown"})),
+    **list_onboarding_edits(),
+    "add an error beside a Tiltfile": Edit(REJECT_WEB, needs=("tool",), **GUESSED),
+    "add an error and a Tiltfile": Edit(
+        combine(REJECT_WEB, set_project(has_tool=True)), avoids=("tool",), **GUESSED
+    ),
+    "edit the line of a guessed error": Edit(
+        set_app("old", limit="3Gi"), needs=("tool",), **GUESSED
+    ),
+    "delete a Tiltfile": Edit(set_project(has_tool=False), needs=("tool",), **GUESSED),
+    "edit a chart that lacks values": Edit(
+        set_app("web", image="app:2"), GITOPS, needs=("incomplete",), **HELM
+    ),
+    "edit beside a chart that lacks values": Edit(
+        set_app("guest", image="app:2"), GITOPS, needs=("incomplete",), **HELM
+    ),
+    "stop substituting": Edit(set_app("web", substitutes=None), **VARIABLE),
+    "stop substituting despite a default": Edit(
+        set_app("web", substitutes=None, variable="${LIMIT:=512Mi}"), **VARIABLE
+    ),
+    "delete a variable": Edit(set_app("web", substitutes=""), **VARIABLE),
+    "replace a variable by a default": Edit(
+        set_app("web", substitutes="", variable="${LIMIT:=512Mi}"), **VARIABLE
+    ),
+    "delete a variable and its use": Edit(
+        set_app("web", substitutes=None, variable=""), **VARIABLE
+    ),
+    "rename a variable and its use": Edit(
+        set_app("web", substitutes="SIZE", variable="${SIZE}"), **VARIABLE
+    ),
     "edit a broken target": Edit(set_app("draft", image="app:2"), GITOPS, needs=("broken",)),
     "move a manifest": Edit(set_app("old", manifest="workload.yaml")),
     "move a directory": Edit(set_app("old", directory="apps/legacy/old")),
@@ -479,7 +605,7 @@ def generate_change(name, round_number):
     edit, rng = EDITS[name], random.Random(f"{name} {round_number}")
     layouts = list(itertools.product(edit.deployers, edit.packagings))
     random.Random(name).shuffle(layouts)
-    layouts.sort(key=count_renderers)
+    layouts.sort(key=lambda layout: (layout[0] != edit.first, count_renderers(layout)))
     deployer, packaging = layouts[round_number % len(layouts)]
     traits = set(edit.needs)
     if round_number:
@@ -521,6 +647,10 @@ class Revision(NamedTuple):
             (error["rule"], label) for error in self.errors for label in error["objects"] or [""]
         )
 
+    def list_rejected(self):
+        """Count the rejected pods by name, which stays the same if a variant is renamed."""
+        return Counter(pod["name"] for pod in self.pods if pod["status"] == "rejected")
+
 
 def list_reasons_to_fail(base, head):
     reasons = [f"new error {key}" for key in head.count_errors() - base.count_errors()]
@@ -535,6 +665,16 @@ def list_reasons_to_fail(base, head):
     for name, app in head.project.apps.items():
         if not app.renders and app != base.project.apps[name]:
             reasons.append(f"edited input of {name}, which does not render")
+
+    # These do not rely on the severity that the full run gives.
+    was_failing = base.project.list_failing_targets()
+    for name, file in head.project.list_failing_targets():
+        if (name, file) not in was_failing:
+            reasons.append(f"{name} lacks {file}")
+        elif build_app_files(head.project.apps[name]) != build_app_files(base.project.apps[name]):
+            reasons.append(f"edited input of {name}, which lacks {file}")
+    if head.project.has_tool and not head.project.config.rules:
+        reasons += (f"{pod} is rejected" for pod in head.list_rejected() - base.list_rejected())
 
     was_satisfied = base.project.resolve_references()
     for reference, is_satisfied in head.project.resolve_references().items():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import OBJECT, Problem
-from qoslint.diff.references import PATH, BrokenReference
+from qoslint.diff.references import PATH, VARIABLE, BrokenReference
 
 _MOVED_OBJECT = "If it is in another repository, add that repository's URL to `context`."
 _MOVED_PATH = "If it is in another repository, refer to it there."
@@ -14,6 +14,9 @@ _MOVED_PATH = "If it is in another repository, refer to it there."
 def check_broken_reference(broken: BrokenReference) -> Iterator[Problem]:
     """Report the reference. The users of one missing object share a finding."""
     after, before = broken
+    if after.kind == VARIABLE:
+        yield _report_variable(broken)
+        return
     is_path = after.kind == PATH
     if after.name != before.name:
         message = f"{OBJECT} now needs {after.name}, which is not in the repository."
@@ -31,3 +34,16 @@ def check_broken_reference(broken: BrokenReference) -> Iterator[Problem]:
         help=f"{remedy} {_MOVED_PATH if is_path else _MOVED_OBJECT}",
         group_key=after.name,
     )
+
+
+def _report_variable(broken: BrokenReference) -> Problem:
+    after, before = broken
+    owner = before.provider.target if before.provider else ""
+    if after.name == before.name:
+        message = f"{OBJECT} still uses {after.name}, which Flux no longer substitutes."
+    else:
+        message = (
+            f"{OBJECT} now uses {after.name} instead of {before.name}, but Flux does not set it."
+        )
+    advice = f"Set it under `postBuild` of {owner}, or write the value here."
+    return Problem(after.ref, message, help=advice, group_key=after.name)

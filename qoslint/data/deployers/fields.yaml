@@ -5,6 +5,7 @@
 #   name            The field is known, with everything below it.
 #   name=value      It is known only with this value, or with a list of such values.
 #   name: [...]     Only these fields below it, or below each of its items, are known.
+#   name[]          It must be a list. Any other name with fields below it must be a mapping.
 #
 # For an object, the list describes its `spec`.
 
@@ -20,16 +21,16 @@
       - targetRevision
       - plugin
       - helm:
-          - valueFiles
+          - valueFiles[]
           - ignoreMissingValueFiles
           - values
           - valuesObject
-          - parameters: [name, value, forceString]
-          - fileParameters: [name, path]
+          - parameters[]: [name, value, forceString]
+          - fileParameters[]: [name, path]
           - releaseName
           - namespace
           - kubeVersion
-          - apiVersions
+          - apiVersions[]
           - skipCrds
           - skipTests
           - skipSchemaValidation
@@ -39,10 +40,10 @@
           - namePrefix
           - nameSuffix
           - namespace
-          - images
-          - replicas: [name, count]
-          - patches
-          - components
+          - images[]
+          - replicas[]: [name, count]
+          - patches[]
+          - components[]
           - ignoreMissingComponents
           - commonLabels
           - labelWithoutSelector
@@ -59,10 +60,10 @@
       # Applied
       - destination: [name, server, namespace]
       - source: *source
-      - sources: *source
+      - sources[]: *source
       - sourceHydrator: [drySource: *source, syncSource, hydrateTo]
       - syncPolicy:
-          - syncOptions
+          - syncOptions[]
           # No effect
           - automated
           - retry
@@ -89,8 +90,8 @@
       - template
       - templatePatch
       - goTemplate
-      - goTemplateOptions
-      - generators
+      - goTemplateOptions[]
+      - generators[]
       # No effect
       - applyNestedSelectors
       - ignoreApplicationDifferences
@@ -101,13 +102,13 @@
     # A generator that is not listed here cannot run, which is reported.
     ApplicationSet generator:
       - selector
-      - list: [elements, elementsYaml, template]
+      - list: ["elements[]", elementsYaml, template]
       - clusters: [selector, values, flatList, template]
       - git:
           - repoURL
           - revision
-          - directories: [path, exclude]
-          - files: [path, exclude]
+          - directories[]: [path, exclude]
+          - files[]: [path, exclude]
           - pathParamPrefix
           - values
           - template
@@ -125,8 +126,8 @@
           - filters
           - continueOnRepoNotFoundError
           - requeueAfterSeconds
-      - matrix: [generators, template]
-      - merge: [generators, mergeKeys, template]
+      - matrix: ["generators[]", template]
+      - merge: ["generators[]", mergeKeys, template]
       - clusterDecisionResource
       - plugin
       - scmProvider
@@ -143,13 +144,13 @@
       - namePrefix
       - nameSuffix
       - commonMetadata: [labels, annotations]
-      - images
-      - components
+      - images[]
+      - components[]
       - ignoreMissingComponents
-      - patches: [patch, target]
+      - patches[]: [patch, target]
       - patchesStrategicMerge
       - patchesJson6902
-      - postBuild: [substitute, substituteFrom: [kind, name, optional], substituteStrategy]
+      - postBuild: [substitute, "substituteFrom[]": [kind, name, optional], substituteStrategy]
       - decryption
       # No effect
       - buildMetadata
@@ -174,7 +175,7 @@
       - version
       - sourceRef
       - valuesFile
-      - valuesFiles
+      - valuesFiles[]
       - ignoreMissingValuesFiles
       # No effect
       - accessFrom
@@ -188,8 +189,8 @@
       - chart: [spec: *chart, metadata]
       - chartRef
       - values
-      - valuesFrom: [kind, name, valuesKey, targetPath, optional, literal]
-      - postRenderers: [kustomize: [patches, patchesStrategicMerge, patchesJson6902, images]]
+      - valuesFrom[]: [kind, name, valuesKey, targetPath, optional, literal]
+      - postRenderers[]: [kustomize: ["patches[]", patchesStrategicMerge, patchesJson6902, images]]
       - postRenderStrategy=combined
       - commonMetadata: [labels, annotations]
       - releaseName
@@ -317,12 +318,12 @@
 
     ArtifactGenerator:
       # Applied, or reported as a target that is not checked
-      - sources: [alias, kind, name, namespace]
+      - sources[]: [alias, kind, name, namespace]
       - pathPattern
-      - artifacts:
+      - artifacts[]:
           - name
           - pathPattern
-          - copy: [from, to, exclude, strategy]
+          - copy[]: [from, to, exclude, strategy]
           - revision # No effect
           - originRevision # No effect
       # No effect
@@ -333,12 +334,12 @@
   kinds:
     ResourceSet:
       # Applied
-      - inputs
-      - inputsFrom
+      - inputs[]
+      - inputsFrom[]
       - inputStrategy: [name, includeEmptyProviders]
-      - resources
+      - resources[]
       - resourcesTemplate
-      - steps: [resources, resourcesTemplate, name, timeout]
+      - steps[]: [resources, resourcesTemplate, name, timeout]
       - commonMetadata: [labels, annotations]
       # No effect
       - dependsOn
@@ -391,17 +392,17 @@
     helmfile:
       # Applied
       - apiVersions
-      - bases
+      - bases[]
       - defaultInherit
       - environments
-      - helmfiles: [path, selectors, selectorsInherited, values]
+      - helmfiles[]: [path, selectors, selectorsInherited, values]
       - kubeVersion
       - namespace
-      - releases
+      - releases[]
       - helmDefaults
-      - repositories
+      - repositories[]
       - templates
-      - values
+      - values[]
       # No effect
       - commonLabels
       - helmBinary
@@ -419,13 +420,13 @@
       - chart
       - version
       - installed
-      - inherit: [template, except]
-      - values
+      - inherit[]: [template, except]
+      - values[]
       - valuesPathPrefix
       - missingFileHandler
-      - secrets
-      - set: [name, value, values, file]
-      - setString: [name, value, values, file]
+      - secrets[]
+      - set[]: [name, value, values, file]
+      - setString[]: [name, value, values, file]
       - apiVersions
       - kubeVersion
       - kubeContext

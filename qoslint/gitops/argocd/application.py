@@ -18,7 +18,13 @@ from qoslint.gitops.objects import (
     apply_merge_patch,
     format_title,
 )
-from qoslint.gitops.repository import LocalRepository, ReferencedPath, ScanBudget, SourceRoots
+from qoslint.gitops.repository import (
+    LocalRepository,
+    ReferencedPath,
+    ScanBudget,
+    SourceRoots,
+    report_revision_mismatch,
+)
 from qoslint.render.records import ArgoCluster, ValuesLayer
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency, load_yaml
@@ -56,6 +62,8 @@ class Application(NamedTuple):
     data: Fields
     root: FieldPath = ()
     """The path of the Application's fields in `object`."""
+    is_exact: bool = True
+    """Whether Argo CD is known to use these fields, which a generator or plugin may not show."""
 
     @property
     def name(self) -> str:
@@ -112,9 +120,39 @@ class ApplicationSource(NamedTuple):
         """Raise UnresolvedTargetError, pointing at the field `path`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def build_missing_path(self, missing: str, message: str, *path: str | int) -> UnresolvedTarget:
+    def build_error(self, message: str, *path: str | int, is_certain: bool) -> UnresolvedTarget:
+        """Describe a mistake in the field `path`; see `GitOpsObject.build_error`."""
+        owner, is_certain = self.application.object, is_certain and self.application.is_exact
+        error = owner.build_error(message, *self.path, *path, is_certain=is_certain)
+        return error._replace(name=self.title)
+
+    def fail(self, message: str, *path: str | int, is_certain: bool = True) -> NoReturn:
+        """Raise UnresolvedTargetError with the result of `build_error`."""
+        raise UnresolvedTargetError(self.build_error(message, *path, is_certain=is_certain))
+
+    def build_missing_path(
+        self, missing: str, message: str, *path: str | int, is_certain: bool
+    ) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
-        return self.build_unresolved(message, *path)._replace(missing_paths=(missing,))
+        error = self.build_error(message, *path, is_certain=is_certain)
+        return error._replace(missing_paths=(missing,))
+
+    def check_revision(self, context: ArgoContext) -> Iterator[UnresolvedTarget]:
+        """Yield an unresolved target if the source is this repository at another revision."""
+        if self._is_local(context):
+            owner, path = self.application.object, (*self.path, "targetRevision")
+            revision = get_str(self.data, "targetRevision")
+            for item in report_revision_mismatch(owner, path, revision, context.repository):
+                yield item._replace(name=self.title)
+
+    def has_checked_files(self, context: ArgoContext) -> bool:
+        """Return whether the source is this repository at the checked revision."""
+        has_variable = "${" in get_str(self.data, "targetRevision")
+        return self._is_local(context) and not (has_variable or any(self.check_revision(context)))
+
+    def _is_local(self, context: ArgoContext) -> bool:
+        root = context.sources.find_root(get_str(self.data, "repoURL"))
+        return root == "" and not get_str(self.data, "chart")
 
     def expand_variables(self, value: str) -> str:
         """Expand Argo CD's build variables (reposerver/repository newEnv, os.Expand)."""
@@ -240,7 +278,7 @@ class MergedSource(NamedTuple):
 
 
 def apply_overrides(
-    source: ApplicationSource, directory: str, repository: LocalRepository
+    source: ApplicationSource, directory: str, context: ArgoContext
 ) -> MergedSource:
     """Merge the override files in `directory` into the source.
 
@@ -252,13 +290,14 @@ def apply_overrides(
     name = source.application.name
     for file_name in (".argocd-source.yaml", f".argocd-source-{name}.yaml"):
         path = join_under_root(directory, file_name)
-        content = None if path is None or "/" in file_name else repository.read(path)
+        content = None if path is None or "/" in file_name else context.repository.read(path)
         if path is None or content is None:
             continue
         try:
             data = load_yaml(content)
         except YamlError as error:
-            source.reject(f"'{path}' is not valid YAML: {error.message}", "path")
+            message = f"'{path}' is not valid YAML: {error.message}"
+            source.fail(message, "path", is_certain=source.has_checked_files(context))
         if isinstance(data, Mapping):
             files.append(OverrideFile(path, content, data))
             merged = apply_merge_patch(merged, data)

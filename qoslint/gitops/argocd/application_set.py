@@ -38,7 +38,7 @@ from qoslint.gitops.argocd.templates import ParsedTemplate, TemplateEvaluator, s
 from qoslint.gitops.destinations import add_destination
 from qoslint.gitops.globs import get_literal_prefix
 from qoslint.gitops.go_templates import gather
-from qoslint.gitops.known_fields import report_unknown_fields
+from qoslint.gitops.known_fields import check_fields
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, apply_merge_patch
 from qoslint.gitops.repository import (
     REMOTES_ADVICE,
@@ -93,6 +93,8 @@ class GeneratorOutput:
     applications: Sequence[GeneratedApplication]
     characters: int
     assumed: tuple[str, ...]
+    guessed: frozenset[str]
+    """See `GeneratorContext.guessed`."""
 
 
 def summarize_generator_gaps(
@@ -118,11 +120,11 @@ def summarize_generator_gaps(
         )
 
 
-def _check_fields(obj: GitOpsObject) -> Iterator[Notice]:
-    yield from report_unknown_fields(obj, obj.kind, obj.data.get("spec"), "spec")
+def _check_set_fields(obj: GitOpsObject) -> Iterator[TargetResolution]:
+    yield from check_fields(obj, obj.kind, obj.data.get("spec"), "spec")
     root = ("spec", "generators")
     for path, generator in walk_generators(get_field(obj.data, *root), root):
-        yield from report_unknown_fields(obj, "ApplicationSet generator", generator, *path)
+        yield from check_fields(obj, "ApplicationSet generator", generator, *path)
 
 
 class Expander:
@@ -147,7 +149,7 @@ class Expander:
         """
         numbers = range(len(as_list(get_field(obj.data, "spec", "generators"))))
         expansions = gather(lambda number: self._run_generator(obj, number, argo), numbers)
-        yield from _check_fields(obj)
+        yield from (add_destination(item, obj) for item in _check_set_fields(obj))
         for item in chain.from_iterable(expansions):
             if isinstance(item, Application):
                 yield from resolve_application(item, argo)
@@ -167,11 +169,15 @@ class Expander:
             strict,
             has_string_values(generator),
         )
-        context = GeneratorContext(argo, evaluator, spec, {}, set())
-        remote = None
+        context = GeneratorContext(argo, evaluator, spec, {}, set(), set())
+        remote, is_certain = None, False
         try:
             applications = self._list_applications(obj, number, generator, context)
-        except (TemplateError, LimitError) as error:
+        except TemplateError as error:
+            message = str(error)
+            is_exact = not context.assumed and _has_exact_parameters(obj, context)
+            is_certain = obj.is_certain(error, has_exact_parameters=is_exact)
+        except LimitError as error:
             message = str(error)
         except RemoteRepositoryError as error:
             remedy = format_remedy(error.source, REMOTES_ADVICE)
@@ -193,6 +199,8 @@ class Expander:
                 message = f"{obj.title}: {message} for the known clusters."
                 notice = Notice(message, *obj.locate(*path), kind=NoticeKind.ASSUMPTION)
                 return [notice, _build_gap(obj, ())]
+        if is_certain:
+            return [add_destination(obj.build_error(message, *path), obj)]
         if context.assumed:
             message = f"{message}. {_ASSUMED_CLUSTER}"
         unresolved = obj.build_unresolved(message, *path, remote=remote)
@@ -206,6 +214,7 @@ class Expander:
         if output := self._outputs.get(key):
             self._count_characters(output.characters)
             context.assumed.update(dict.fromkeys(output.assumed))
+            context.guessed.update(output.guessed)
         else:
             output = self._generate(generator, context)
             if "git" not in iter_scalars(generator):
@@ -213,8 +222,11 @@ class Expander:
         kinds = (get_generator_kind(item) for _, item in walk_generators([generator]))
         obj = obj._replace(is_fleet="clusters" in kinds and not argo.has_all_clusters)
         assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
+        is_exact = _has_exact_parameters(obj, context)
         return [
-            Application(assumed_owner if item.is_assumed else obj, item.data, _TEMPLATE_PATH)
+            Application(
+                assumed_owner if item.is_assumed else obj, item.data, _TEMPLATE_PATH, is_exact
+            )
             for item in output.applications
         ]
 
@@ -226,7 +238,12 @@ class Expander:
             lambda parameters: self._build_application(template, parameters, context),
             run_generator(generator, context),
         )
-        return GeneratorOutput(applications, self._characters - start, tuple(context.assumed))
+        return GeneratorOutput(
+            applications,
+            self._characters - start,
+            tuple(context.assumed),
+            frozenset(context.guessed),
+        )
 
     def _count_characters(self, count: int) -> None:
         self._characters += count
@@ -248,6 +265,15 @@ class Expander:
         if PLACEHOLDER_VALUE.search(text):
             data = as_mapping(_make_names_valid(data))
         return GeneratedApplication(data, _is_for_assumed_cluster(parameters, context))
+
+
+def _has_exact_parameters(obj: GitOpsObject, context: GeneratorContext) -> bool:
+    """Return whether the generators that have run read the same input as in Argo CD."""
+    repository = context.argo.repository
+    for revision in context.revisions:
+        if any(report_revision_mismatch(obj, (), revision, repository)):
+            return False
+    return not context.guessed
 
 
 def _build_gap(obj: GitOpsObject, assumed: Iterable[str]) -> GeneratorGap:
@@ -309,7 +335,8 @@ def _apply_template_patch(data: Fields, patch: str) -> Fields:
     try:
         change = load_yaml(patch)
     except YamlError as error:
-        raise TemplateError(f"templatePatch is not valid YAML: {error.message}") from error
+        message = f"templatePatch is not valid YAML: {error.message}"
+        raise TemplateError(message, is_certain=True) from error
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
         raise TemplateError("strategic merge directives in templatePatch are not supported")
     return apply_merge_patch(data, as_mapping(change))

@@ -103,6 +103,8 @@ class GeneratorContext(NamedTuple):
     """Collects the names of the clusters that were assumed because they are not in Git."""
     revisions: set[str]
     """Collects the revisions for which git generators read the working tree."""
+    guessed: set[str]
+    """Collects the kinds of generator that may produce other parameters in Argo CD."""
     siblings: tuple[ArgoCluster, ...] = ()
     """The clusters that the other generators of an enclosing merge name."""
     is_override: bool = False
@@ -114,6 +116,12 @@ class GeneratorContext(NamedTuple):
 def _run_clusters_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
     """Return the parameters of the selected clusters (generators/cluster.go)."""
     clusters = _select_clusters(parse_selector(options.get("selector")), context)
+    # Only the Secret of a cluster has all its labels and annotations.
+    lacks_secret = IN_CLUSTER in clusters or bool(context.argo.repository.argo_clusters)
+    if lacks_secret and any(
+        ".metadata" in text or "metadata." in text for text in iter_scalars(context.spec)
+    ):
+        context.guessed.add("clusters")
     parameter_sets = [_build_cluster_parameters(cluster, context) for cluster in clusters]
     parameter_sets = _add_values(parameter_sets, options, context)
     return [{"clusters": parameter_sets}] if is_true(options, "flatList") else parameter_sets
@@ -185,6 +193,7 @@ _PULL_REQUEST = {
 
 def _run_pull_request_generator(options: Fields, context: GeneratorContext) -> list[ParameterSet]:
     """Return placeholders for one pull request (generators/pull_request.go)."""
+    context.guessed.add("pullRequest")
     parameters: ParameterSet = dict(_PULL_REQUEST)
     if context.evaluator.go_template:
         # It has the labels that the provider's options select it by.
@@ -199,7 +208,9 @@ def _run_git_generator(options: Fields, context: GeneratorContext) -> list[Param
     root = context.argo.sources.find_root(url, source)
     if root is None:
         raise RemoteRepositoryError(redact_url(url), source)
-    if not root:
+    if root:  # A copy of another repository may be out of date.
+        context.guessed.add("git")
+    else:
         context.revisions.add(get_str(options, "revision"))
     if as_list(options.get("directories")):
         parameter_sets = [
@@ -259,23 +270,27 @@ def _match_directories(options: Fields, root: str, context: ArgoContext) -> Iter
             yield directory
 
 
-def _match_files(options: Fields, root: str, context: ArgoContext) -> list[str]:
+def _match_files(options: Fields, root: str, context: GeneratorContext) -> list[str]:
     """Return the matching files, relative to `root` (util/git LsFiles)."""
     pathspecs = _compile_patterns(options.get("files"), compile_pathspec)
     globs = _compile_patterns(
         options.get("files"), lambda pattern: compile_doublestar_glob(posixpath.normpath(pattern))
     )
-    files = [path.removeprefix(f"{root}/") for path in context.repository.list_files(root)]
-    context.budget.spend(len(files) * pathspecs.size)
+    repository = context.argo.repository
+    files = [path.removeprefix(f"{root}/") for path in repository.list_files(root)]
+    context.argo.budget.spend(len(files) * pathspecs.size)
     old, new = list(filter(pathspecs.matches, files)), list(filter(globs.matches, files))
     # The option is looked up last, because that reads every YAML file.
-    return new if new != old and context.repository.has_argocd_option(NEW_FILE_GLOBBING) else old
+    if new == old or repository.has_argocd_option(NEW_FILE_GLOBBING):
+        return new
+    context.guessed.add("git")  # The option may be set outside Git.
+    return old
 
 
 def _iter_file_parameters(
     options: Fields, root: str, context: GeneratorContext
 ) -> Iterator[ParameterSet]:
-    for path in _match_files(options, root, context.argo):
+    for path in _match_files(options, root, context):
         directory, file = posixpath.split(path)
         for entry in _read_parameter_file(posixpath.join(root, path), context.argo.repository):
             yield _build_path_parameters(directory or ".", file, entry, options, context)
@@ -289,7 +304,9 @@ def _read_parameter_file(path: str, repository: LocalRepository) -> Iterator[Fie
     entries = content if isinstance(content, list) else [content]
     for entry in entries:
         if not isinstance(entry, Mapping):
-            raise TemplateError(f"'{path}' must contain a mapping or a list of mappings")
+            raise TemplateError(
+                f"'{path}' must contain a mapping or a list of mappings", is_certain=True
+            )
         yield entry
 
 
@@ -323,7 +340,9 @@ def _load_generator_yaml(content: str, name: str) -> object:
     try:
         return load_yaml(content)
     except YamlError as error:
-        raise TemplateError(f"'{name}' is not valid YAML: {error.message}") from error
+        raise TemplateError(
+            f"'{name}' is not valid YAML: {error.message}", is_certain=True
+        ) from error
 
 
 MAX_PARAMETER_SETS = 5000
@@ -425,7 +444,7 @@ def _run_list_generator(options: Fields, context: GeneratorContext) -> list[Para
 
 def _parse_list_element(element: object, evaluator: TemplateEvaluator) -> ParameterSet:
     if not isinstance(element, Mapping):
-        raise TemplateError("each element of a list generator must be a mapping")
+        raise TemplateError("each element of a list generator must be a mapping", is_certain=True)
     if evaluator.go_template:
         return dict(element)
     parameters: ParameterSet = {}
@@ -436,7 +455,9 @@ def _parse_list_element(element: object, evaluator: TemplateEvaluator) -> Parame
             fields = {key: value}
         for name, item in fields.items():
             if not isinstance(item, str):
-                raise TemplateError(f"'{name}' in the list generator must be a string")
+                raise TemplateError(
+                    f"'{name}' in the list generator must be a string", is_certain=True
+                )
             parameters[name] = item
     return parameters
 
@@ -450,7 +471,7 @@ def _run_matrix_generator(
     """
     children = list(iter_mappings(options.get("generators")))
     if len(children) != 2:
-        raise TemplateError("a matrix generator needs exactly 2 generators")
+        raise TemplateError("a matrix generator needs exactly 2 generators", is_certain=True)
     first, second = children
     combine = merge_maps if context.evaluator.go_template else _combine_string_maps
     parameter_sets: list[ParameterSet] = []
@@ -475,7 +496,8 @@ def _combine_string_maps(second: ParameterSet, first: ParameterSet) -> Parameter
     combined = {key: _format_parameter(value) for key, value in first.items()}
     for key, value in second.items():
         if combined.setdefault(key, _format_parameter(value)) != _format_parameter(value):
-            raise TemplateError(f"the generators of a matrix set different values for '{key}'")
+            message = f"the generators of a matrix set different values for '{key}'"
+            raise TemplateError(message, is_certain=True)
     return dict(combined)
 
 
@@ -493,7 +515,8 @@ def _run_merge_generator(
     children = list(iter_mappings(options.get("generators")))
     keys = [key for key in as_list(options.get("mergeKeys")) if isinstance(key, str)]
     if len(children) < 2 or not keys:
-        raise TemplateError("a merge generator needs mergeKeys and at least 2 generators")
+        message = "a merge generator needs mergeKeys and at least 2 generators"
+        raise TemplateError(message, is_certain=True)
     base_generator, *override_generators = children
 
     # The overrides run first, because they may name clusters that are not otherwise in Git.
@@ -542,6 +565,7 @@ def _index_by_merge_keys(
     for parameters in parameter_sets:
         key = json.dumps([parameters.get(name) for name in keys], default=str)
         if key in by_key:
-            raise TemplateError(f"two parameter sets have the same merge keys ({', '.join(keys)})")
+            message = f"two parameter sets have the same merge keys ({', '.join(keys)})"
+            raise TemplateError(message, is_certain=True)
         by_key[key] = parameters
     return by_key

@@ -7,8 +7,8 @@
 3. Choose the tool, from the options of the source or else from the file names.
 4. Translate the options of that tool to a `ChartSpec`, `Overlay` or `DirectorySpec`.
 
-A step that cannot go on calls `source.reject`, which raises, and the source becomes an
-`UnresolvedTarget`.
+A step that cannot go on raises, and the source becomes an `UnresolvedTarget`. It calls
+`source.fail` if Argo CD would fail too, and `source.reject` if qoslint lacks something.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import contextlib
 import posixpath
 import re
 from collections.abc import Iterator, Mapping
-from itertools import islice
+from itertools import chain, islice
 from typing import NamedTuple
 
 from qoslint.core.fields import (
@@ -51,7 +51,7 @@ from qoslint.gitops.globs import (
     get_literal_prefix,
     has_wildcard,
 )
-from qoslint.gitops.known_fields import report_unknown_fields
+from qoslint.gitops.known_fields import check_fields
 from qoslint.gitops.objects import TargetResolution, UnresolvedTargetError, collect_layers
 from qoslint.gitops.repository import (
     PIPE_ADVICE,
@@ -61,7 +61,6 @@ from qoslint.gitops.repository import (
     find_patch_origins,
     find_vendored_chart,
     format_vendoring_advice,
-    report_revision_mismatch,
 )
 from qoslint.remote.references import (
     RemoteChart,
@@ -91,6 +90,10 @@ _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^
 """The prefix of a file that the helm-secrets plugin decrypts. A final `?` makes it optional."""
 _REF_NAME = re.compile(r"\$(?!ARGOCD_|KUBE_)[\w-]+")
 """The name of another source, as opposed to a variable of the build environment."""
+_UNKNOWN_VARIABLE = re.compile(r"\$(?!\{?ARGOCD_APP_|[a-z][\w-]*/)")
+"""A variable that the build environment or a script may set. The name of a source is none."""
+_UNSET_PARAMETER = re.compile(r"\{\{[^{}]*\}\}|<no value>")
+"""What an ApplicationSet leaves in place of a parameter that its generator lacks."""
 _MAX_LOCATED_PARAMETERS = 100
 _UNESCAPED_COMMA = re.compile(r"(?<!\\),")
 
@@ -114,9 +117,12 @@ def _build_chart_spec(
     files = _ValueFileResolver(source, directory, root, ref_sources, context)
     release = get_str(helm, "releaseName") or source.application.name
     version = get_str(helm, "kubeVersion").removeprefix("v")
-    if not context.repository.is_file(join_under_root(directory, "Chart.yaml") or ""):
+    if not context.repository.is_file(chart_file := posixpath.join(directory, "Chart.yaml")):
         message = f"directory '{directory or '.'}' has no Chart.yaml"
-        raise UnresolvedTargetError(source.build_missing_path(directory or ".", message, "path"))
+        is_certain = _is_certainly_missing(source, chart_file, context)
+        raise UnresolvedTargetError(
+            source.build_missing_path(directory or ".", message, "path", is_certain=is_certain)
+        )
     layers = (*collect_layers(files.iter_layers(helm)), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
     if is_mounted(directory):
@@ -137,28 +143,45 @@ def _build_chart_spec(
     )
 
 
+def _is_certainly_missing(source: ApplicationSource, path: str, context: ArgoContext) -> bool:
+    """Return whether Argo CD too finds no `path` in the repository of a source."""
+    if source.application.root:  # Generated fields are final, so a leftover tag is no placeholder.
+        path = _UNSET_PARAMETER.sub("-", path)
+    return source.has_checked_files(context) and context.repository.is_certainly_missing(path)
+
+
 def _add_available_layers(
     unresolved: UnresolvedTarget,
     source: ApplicationSource,
     ref_sources: Mapping[str, ApplicationSource],
     context: ArgoContext,
 ) -> UnresolvedTarget:
-    """Add the inline values and `$ref` values files of a chart that cannot be rendered."""
+    """Add the inline values and `$ref` values files of a chart that cannot be rendered.
+
+    A file that is certainly missing becomes the cause, because no chart renders without it.
+    """
     files = _ValueFileResolver(source, "", "", ref_sources, context)
     helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
-    missing = list(unresolved.missing_paths)
-    for name in iter_strings(helm.get("valueFiles")):
+    failures = [unresolved]
+    for number, name in enumerate(map(get_str, as_list(helm.get("valueFiles")))):
         reference = name.partition("/")[0]
         if _REF_NAME.fullmatch(reference) and reference not in ref_sources:
             if not is_true(helm, "ignoreMissingValueFiles"):
-                missing.append(name)
+                message = f"values file '{name}' needs a source with `ref: {reference[1:]}`"
+                path, is_certain = ("helm", "valueFiles", number), not _UNKNOWN_VARIABLE.match(name)
+                failures.append(
+                    source.build_missing_path(name, message, *path, is_certain=is_certain)
+                )
         elif name.startswith("$") and not has_wildcard(name):
+            only_this = {**helm, "valueFiles": [*[None] * number, name]}
             try:
-                layers += collect_layers(files.iter_layers({**helm, "valueFiles": [name]}))
+                layers += collect_layers(files.iter_layers(only_this))
             except UnresolvedTargetError as error:
-                missing += error.unresolved.missing_paths
+                failures.append(error.unresolved)
     layers += MergedSource(source.data, ()).iter_inline_layers(source)
-    return unresolved._replace(layers=tuple(layers), missing_paths=tuple(dict.fromkeys(missing)))
+    missing = dict.fromkeys(path for failure in failures for path in failure.missing_paths)
+    cause = max(failures, key=lambda failure: failure.is_certain)
+    return cause._replace(layers=tuple(layers), missing_paths=tuple(missing))
 
 
 def _get_destination_namespace(source: ApplicationSource) -> str:
@@ -251,13 +274,13 @@ class _ValueFileResolver:
                 matched = self._expand_glob(path)
                 if not matched and not ignore_missing:
                     message = f"no file matches the values file '{name}'"
-                    yield self._source.build_missing_path(path, message, *field_path)
+                    yield self._build_missing_file(name, path, message, field_path)
                 paths += [file for file in matched if file not in explicit]
             elif repository.read(path) is not None:
                 paths.append(path)
             elif not ignore_missing and not _is_optional_secret(name):
                 message = f"values file '{name}' ({path}) does not exist or cannot be read"
-                yield self._source.build_missing_path(path, message, *field_path)
+                yield self._build_missing_file(name, path, message, field_path)
         for path in dict.fromkeys(paths):
             yield ValuesLayer(path, mask_encrypted_values(repository.read(path) or ""))
 
@@ -276,9 +299,19 @@ class _ValueFileResolver:
             if content is None:
                 message = f"file '{path}' ({file}) does not exist"
                 raise UnresolvedTargetError(
-                    self._source.build_missing_path(file, message, *field_path)
+                    self._build_missing_file(path, file, message, field_path)
                 )
             yield HelmParameter(name, content, literal=True)
+
+    def _build_missing_file(
+        self, name: str, path: str, message: str, field_path: FieldPath
+    ) -> UnresolvedTarget:
+        """Describe the absence of `path`, which the source writes as `name`."""
+        reference, _, relative_path = _HELM_SECRETS.sub("", name, count=1).partition("/")
+        holder = self._ref_sources.get(reference)
+        is_certain = not _UNKNOWN_VARIABLE.search(relative_path if holder else name)
+        is_certain &= _is_certainly_missing(holder or self._source, path, self._context)
+        return self._source.build_missing_path(path, message, *field_path, is_certain=is_certain)
 
     def _iter_values_entries(self, helm: Fields) -> Iterator[_ValuesEntry]:
         for number, name in enumerate(as_list(helm.get("valueFiles"))):
@@ -330,7 +363,9 @@ class _ValueFileResolver:
         base = root if path.startswith("/") else directory
         joined = join_under_root(base, path)
         if joined is None or (root and not f"{joined}/".startswith(f"{root}/")):
-            self._source.reject(f"file '{name}' is outside its repository", *field_path)
+            is_certain = self._context.repository.has_url(get_str(self._source.data, "repoURL"))
+            message = f"file '{name}' is outside its repository"
+            self._source.fail(message, *field_path, is_certain=is_certain)
         return joined
 
 
@@ -508,8 +543,8 @@ def resolve_application(
 ) -> Iterator[TargetResolution]:
     """Yield a target for each source of the Application, or the reason it has none."""
     owner, spec = application.object, application.data.get("spec")
-    yield from report_unknown_fields(owner, "Application", spec, *application.root, "spec")
-    for resolution in _resolve_sources(application, context):
+    fields = check_fields(owner, "Application", spec, *application.root, "spec")
+    for resolution in chain(fields, _resolve_sources(application, context)):
         yield add_destination(resolution, application.object, application.data)
 
 
@@ -520,13 +555,13 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
         yield source.build_unresolved("neither spec.source nor spec.sources is set")
     ref_sources = get_ref_sources(application)
     for source in app_sources:
-        yield from _check_revision(source, context)
+        yield from source.check_revision(context)
         if get_str(source.data, "ref") and not (source.data.keys() & {"chart", "path"}):
             # This source only provides values files to the others.
             continue
         try:
             root, directory = _locate_source(source, context)
-            merged = apply_overrides(source, directory, context.repository)
+            merged = apply_overrides(source, directory, context)
             spec = _build_spec(source, merged, directory, root, ref_sources, context)
         except UnresolvedTargetError as error:
             yield _add_known_inputs(error.unresolved, source, ref_sources, context)
@@ -534,7 +569,7 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
             yield source.build_unresolved(str(error))
         else:
             for override in merged.files:
-                yield from report_unknown_fields(
+                yield from check_fields(
                     application.object, "ApplicationSource", override.data, *source.path
                 )
             yield _build_target(source, spec)
@@ -573,14 +608,6 @@ def _build_target(
     )
 
 
-def _check_revision(source: ApplicationSource, context: ArgoContext) -> Iterator[UnresolvedTarget]:
-    url, revision = get_str(source.data, "repoURL"), get_str(source.data, "targetRevision")
-    if context.sources.find_root(url) == "" and not get_str(source.data, "chart"):
-        owner, path = source.application.object, (*source.path, "targetRevision")
-        for item in report_revision_mismatch(owner, path, revision, context.repository):
-            yield item._replace(name=source.title)
-
-
 def _build_spec(
     source: ApplicationSource,
     merged: MergedSource,
@@ -600,6 +627,8 @@ def _build_spec(
         if tool == "kustomize":
             return Overlay(directory, load_restrictor_none=is_true(options, "unrestricted"))
         merged = MergedSource({tool: options}, ())
+        # The rest of the plugin's script may create the files that its command names.
+        source = source._replace(application=source.application._replace(is_exact=False))
     if tool == "helm":
         return _build_chart_spec(source, merged, directory, root, ref_sources, context)
     if tool == "kustomize":
@@ -667,10 +696,13 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
         source.reject(f"path '{path}' is empty or outside the repository", "path")
     directory = join_under_root(root, relative_path) or ""
     if not context.repository.is_directory(directory):
-        missing = source.build_missing_path(directory, f"directory '{path}' does not exist", "path")
-        is_exact = not (source.application.object.caveat or PLACEHOLDER_VALUE.search(path))
-        is_error = is_exact and context.repository.is_certainly_missing(url, directory)
-        raise UnresolvedTargetError(missing._replace(is_error=is_error))
+        # If the URL is only assumed to be this repository, a missing directory casts doubt on that.
+        is_certain = context.repository.has_url(url)
+        is_certain &= _is_certainly_missing(source, directory, context)
+        message = f"directory '{path}' does not exist"
+        raise UnresolvedTargetError(
+            source.build_missing_path(directory, message, "path", is_certain=is_certain)
+        )
     return directory
 
 
@@ -683,7 +715,7 @@ def _detect_tool(
     """
     declared = [tool for tool in _TOOLS if _has_options(get_field(merged.data, tool))]
     if len(declared) > 1:
-        source.reject(
+        source.fail(
             f"the source sets {' and '.join(declared)}, but Argo CD allows only one",
             declared[1],
         )

@@ -149,7 +149,9 @@ def _render_fast_template(template: str, parameters: Fields) -> str:
     while (start := template.find("{{", position)) >= 0:
         end = template.find("}}", start + 2)
         if end < 0:
-            raise TemplateError("a template has no closing '}}'")
+            raise TemplateError(
+                "a template has no closing '}}'", is_certain=True, is_syntax_error=True
+            )
         name = template[start + 2 : end].strip()
         value = parameters.get(name) if name else None
         tag = template[start : end + 2]

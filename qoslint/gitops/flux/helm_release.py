@@ -30,7 +30,7 @@ from qoslint.core.fields import (
     iter_strings,
 )
 from qoslint.core.findings import Notice
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.flux import artifacts
 from qoslint.gitops.flux.ignore import find_ignore_rules
 from qoslint.gitops.flux.kustomization import translate_common_metadata
@@ -43,6 +43,8 @@ from qoslint.gitops.flux.references import (
     find_source,
     find_source_url,
     find_version_field,
+    has_checked_files,
+    is_missing_directory,
     parse_source_ref,
 )
 from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError, collect_layers
@@ -132,9 +134,7 @@ def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: i
         return as_mapping(load_yaml(text))
     except YamlError as error:
         message = f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}"
-        invalid = obj.build_unresolved(message, "spec", "valuesFrom", number)
-        is_exact = not (obj.caveat or "${" in text or UNKNOWN_VALUE in text)
-        raise UnresolvedTargetError(invalid._replace(is_error=is_exact)) from error
+        obj.fail(message, "spec", "valuesFrom", number, is_certain="${" not in text)
 
 
 def _build_parameter(target_path: str, value: str, literal: bool) -> HelmParameter:
@@ -269,7 +269,7 @@ def _get_available_layers(obj: GitOpsObject, context: FluxContext) -> tuple[Valu
     try:
         return _collect_release_values(obj, context).layers
     except UnresolvedTargetError as error:
-        if error.unresolved.is_error:
+        if error.unresolved.is_certain:
             raise
         return ()
 
@@ -392,9 +392,12 @@ def _resolve_chart_directory(
     directory = artifacts.resolve_source_path(
         chart_ref.source, chart_ref.chart, obj, context, *field_path
     )
-    if not context.repository.is_file(f"{directory}/Chart.yaml" if directory else "Chart.yaml"):
+    if not context.repository.is_file(chart_file := secure_join(directory, "Chart.yaml")):
         message = f"directory '{chart_ref.chart}' has no Chart.yaml"
-        raise UnresolvedTargetError(obj.build_missing_path(directory, message, *field_path))
+        is_certain = is_missing_directory(chart_ref.source, chart_file, chart_ref.owner, context)
+        raise UnresolvedTargetError(
+            obj.build_missing_path(directory, message, *field_path, is_certain=is_certain)
+        )
     rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
     templates = context.repository.list_files(secure_join(directory, "templates"))
     context.budget.spend(len(templates))
@@ -419,7 +422,18 @@ def _iter_values_files(
         if content is not None:
             yield ValuesLayer(path, content)
         elif not chart_ref.ignore_missing_files:
-            yield obj.build_missing_path(path, f"values file '{file}' does not exist", *field_path)
+            is_certain = has_checked_files(chart_ref.source, chart_ref.owner, context)
+            is_certain &= context.repository.is_certainly_missing(path)
+            message = f"values file '{file}' does not exist"
+            entry = _locate_values_file(file, obj, field_path)
+            yield obj.build_missing_path(path, message, *entry, is_certain=is_certain)
+
+
+def _locate_values_file(file: str, obj: GitOpsObject, chart_field: FieldPath) -> FieldPath:
+    """Return the path of a `valuesFiles` entry, or `chart_field` if another object has it."""
+    path = (*chart_field[:-1], "valuesFiles")
+    files = as_list(get_at_path(obj.data, path))
+    return (*path, files.index(file)) if file in files else chart_field
 
 
 def _resolve_registry_chart(

@@ -1,9 +1,11 @@
-"""The files that Flux leaves out of a source artifact (fluxcd/pkg sourceignore)."""
+"""The files that Flux leaves out of a source artifact (fluxcd/pkg sourceignore), or Git ignores."""
 
 from __future__ import annotations
 
 import posixpath
 from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
 from typing import NamedTuple
 
 from qoslint.core.fields import get_field, get_str, iter_strings
@@ -16,6 +18,7 @@ from qoslint.gitops.flux.references import (
 )
 from qoslint.gitops.globs import compile_doublestar_glob
 from qoslint.gitops.objects import GitOpsObject
+from qoslint.gitops.repository import LimitError, ReadText
 from qoslint.source.paths import secure_join
 from qoslint.source.remote import split_mount
 
@@ -25,6 +28,8 @@ _DEFAULT_NAMES = frozenset(
     | {".goreleaser.yml", ".sops.yaml", ".flux.yaml"}
 )
 """The default exclusions that can match a YAML file."""
+_MAX_GITIGNORE_DEPTH = 16
+_MAX_GITIGNORE_PATTERNS = 250
 
 
 class IgnoreRules(NamedTuple):
@@ -76,6 +81,19 @@ def find_ignore_rules(
         get_str(spec, "ignore"),
         tuple(map(secure_join, iter_strings(get_field(spec, "sparseCheckout")))),
     )
+
+
+def is_git_ignored(path: str, read: ReadText) -> bool:
+    """Return whether the `.gitignore` files match a path, which may be a file or a directory."""
+    names, is_ignored = path.split("/"), False
+    for depth in range(min(len(names), _MAX_GITIGNORE_DEPTH)):
+        text = read("/".join((*names[:depth], ".gitignore"))) or ""
+        for glob, ignores in islice(_parse_patterns(text), _MAX_GITIGNORE_PATTERNS):
+            # The pattern of a directory matches only what is in it.
+            with suppress(LimitError):
+                if compile_doublestar_glob(glob)("/".join((*names[depth:], "file"))):
+                    is_ignored = ignores
+    return is_ignored
 
 
 def _parse_patterns(text: str) -> Iterator[tuple[str, bool]]:

@@ -25,6 +25,8 @@ from qoslint.gitops.flux.references import (
     find_data_object,
     find_source,
     find_version_field,
+    has_checked_files,
+    is_missing_directory,
     parse_source_ref,
 )
 from qoslint.gitops.flux.substitution import is_variable_name
@@ -97,18 +99,13 @@ def resolve_kustomization(
     if "${" in path:
         obj.reject(f"path '{path}' contains a variable that is not in Git", "spec", "path")
     source = find_source(source_ref, obj, context.objects)
-    # Other artifacts may contain generated files, and a suspended object is not built.
-    is_git = source is not None and source.kind == "GitRepository"
-    is_exact = is_git and not (obj.caveat or spec.get("suspend"))
+    is_exact = source is not None and has_checked_files(source_ref, obj, context)
     if not context.repository.is_directory(directory):
-        missing = obj.build_missing_path(
-            directory, f"directory '{path}' does not exist", "spec", "path"
+        is_certain = is_missing_directory(source_ref, directory, obj, context)
+        message = f"directory '{path}' does not exist"
+        raise UnresolvedTargetError(
+            obj.build_missing_path(directory, message, "spec", "path", is_certain=is_certain)
         )
-        if source and is_exact:
-            url = get_str(source.data, "spec", "url")
-            is_error = context.repository.is_certainly_missing(url, directory)
-            missing = missing._replace(is_error=is_error)
-        raise UnresolvedTargetError(missing)
     variables = _collect_variables(obj, spec, context)
     for reference in variables.missing:
         yield Notice(
@@ -125,8 +122,7 @@ def resolve_kustomization(
             is_own = any(
                 file == posixpath.join(directory, name) for name in KUSTOMIZATION_FILE_NAMES
             )
-            ignored = obj.build_unresolved(message, "spec", "path")
-            raise UnresolvedTargetError(ignored._replace(is_error=is_exact and not is_own))
+            obj.fail(message, "spec", "path", is_certain=is_exact and not is_own)
     if source and get_field(source.data, "spec", "include"):
         obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
     origins = find_patch_origins(obj, ("spec",), context.repository)
@@ -222,7 +218,7 @@ def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) ->
     for name in variables:
         if not is_variable_name(name):
             message = f"Flux rejects the postBuild variable name '{name}'"
-            obj.reject(message, "spec", "postBuild")
+            obj.fail(message, "spec", "postBuild", is_certain="${" not in name)
     always = get_str(post_build, "substituteStrategy") == "Always"
     if not variables and not always and not missing:
         return PostBuildVariables(None)

@@ -141,6 +141,34 @@ def check_source_revision(
             yield from report_revision_mismatch(source, ("spec", "ref"), name, context.repository)
 
 
+def has_checked_files(source_ref: FluxSourceRef, owner: GitOpsObject, context: FluxContext) -> bool:
+    """Return whether a source has only the files of this repository, at the checked revision."""
+    # Other kinds of artifact may contain generated files.
+    url = find_source_url(source_ref, owner, context.objects)
+    if source_ref.kind != "GitRepository" or context.sources.find_root(url) != "":
+        return False
+    source = find_source(source_ref, owner, context.objects)
+    spec = get_field(source and source.data, "spec")
+    if get_field(spec, "include") or "${" in str(get_field(spec, "ref")):
+        return False
+    return not any(check_source_revision(source, context))
+
+
+def is_missing_directory(
+    source_ref: FluxSourceRef, path: str, owner: GitOpsObject, context: FluxContext
+) -> bool:
+    """Return whether Flux too finds no `path`, which decides what is deployed.
+
+    If the source is only assumed to be this repository, the missing path casts doubt on that.
+    """
+    repository = context.repository
+    return (
+        repository.has_url(find_source_url(source_ref, owner, context.objects))
+        and has_checked_files(source_ref, owner, context)
+        and repository.is_certainly_missing(path)
+    )
+
+
 class DataObject(NamedTuple):
     """A ConfigMap or Secret with its decoded entries."""
 

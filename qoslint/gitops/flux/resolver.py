@@ -18,7 +18,7 @@ from qoslint.gitops.flux.references import (
 )
 from qoslint.gitops.flux.resource_set import OPERATOR_GROUP, PROVIDER_KIND, resolve_resource_set
 from qoslint.gitops.handles import ObjectHandle
-from qoslint.gitops.known_fields import report_unknown_fields
+from qoslint.gitops.known_fields import check_fields
 from qoslint.gitops.objects import (
     GitOpsObject,
     TargetResolution,
@@ -119,7 +119,8 @@ def _resolve_object(
 ) -> Iterator[TargetResolution]:
     obj = handle.load()
     if obj.group.endswith(_GROUP_SUFFIXES):
-        yield from report_unknown_fields(obj, obj.kind, obj.data.get("spec"), "spec")
+        for item in check_fields(obj, obj.kind, obj.data.get("spec"), "spec"):
+            yield add_destination(item, obj)
     try:
         for resolution in _iter_resolutions(obj, providers, context):
             yield add_destination(resolution, obj)

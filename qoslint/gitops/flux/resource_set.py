@@ -70,7 +70,12 @@ def resolve_resource_set(
                     )
                     context.budget.spend(len(manifest.text))
                     manifests.setdefault((item.group, item.title), manifest)
-    except (TemplateError, LimitError) as error:
+    except TemplateError as error:
+        # A provider adds fields that are not in Git.
+        is_exact = not get_field(obj.data, "spec", "inputsFrom")
+        is_certain = obj.is_certain(error, has_exact_parameters=is_exact)
+        return obj.build_error(str(error), "spec", is_certain=is_certain)
+    except LimitError as error:
         return obj.build_unresolved(str(error), "spec")
     except YamlError as error:
         return obj.build_unresolved(f"a template produces invalid YAML: {error.message}", "spec")

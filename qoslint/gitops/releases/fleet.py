@@ -12,6 +12,7 @@ from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.gitops.releases.release import (
     COMMAND_ADVICE,
     Release,
+    describe_syntax_error,
     get_child,
     label_targets,
     parse_remote_chart,
@@ -40,7 +41,7 @@ def resolve_bundle(file: str, repository: LocalRepository) -> Iterator[TargetRes
         return  # Other tools use the file name too.
     document = next(parse_documents(Source(file, file, text)), None)
     if isinstance(document, InvalidDocument):
-        yield UnresolvedTarget(f"Fleet {name}", file, document.span.start.line, document.message)
+        yield describe_syntax_error(f"Fleet {name}", document)
     if isinstance(document, Document):
         for variant, options in _iter_variants(
             GitOpsObject(document, as_mapping(document.data), ())
@@ -100,7 +101,9 @@ def _resolve_options(
         owner.reject("kustomize.dir has no kustomization.yaml", "kustomize", "dir")
     if chart is None:
         if name := _get_text(options, "helm", "chart"):
-            owner.reject(f"directory '{name}' has no Chart.yaml", "helm", "chart")
+            is_certain = repository.is_certainly_missing(resolve_path(owner, name) or "")
+            message = f"directory '{name}' has no Chart.yaml"
+            owner.fail(message, "helm", "chart", is_certain=is_certain)
         if _get_option(options, "yaml", "overlays"):
             owner.reject(f"yaml.overlays is not supported; {COMMAND_ADVICE}", "yaml")
         if overlay is not None:

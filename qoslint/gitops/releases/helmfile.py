@@ -28,7 +28,7 @@ from qoslint.core.fields import (
 from qoslint.core.findings import Notice
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
-from qoslint.gitops.known_fields import report_unknown_fields
+from qoslint.gitops.known_fields import check_fields
 from qoslint.gitops.objects import (
     GitOpsObject,
     TargetResolution,
@@ -53,6 +53,7 @@ from qoslint.gitops.releases.release import (
     COMMAND_ADVICE,
     Release,
     build_parameter,
+    describe_syntax_error,
     format_scalar,
     get_child,
     label_targets,
@@ -66,7 +67,7 @@ from qoslint.remote.references import RemoteChart
 from qoslint.render.records import HelmParameter, ValuesLayer
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import UnresolvedTarget
-from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.document import Document, InvalidDocument, Source, parse_documents
 from qoslint.source.paths import join_path
 
 _TEMPLATE = re.compile(r"^[ \t]*+(?!#).*\{\{", re.MULTILINE)
@@ -76,6 +77,7 @@ _FILE_REFERENCE = re.compile(r"(?<![\w./*-])[\w./*-]+\.(?:ya?ml|gotmpl)\b")
 _NEEDS_PROGRAM = re.compile(r"\.gotmpl|(?:condition|Template|helmfiles):")
 _EXEC_ADVICE = "pass --allow-exec to run helmfile"
 _MAX_PARTS = 100
+_PARAMETER_FIELDS = ("set", "setString")
 _EVALUATED_FIELDS = (
     *("condition", "conditionTemplate", "installedTemplate", "setTemplate", "valuesTemplate"),
 )
@@ -98,7 +100,7 @@ class HelmfileResolver:
         self._repository = repository
         self._budget = ScanBudget()
         self.resolved_files: set[str] = set()
-        """The helmfiles whose releases were all yielded."""
+        """The helmfiles whose releases were all yielded, or whose syntax error was."""
         self.templated_charts: set[str] = set()
         """The chart directories of the other helmfiles, whose values are unknown."""
 
@@ -110,8 +112,8 @@ class HelmfileResolver:
             if file in seen or file in self.resolved_files:
                 continue
             seen.add(file)
-            text, parts = self._repository.read(file) or "", self._read_parts(file)
             try:
+                text, parts = self._repository.read(file) or "", self._read_parts(file)
                 if self._program and (parts is None or _NEEDS_PROGRAM.search(text)):
                     yield from self._resolve_with_program(file, self._program)
                 elif parts is None:
@@ -120,6 +122,10 @@ class HelmfileResolver:
                     yield from self._resolve_plain(file, parts, pending)
             except LimitError as error:
                 yield UnresolvedTarget(f"helmfile {file}", file, 1, str(error))
+            except UnresolvedTargetError as error:
+                self._claim_charts(file)
+                self.resolved_files.add(file)
+                yield error.unresolved._replace(name=f"helmfile {file}")
             # A helmfile with the usual name gets the notice about other tools instead.
             if file not in self.resolved_files and not HELMFILE.search(file):
                 message = f"it is templated, invalid or has selectors; {_EXEC_ADVICE}"
@@ -158,7 +164,7 @@ class HelmfileResolver:
         owners = {key: part for part in parts for key in part.data}
         settings = {key: part.data[key] for key, part in owners.items()}
         for part in parts:
-            yield from _check_fields(part)
+            yield from _check_settings(part)
         for item in as_list(settings.get("helmfiles")):
             included = self._glob(file, get_str(item) or get_str(item, "path"))
             if included and not get_field(item, "selectors"):
@@ -205,7 +211,7 @@ class HelmfileResolver:
 
     def _resolve_built(self, built: BuiltHelmfile, variant: str) -> Iterator[TargetResolution]:
         text = self._repository.read(built.file) or ""
-        yield from _check_fields(_build_evaluated_entry(built.settings, built.file, text))
+        yield from _check_settings(_build_evaluated_entry(built.settings, built.file, text))
         for index, release in enumerate(map(as_mapping, as_list(built.settings.get("releases")))):
             condition = get_str(release, "condition")
             if condition and not is_true(built.settings, "renderedvalues", *condition.split(".")):
@@ -217,12 +223,18 @@ class HelmfileResolver:
             )
 
     def _read_parts(self, file: str, *, is_base: bool = False) -> list[GitOpsObject] | None:
-        """Return the documents, each after its `bases`, or None if only helmfile can read them."""
+        """Return the documents, each after its `bases`, or None if only helmfile can read them.
+
+        Raises:
+            UnresolvedTargetError: A file has no template syntax, and does not parse.
+        """
         text = self._repository.read(file)
         if text is None or _TEMPLATE.search(text):
             return None
         parts: list[GitOpsObject] = []
         for document in parse_documents(Source(file, file, text)):
+            if isinstance(document, InvalidDocument):
+                raise UnresolvedTargetError(describe_syntax_error(file, document))
             if not isinstance(document, Document):
                 return None
             part = GitOpsObject(document, as_mapping(document.data), ())
@@ -265,7 +277,7 @@ class HelmfileResolver:
         namespace = get_str(settings, "namespace") or get_str(entry.data, "namespace") or "default"
         chart = self._find_chart(entry, settings)
         fields = {**settings, **defaults, **entry.data}
-        layers = self._iter_layers(parts, embedded)
+        layers = self._iter_layers(parts, fields, embedded)
         yield from label_targets(
             self._resolve_release(parts, fields, namespace, chart, layers),
             "helmfile",
@@ -310,8 +322,10 @@ class HelmfileResolver:
         for field in filter(fields.get, _REWRITING_FIELDS):
             entry.reject(f"{field} is not supported; {COMMAND_ADVICE}", field)
         if chart is None:
-            message = f"'{get_str(fields, 'chart')}' is not a chart directory in the repository"
-            entry.reject(message, "chart")
+            name = get_str(fields, "chart")
+            is_certain = name.startswith(".") and self._is_certainly_missing(name, entry, fields)
+            message = f"'{name}' is not a chart directory in the repository"
+            entry.fail(message, "chart", is_certain=is_certain)
         release = Release(
             get_str(fields, "name"),
             namespace,
@@ -328,13 +342,18 @@ class HelmfileResolver:
         )
         title = f"helmfile release {namespace}/{release.name}"
         for part in parts:
-            yield from report_unknown_fields(part, "helmfile release", part.data, title=title)
+            yield from check_fields(part, "helmfile release", part.data, title=title)
+        for field in _PARAMETER_FIELDS:
+            for part, index, item in iter_items(parts, field):
+                if not get_str(item, "name"):  # helmfile passes it on, and Helm accepts it.
+                    message = f"{title}: this `{field}` entry has no name, so it has no effect."
+                    yield Notice(message, *part.locate(field, index))
         yield from resolve_release(entry, ("chart",), release, self._repository)
 
     def _iter_layers(
-        self, parts: Sequence[GitOpsObject], embedded: Sequence[object] | None
+        self, parts: Sequence[GitOpsObject], fields: Fields, embedded: Sequence[object] | None
     ) -> Iterator[ValuesLayer | UnresolvedTarget]:
-        """Yield a release's values.
+        """Yield a release's values. `fields` includes what it gets from the helmfile.
 
         If helmfile evaluated them, `embedded` has the content of each item that exists, in order.
         """
@@ -350,10 +369,14 @@ class HelmfileResolver:
 
             file = self._find_values_file(entry, item, index)
             if file is None:
-                if get_str(entry.data, "missingFileHandler") in ("", "Error"):
-                    path = resolve_path(entry, item) or item
+                if get_str(fields, "missingFileHandler") in ("", "Error"):
+                    name = get_str(entry.data, "valuesPathPrefix") + item
+                    path = resolve_path(entry, name) or name
                     message = f"values file '{item}' is not in the repository"
-                    yield entry.build_missing_path(path, message, "values", index)
+                    is_certain = self._is_certainly_missing(name, entry, fields)
+                    yield part.build_missing_path(
+                        path, message, "values", index, is_certain=is_certain
+                    )
                 continue
             text, content = self._repository.read(file), next(contents, None)
             if text is not None and not (file.endswith(".gotmpl") and "{{" in text):
@@ -367,17 +390,24 @@ class HelmfileResolver:
                 message = f"values file '{file}' is not plain YAML; {advice}"
                 yield part.build_unresolved(message, "values", index)
 
+    def _is_certainly_missing(self, name: str, entry: GitOpsObject, fields: Fields) -> bool:
+        path = resolve_path(entry, name)
+        # A hook may create the path.
+        return bool(
+            path and not fields.get("hooks") and self._repository.is_certainly_missing(path)
+        )
+
     def _find_values_file(self, entry: GitOpsObject, name: str, index: int) -> str | None:
         """Return the file that an item of `values` names, or None if it is missing."""
         files = self._glob(entry.file, get_str(entry.data, "valuesPathPrefix") + name)
         if len(files) > 1:
             message = f"'{name}' matches several files, which helmfile rejects"
-            entry.reject(message, "values", index)
+            entry.fail(message, "values", index)
         return files[0] if files else None
 
     def _iter_parameters(self, parts: Sequence[GitOpsObject]) -> Iterator[HelmParameter]:
         entry = parts[-1]  # Paths are relative to its file, even in a template of a base.
-        for field in ("set", "setString"):
+        for field in _PARAMETER_FIELDS:
             for part, index, item in iter_items(parts, field):
                 value, file = format_scalar(get_field(item, "value")), get_str(item, "file")
                 value = _SECRET_REFERENCE.sub(UNKNOWN_VALUE, value)
@@ -386,7 +416,7 @@ class HelmfileResolver:
                     value = collect_layers([content])[0].text
                 elif values := as_list(get_field(item, "values")):
                     value = "{" + ",".join(map(format_scalar, values)) + "}"
-                if value:
+                if value and get_str(item, "name"):
                     parameter = build_parameter(
                         part, get_str(item, "name"), value, field, index, "value"
                     )
@@ -400,13 +430,11 @@ def _add_exec_option(item: TargetResolution) -> TargetResolution:
     return item._replace(message=item.message.replace("`qoslint fetch`", EXEC_FETCH_COMMAND))
 
 
-def _check_fields(part: GitOpsObject) -> Iterator[Notice]:
-    """Report the unknown fields of a helmfile, apart from those of its releases."""
-    yield from report_unknown_fields(part, "helmfile", part.data, title=f"helmfile {part.file}")
+def _check_settings(part: GitOpsObject) -> Iterator[TargetResolution]:
+    """Report the unknown and malformed fields of a helmfile, apart from those of its releases."""
+    yield from check_fields(part, "helmfile", part.data, title=f"helmfile {part.file}")
     defaults, title = part.data.get("helmDefaults"), f"helmDefaults of {part.file}"
-    yield from report_unknown_fields(
-        part, "helmfile release", defaults, "helmDefaults", title=title
-    )
+    yield from check_fields(part, "helmfile release", defaults, "helmDefaults", title=title)
 
 
 def _build_evaluated_entry(release: Fields, file: str, template: str) -> GitOpsObject:

@@ -38,7 +38,7 @@ def list_inherited_parts(
         name = get_str(reference, "template")
         template = get_child(owners.get("templates", entry), "templates", name)
         if not template.data or len(parts) > _MAX_PARTS:
-            entry.reject(f"template '{name}' does not exist or inherits itself", "inherit")
+            entry.fail(f"template '{name}' does not exist or inherits itself", "inherit")
         omitted = omitted.union(iter_strings(get_field(reference, "except")))
         fields = {key: value for key, value in template.data.items() if key not in omitted}
         parts.append(template._replace(data=fields))

@@ -17,9 +17,11 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.remote.references import RemoteChart, build_chart_source
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import UnresolvedTarget
+from qoslint.source.document import InvalidDocument
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import is_mounted
 
@@ -59,8 +61,16 @@ def read_values_file(
     path = resolve_path(owner, name)
     if path is None or (text := repository.read(path)) is None:
         message = f"values file '{name}' is not in the repository"
-        return owner.build_missing_path(path or name, message, *field)
+        is_certain = path is not None and repository.is_certainly_missing(path)
+        return owner.build_missing_path(path or name, message, *field, is_certain=is_certain)
     return ValuesLayer(path, text)
+
+
+def describe_syntax_error(name: str, document: InvalidDocument) -> UnresolvedTarget:
+    """Describe a helmfile or `fleet.yaml` that does not parse. A template need not."""
+    kind = UnreadReason.UNSUPPORTED if document.reason else UnreadReason.RENDER_FAILED
+    file, line = document.source.path, document.span.start.line
+    return UnresolvedTarget(name, file, line, document.message, failure_kind=kind)
 
 
 def format_scalar(value: object) -> str:

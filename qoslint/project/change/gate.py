@@ -116,12 +116,21 @@ def _select_findings(
     """Keep the findings that the change touches, and those that the base revision lacks."""
     groups = run.baseline_match.new  # One for each finding.
     touched = [is_touched(group, compared) for group in groups]
-    # A touched finding is reported either way, so its rule need not run at the base.
-    codes = {item.rule for item, is_kept in zip(findings, touched, strict=True) if not is_kept}
+    guessed = [any(violation.is_guessed for violation in group) for group in groups]
+    # Any other touched finding is reported as it is, so its rule need not run at the base.
+    codes = {
+        item.rule
+        for item, is_kept, is_guessed in zip(findings, touched, guessed, strict=True)
+        if is_guessed or not is_kept
+    }
     new = list_new_groups(groups, _run_rules_at_base(compared.base, codes), compared)
-    return tuple(
-        item for item, *reasons in zip(findings, touched, new, strict=True) if any(reasons)
-    )
+    selected = []
+    for item, is_kept, is_guessed, is_new in zip(findings, touched, guessed, new, strict=True):
+        if is_new and is_guessed:  # The guess excuses only what was already there.
+            selected.append(replace(item, severity=Severity.ERROR))
+        elif is_new or is_kept:
+            selected.append(item)
+    return tuple(selected)
 
 
 def _run_rules_at_base(base: ProjectState, codes: Collection[str]) -> ViolationGroups:
@@ -150,7 +159,10 @@ def _drop_change_rules(report: Report, run: RuleRun) -> Report:
 
 
 def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tuple[Finding, ...]:
-    """Drop the warnings and notes about a field for which a rule about changes has an error."""
+    """Drop the warnings and notes about a field for which a rule about changes has an error.
+
+    So is the failure of a target that lacks a path, if that rule tells what became of the path.
+    """
     failing = {
         (key.object, key.field)
         for finding in findings
@@ -160,7 +172,7 @@ def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tup
     return tuple(
         finding
         for finding in findings
-        if finding.severity is Severity.ERROR
+        if (finding.severity is Severity.ERROR and (finding.field or finding.rule in codes))
         or not failing.issuperset((key.object, key.field) for key in finding.occurrences)
     )
 

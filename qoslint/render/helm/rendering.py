@@ -81,16 +81,19 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
     summary = cause if len(cause) <= _MAX_MESSAGE_LENGTH else f"{cause[:_MAX_MESSAGE_LENGTH]}..."
     message = f"chart {prepared.tree.name}: {summary}"
     if "parse error at (" in text:
-        message = f"syntax error in {message}"
+        return RenderError(f"syntax error in {message}", file, line, cacheable=cacheable)
     if "execution error at" in text and (absent := find_absent_apis(preceding, prepared.chart)):
-        error = MissingApiError(message, file, line, cacheable=cacheable)
+        error = MissingApiError(message, file, line, cacheable=cacheable, depends_on_values=True)
         error.apis = tuple(absent)
         return error
     if placeholders := _find_placeholders(prepared, text, FileLine(file, line)):
-        missing = MissingValueError(message, file, line, cacheable=cacheable)
+        missing = MissingValueError(
+            message, file, line, cacheable=cacheable, depends_on_values=True
+        )
         missing.placeholders = placeholders
         return missing
-    return RenderError(message, file, line, cacheable=cacheable)
+    has_read_values = text.startswith(_SCHEMA_ERROR_PREFIX) or bool(_ERROR_CAUSE.match(text))
+    return RenderError(message, file, line, cacheable=cacheable, depends_on_values=has_read_values)
 
 
 def _find_placeholders(
@@ -297,7 +300,10 @@ def _find_missing_image(
     if file is None:
         return None
     error = MissingValueError(
-        f"chart {prepared.tree.name}: {EMPTY_IMAGE_ERROR}", file, cacheable=True
+        f"chart {prepared.tree.name}: {EMPTY_IMAGE_ERROR}",
+        file,
+        cacheable=True,
+        depends_on_values=True,
     )
     error.placeholders = _find_placeholders(prepared, EMPTY_IMAGE_ERROR, FileLine(file, 1))
     return error if error.placeholders else None

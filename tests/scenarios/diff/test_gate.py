@@ -390,7 +390,7 @@ def test_invalid_yaml_may_be_due_to_a_subchart_that_was_not_fetched(history):
 def test_values_of_an_incomplete_release_are_not_judged(history):
     values = {"a.yaml": "resources: {limits: {memory: 'ref+vault://a#/b'}}", "web/size.yaml": ""}
     history.commit({**CHART, **values, "helmfile.yaml": HELMFILE % "a.yaml, absent.yaml"})
-    assert not list_errors(history)
+    assert [item["rule"] for item in list_errors(history)] == ["QOS901"]
 
 
 @pytest.mark.parametrize(

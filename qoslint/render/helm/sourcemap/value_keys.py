@@ -95,11 +95,11 @@ def parse_parameter_path(name: str) -> FieldPath:
         return ("",)
     path: FieldPath = ()
     value: object = values
-    while isinstance(value, dict | list):
+    while value and isinstance(value, dict | list):
         last = len(value) - 1
         step, value = next(iter(value.items())) if isinstance(value, dict) else (last, value[last])
         path = (*path, step)
-    return path
+    return path or ("",)
 
 
 def _search_chart_defaults(

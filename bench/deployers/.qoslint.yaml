@@ -1,0 +1,2 @@
+remotes:
+  https://charts.example/web: charts/web

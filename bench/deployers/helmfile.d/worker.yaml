@@ -1,0 +1,6 @@
+releases:
+  - name: worker
+    chart: ../charts/web
+    valuesPathPrefix: ../charts/web/
+    values:
+      - values-prod.yaml

@@ -1,0 +1,4 @@
+# A rejection makes qoslint trace each release to its values.
+resources:
+  requests:
+    memory: 2Gi

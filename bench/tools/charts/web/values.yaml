@@ -1,0 +1,5 @@
+resources:
+  requests:
+    memory: 128Mi
+  limits:
+    memory: 256Mi

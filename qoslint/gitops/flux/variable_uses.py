@@ -1,0 +1,77 @@
+"""The Flux variables that quantities and classes use, and whether Flux supplies them.
+
+Flux replaces an unset variable with nothing, and without `postBuild` it replaces none:
+
+    memory: ${SIZE}         with SIZE=1Gi    memory: 1Gi
+                            with others      memory:
+                            with none        memory: ${SIZE}
+
+So the uses are searched in the text before substitution.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from qoslint.core.fields import as_mapping
+from qoslint.core.span import FieldPath
+from qoslint.gitops.flux.substitution import is_substitution_disabled
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import parse_if_text
+
+_EXPRESSION = re.compile(r"(?<!\$)\$\{(?P<name>\w++)(?P<default>=|:[-=?+])?[^}\n]{0,999}\}")
+_RESOURCE_LISTS = frozenset(
+    {
+        "default",
+        "defaultRequest",
+        "hard",
+        "limits",
+        "max",
+        "min",
+        "overhead",
+        "podFixed",
+        "requests",
+    }
+)
+_RESOURCE = re.compile("cpu|memory|storage|hugepages|gpu")
+"""Under other keys, `limits` and the like may be about anything."""
+_CLASS_FIELDS = ("priorityclassname", "runtimeclassname")
+_MAX_DEPTH = 50
+
+
+class VariableUse(NamedTuple):
+    """A variable in a field. For YAML in a string, `path` is that of the string."""
+
+    name: str
+    path: FieldPath
+    is_supplied: bool
+    """Whether Flux substitutes a value or a default, or may find one in an unreadable source."""
+
+
+def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableUse]:
+    """Yield the variables in the quantities and classes of an object that `target` builds."""
+    variables = None if is_substitution_disabled(data) else target.variables
+    for path, text in _iter_settings(data, ()):
+        for match in _EXPRESSION.finditer(text):
+            name, has_default = match["name"], bool(match["default"])
+            is_supplied = variables is not None and (
+                name in variables or has_default or not target.all_variables_known
+            )
+            yield VariableUse(name, path, is_supplied)
+
+
+def _iter_settings(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
+    """Yield the quantities and classes that have an expression, even in Helm values or a patch."""
+    if isinstance(value, dict | list):
+        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _iter_settings(item, (*path, key))
+    elif isinstance(value, str) and "${" in value:
+        parent, key = map(str, ("", "", *path)[-2:])
+        is_quantity = parent in _RESOURCE_LISTS and _RESOURCE.search(key)
+        if is_quantity or key.lower().endswith(_CLASS_FIELDS):
+            yield path, value
+        elif "\n" in value and len(path) < _MAX_DEPTH:
+            for _, text in _iter_settings(as_mapping(parse_if_text(value)), path):
+                yield path, text

@@ -271,7 +271,8 @@ class Builds:
         with self._recorder.pause():
             targets = self._rows.complete([part.build.target for part in pending])
             whole = [item for item, part in zip(targets, pending, strict=True) if not part.file]
-            results = iter(self._runner.render(whole))
+            digests = [part.digest for part in pending if not part.file]
+            results = iter(self._runner.render(whole, digests))
             for part, target in zip(pending, targets, strict=True):
                 if isinstance(target.spec, DirectorySpec) and part.file:
                     only_file = target._replace(spec=target.spec._replace(file=part.file))

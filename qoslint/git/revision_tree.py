@@ -13,7 +13,8 @@ from functools import cached_property
 
 from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES, CopyDirectory
-from qoslint.source.worktree import Symlink, WalkRoot, WorkTree
+from qoslint.source.remote import is_mounted
+from qoslint.source.worktree import SkipReason, Symlink, WalkRoot, WorkTree
 
 _PATH_MAX = 4096
 
@@ -72,11 +73,19 @@ class RevisionTree(WorkTree):
     def identify(self, path: str) -> str:
         """Return the id of a blob without reading it, if the work tree would give the same."""
         blob = self._blobs.get(path)
-        return blob.id if blob and blob.has_sha1_id else super().identify(path)
+        if blob and blob.has_sha1_id:
+            return blob.id
+        return SkipReason.UNREADABLE.value if self._is_absent(path) else super().identify(path)
 
     def resolve(self, path: str) -> str | None:
-        """See `WorkTree.resolve`. No parent of a blob is a link."""
-        return path if path in self._blobs else super().resolve(path)
+        """See `WorkTree.resolve`. No parent of a file is a link."""
+        is_known = path in self._blobs or path in self._subdirectories
+        return path if is_known else super().resolve(path)
+
+    def _is_absent(self, path: str) -> bool:
+        """Return whether a directory lacks the file. The plan asks about thousands of those."""
+        is_local = path.rpartition("/")[0] in self._subdirectories and not is_mounted(path)
+        return is_local and path not in self.files
 
     def _read_file(self, path: str) -> bytes:
         blob = self._blobs.get(path)

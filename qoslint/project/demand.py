@@ -17,7 +17,6 @@ from __future__ import annotations
 import logging
 from dataclasses import dataclass
 
-from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.core.progress import stage
 from qoslint.discovery.plan import Part
 from qoslint.discovery.result import Discovery
@@ -113,7 +112,7 @@ class _Demand:
         router, clusters, route = self.reader.router, self.footprint.clusters, part.route
         if not clusters:
             return False
-        if router.is_standalone(route) and part.summary.has_any_kind(SCOPE_KINDS):
+        if self.reader.may_apply_anywhere(part.summary, route):
             return True
         return not clusters.isdisjoint(
             (*router.find_names(route), *self.reader.find_related_names(route))

@@ -84,11 +84,14 @@ class FootprintReader:
         footprint, route = self.read_document(document), document.source.route
         if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
             footprint = replace(footprint, is_cluster_wide=True)  # Charts test for it.
-        is_context = footprint.is_cluster_wide or ANY_LINK in footprint.provides
-        is_standalone = self.router.is_standalone(route)
-        if self._context_paths.contains(route.file) or (is_standalone and is_context):
+        summary = _summarize(document, self._kind_filter)
+        if self._context_paths.contains(route.file) or self.may_apply_anywhere(summary, route):
             return replace(footprint, clusters=frozenset([ANY]))
         return replace(footprint, clusters=footprint.clusters | self.find_related_names(route))
+
+    def may_apply_anywhere(self, summary: TargetSummary, route: Route) -> bool:
+        """Return whether these are context objects that a script may apply to any cluster."""
+        return self.router.is_standalone(route) and summary.has_any_kind(SCOPE_KINDS)
 
     def _find_related_names(self, route: Route) -> frozenset[str]:
         """Return the other clusters and variants that share objects with those of a route."""

@@ -121,9 +121,9 @@ class Selector:
         if change is None or not isinstance(document, Document):
             return change is None or change.has_source_of(document)
         if document not in self._affected:
-            is_changed = change.has_source_of(document)
-            self._affected[document] = is_changed or change.affects(
-                self.reader.read_document(document)
+            self._affected[document] = change.has_source_of(document) or (
+                change.may_affect_clusters(self.router.find_names(document.source.route))
+                and change.affects(self.reader.read_document(document))
             )
         return self._affected[document]
 

@@ -6,6 +6,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import zip_longest
 from typing import TypeAlias
 
 from qoslint.core.cache import Cache
@@ -76,9 +77,17 @@ class RenderRunner:
             self._recorder.record("renderer", "kustomize")
         return compute_cache_key(target, self.context)
 
-    def render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
-        """Return the result of each target, in order. ConfigMaps and Secrets may be redacted."""
-        keyed = [(self.compute_key(target), target) for target in targets]
+    def render(
+        self, targets: Sequence[RenderTarget], digests: Sequence[str] = ()
+    ) -> list[RenderResult]:
+        """Return the result of each target, in order. ConfigMaps and Secrets may be redacted.
+
+        `digests` has the `hash_inputs` of each, if the plan knows them.
+        """
+        keyed = [
+            (self.compute_key(target, digest), target)
+            for target, digest in zip_longest(targets, digests)
+        ]
         cacheable = [(key, target) for key, target in keyed if key.is_cacheable]
         self._load_entries(cacheable)
         missing = {key: target for key, target in cacheable if key.id not in self._entries}
@@ -104,14 +113,18 @@ class RenderRunner:
         """Read the entries that the cache has, and parse their texts ahead in parallel."""
         texts = []
         for key, target in keyed:
-            if key.id not in self._entries and (data := self._cache.get(key.id)):
-                self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
-            if key.id not in self._entries:
+            if not self._load_entry(key.id):
                 continue
             for _, text in self._entries[key.id].texts:
                 if target.variables is None or "$" not in text:  # Substitution changes the others.
                     texts.append(text)
         preload_texts(texts)
+
+    def _load_entry(self, key: str) -> bool:
+        """Return whether there is an entry, in memory or else in the cache."""
+        if key not in self._entries and (data := self._cache.get(key)):
+            self._entries[key] = decode_cache_entry(data, self.context.checkout.read_text)
+        return key in self._entries
 
     def render_unredacted(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
         """Return the results of already rendered targets with their ConfigMap and Secret data."""
@@ -147,9 +160,11 @@ class RenderRunner:
         self.context.tree.identify(location.file)
         return self.context.relocate(target, location, at_version)
 
-    def compute_key(self, target: RenderTarget) -> RenderKey:
-        """Return the identity of a target's render."""
-        digest = compute_cache_key(target, self.context)
+    def compute_key(self, target: RenderTarget, digest: str | None = None) -> RenderKey:
+        """Return the identity of a target's render. A cached `digest` spares reading its inputs."""
+        # Inputs are hashed before any render, to notice a file that changes before it is copied.
+        if not (digest and self._load_entry(digest)):
+            digest = compute_cache_key(target, self.context)
         if digest is None:
             return RenderKey(str(next(self._key_counter)), is_cacheable=False)
         documents = [self._identify_document(item) for item in target.values_documents]

@@ -30,7 +30,13 @@ from qoslint.gitops.objects import find_provided_data
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
 from qoslint.project.selection import Selector
-from qoslint.project.selection_types import Change, Footprint, TargetName, identify_document
+from qoslint.project.selection_types import (
+    Change,
+    Footprint,
+    TargetName,
+    identify_document,
+    may_overlap,
+)
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec
 from qoslint.source.document import Document, Route, SkippedDocument
@@ -135,8 +141,9 @@ def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
     targets |= _find_blockers(after.discovery.plan, targets)
 
     footprints = {footprint for _, footprint in differing}
-    if max(selector.reader.extent for selector in selectors) >= Extent.CLUSTER:
-        footprints = {_widen_to_clusters(footprints, targets, selectors[-1])}
+    clusters = _widen_to_clusters(footprints, targets, selectors[-1])
+    if max(_find_extent(revision, clusters) for revision in revisions) >= Extent.CLUSTER:
+        footprints = {clusters}
     identities = frozenset(map(identify_document, selected))
     return Change(targets, unedited, files, identities, frozenset(footprints))
 
@@ -200,16 +207,23 @@ def _index_unread_files(revision: RevisionLoader) -> dict[Hashable, str]:
 
 
 def _load_parts(revision: RevisionLoader, changed: set[_PartName]) -> None:
-    """Load the changed parts, and those that relate the pods of a cluster to each other."""
-    request, needed = revision.request, []
-    reads_clusters = request.reads(Extent.CLUSTER, ())
-    for part in revision.discovery.plan.skipped:
-        # Only its output can tell whether a rule reads the whole cluster because of this part.
-        may_widen = not reads_clusters and request.reads(Extent.CLUSTER, [part.summary])
-        if may_widen or _name_part(part) in changed:
-            needed.append(part)
-    if needed:
-        revision.load_parts(needed)
+    if parts := [item for item in revision.discovery.plan.skipped if _name_part(item) in changed]:
+        revision.load_parts(parts)
+
+
+def _find_extent(revision: RevisionLoader, touched: Footprint) -> Extent:
+    """Return how much the rules read in the clusters that a change touches."""
+    request, router = revision.request, _build_selector(revision).router
+    if not request.reads(Extent.CLUSTER, ()):
+        # Only its output can tell whether a rule reads the whole cluster because of a part.
+        if parts := [
+            part
+            for part in revision.discovery.plan.skipped
+            if request.reads(Extent.CLUSTER, [part.summary])
+            and may_overlap(touched.clusters, router.find_names(part.route))
+        ]:
+            revision.load_parts(parts)
+    return _build_selector(revision).reader.extent
 
 
 def _list_edited_inputs(

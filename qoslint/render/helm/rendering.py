@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import posixpath
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -193,8 +194,10 @@ def _blank_hook(chunk: str, only_tests: bool) -> str:
 
 _MAX_BATCH_BYTES = 64 * MIB
 
-_MIN_PARALLEL_REQUESTS = 8
-"""Starting a second process costs as much as rendering several charts."""
+_REQUESTS_PER_START = 8
+"""Starting another process costs as much as rendering this many small charts."""
+_VALUES_LENGTH_PER_REQUEST = 16_384
+"""A release with more values than this, such as an app-of-apps chart, counts as several."""
 
 
 def render_charts(
@@ -256,13 +259,16 @@ def _count_bytes(tree: ChartTree | RenderError) -> int:
 def _run_requests(
     checkout: Path, requests: Sequence[HelmRequest], renderer: HelmRenderer, limits: ProcessLimits
 ) -> Sequence[HelmResponse]:
-    """Run the requests. The SDK renders serially, so it gets two processes for a large batch."""
-    is_split = renderer.name == "embedded" and count_workers() > 1
-    half = len(requests) // 2 if is_split and len(requests) >= _MIN_PARALLEL_REQUESTS else 0
-    halves = [part for part in (requests[:half], requests[half:]) if part]
+    """Run the requests. The SDK renders serially, so a large batch gets several processes."""
+    count = 1
+    if renderer.name == "embedded":
+        work = sum(1 + len(item.values) // _VALUES_LENGTH_PER_REQUEST for item in requests)
+        count = min(1 + work // _REQUESTS_PER_START, count_workers())
+    size = max(math.ceil(len(requests) / count), 1)
+    parts = [requests[start : start + size] for start in range(0, len(requests), size)]
     responses = map_parallel(
         lambda part: list(get_runner(renderer)(renderer.command, checkout, part, limits)),
-        halves,
+        parts,
     )
     return [response for part in responses for response in part]
 

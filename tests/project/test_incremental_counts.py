@@ -217,3 +217,42 @@ def test_policy_that_generates_no_quota_selects_no_neighbors(repository):
     files["policy.yaml"] = sources.manifest("kyverno.io/v1", "ClusterPolicy", "p", "", spec=spec)
     _, report = check_edit(repository, files, {"a.yaml": sources.deployment("a", "1Gi")})
     assert [pod["name"] for pod in report["pods"]] == ["a"]
+
+
+def generate_environments():
+    files = {}
+    for name in ("dev", "prod"):
+        files[f"root-{name}.yaml"] = sources.application(f"root-{name}", f"web/{name}")
+        files[f"web/{name}/web.yaml"] = sources.deployment("web")
+        files[f"web/{name}/other.yaml"] = sources.deployment("other")
+    return files
+
+
+@pytest.mark.parametrize(("cluster", "expected"), [("dev", ["other", "web"]), ("prod", ["web"])])
+def test_job_that_may_preempt_selects_only_its_own_cluster(repository, cluster, expected):
+    template = json.loads(sources.deployment("job"))["spec"]["template"]
+    template["spec"] |= {"priorityClassName": "system-node-critical", "restartPolicy": "Never"}
+    job = sources.manifest("batch/v1", "Job", "job", "shop", spec={"template": template})
+    files = generate_environments() | {f"web/{cluster}/job.yaml": job}
+    _, report = check_edit(
+        repository, files, {"web/dev/web.yaml": sources.deployment("web", "1Gi")}
+    )
+    assert sorted(pod["name"] for pod in report["pods"] if pod["name"] != "job") == expected
+
+
+def test_undeployed_webhook_selects_no_cluster(repository):
+    rule = {
+        "apiGroups": [""],
+        "apiVersions": ["v1"],
+        "operations": ["CREATE"],
+        "resources": ["pods"],
+    }
+    webhook = sources.manifest(
+        "admissionregistration.k8s.io/v1",
+        "MutatingWebhookConfiguration",
+        "injector",
+        "",
+        webhooks=[{"name": "injector.example.com", "rules": [rule]}],
+    )
+    _, report = check_edit(repository, generate_environments(), {"draft/webhook.yaml": webhook})
+    assert not report["pods"]

@@ -305,6 +305,7 @@ def _build_environment(options: Options, root: Path) -> ChartEnvironment:
         tuple(parameters),
         options.get("release_namespace"),
         external=external,
+        is_partial=True,
     )
 
 

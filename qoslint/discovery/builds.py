@@ -331,14 +331,13 @@ class Builds:
             output=RenderOutput(tested_groups=tested_groups),
             unread={part.file: item.reason for part, item in known if part.file and item.reason},
             is_skipped=len(loaded) < len(parts),
-            has_deployers=any(item.has_deployers for _, item in known),
             digest=digest,
         )
 
     def _get_loaded(self, part: BuildPart) -> RenderResult:
         result = part.unredacted if self._is_referenced(part) else part.rendered
         assert result is not None
-        return result._replace(has_deployers=bool(part.contents and part.contents.has_deployers))
+        return result
 
     def parse_part(self, part: BuildPart) -> Sequence[ParsedFile]:
         """Return the documents of a part, without making it loaded."""

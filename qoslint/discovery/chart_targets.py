@@ -116,6 +116,7 @@ def _build_environment_target(
         kubernetes=environment.kubernetes or chart.kubernetes,
         layers=tuple(layers),
         parameters=environment.parameters,
+        is_standalone=environment.is_partial,
     )
     return RenderTarget(
         name,

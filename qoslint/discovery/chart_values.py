@@ -7,8 +7,8 @@ A script installs such a chart, so the values files are the only evidence of how
     web/values-prod.yaml      rendered as the variant prod
     web/ci/test-values.yaml   tried only if nothing else renders
 
-The defaults are rendered too, but here that result is dropped. With two environments, they are
-only a base that is not deployed by itself.
+The defaults are rendered too, but here that result is dropped: production has its own values, so
+they are only a base. Without values-prod.yaml, they may be what production runs, and are checked.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.discovery.failures import downgrade_failures, is_broken_file
 from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
-from qoslint.discovery.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD
+from qoslint.discovery.variants import DEFAULT_VARIANT, is_production
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget
@@ -69,7 +69,7 @@ class StandaloneCharts:
         result for each target, in order. A chart that renders with none of its values is tried
         with its `ci/*-values.yaml`.
         """
-        charts = [root for root in roots if _is_standalone_chart(root)]
+        charts = [root for root in roots if root.is_standalone_chart]
         self._files = self._find_values_files(charts, unused_files) if charts else {}
         variants = [target for chart in charts for target in self._iter_variants(chart)]
 
@@ -89,7 +89,7 @@ class StandaloneCharts:
     ) -> Iterator[RenderResult]:
         """Yield the renders of one root that are worth checking or reporting."""
         working = [result for result in alternatives if not result.errors]
-        if not working or not _is_base(default, working, self._options.path_clusters):
+        if not working or not _is_base(default, alternatives, self._options.path_clusters):
             yield default
         # If every render fails, the failure with the defaults stands for all.
         if working or not default.errors:
@@ -98,7 +98,7 @@ class StandaloneCharts:
                 yield result if _has_invalid_values(result) else downgrade_failures(result)
 
     def report_skipped_values(self) -> Iterator[Notice]:
-        """Yield notices for the values files that `render` left out."""
+        """Yield a notice for the values files that `render` left out, because of their chart."""
         files = [file for group in self._files.values() for file in group]
         unpaired = [file for file in files if not file.is_certain]
         if unpaired:
@@ -111,14 +111,11 @@ class StandaloneCharts:
                 kind=NoticeKind.UNCHECKED,
                 subjects=paths,
             )
-        unmatched = [file for file in files if file.is_certain and not self._has_cluster(file)]
-        if unmatched:
-            yield Notice(
-                "Values files that are not named after a configured cluster are not checked: "
-                f"{join_truncated(file.path for file in unmatched)}. List them under `charts`.",
-                unmatched[0].path,
-                subjects=tuple(file.path for file in unmatched),
-            )
+
+    def iter_paired_values(self) -> Iterator[str]:
+        """Yield the values files that the last `render` call rendered a chart with."""
+        for files in self._files.values():
+            yield from (file.path for file in files if file.is_certain and self._has_cluster(file))
 
     def _find_values_files(
         self, charts: Sequence[RenderTarget], unused_files: Iterable[str]
@@ -217,10 +214,6 @@ class StandaloneCharts:
         return f"charts: {json.dumps([entry])}"
 
 
-def _is_standalone_chart(target: RenderTarget) -> bool:
-    return isinstance(target.spec, ChartSpec) and target.spec.is_standalone
-
-
 def _is_usable(result: RenderResult) -> bool:
     """Return whether a chart rendered, either as a variant or without placeholders."""
     return not result.errors and bool(result.target.variant or not result.missing_values)
@@ -231,15 +224,18 @@ def _is_base(
 ) -> bool:
     """Return whether the chart's defaults are only a base for the values of `variants`."""
     names = {result.target.variant for result in variants}
-    has_shared_values = "" in names
-    if default.errors or default.missing_values or has_shared_values:
+    # A value that an environment lacks too is set by the pipeline, also for the defaults.
+    deploy_time = {key for result in variants for key in result.missing_values}
+    if default.errors or not deploy_time.issuperset(default.missing_values):
         return True
-    if clusters:
-        return clusters <= names
-    environments = [name for name in names if ENVIRONMENT_WORD.search(name)]
-    if len(environments) > 1:
+    if any(map(_has_shared_values, variants)):
         return True
-    return any(result.has_deployers for result in variants)
+    return clusters <= names if clusters else any(map(is_production, names))
+
+
+def _has_shared_values(result: RenderResult) -> bool:
+    spec = result.target.spec
+    return not result.target.variant or (isinstance(spec, ChartSpec) and len(spec.layers) > 1)
 
 
 def _has_invalid_values(result: RenderResult) -> bool:

@@ -31,7 +31,7 @@ from qoslint.source.document import (
 )
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import YamlError
-from qoslint.source.paths import join_path
+from qoslint.source.paths import iter_parents, join_path
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import (
     KUSTOMIZATION_FILE_NAMES,
@@ -77,6 +77,8 @@ def _is_policy_test(value: object) -> bool:
 _Result = TypeVar("_Result")
 
 CHART_FILE = "Chart.yaml"
+CHART_TESTS = "ci/"
+"""The directory in a chart with the values that chart-testing installs it with."""
 _CHART_METADATA_FILES = frozenset({CHART_FILE, "requirements.yaml", "values.schema.json"})
 _VALUES_FILE = re.compile(r"(?:.*[-._])?values(?:[-._].*)?\.ya?ml", re.IGNORECASE)
 _CONFIG_FILES = (".qoslint.yaml", ".qoslint.yml", ".qoslint.schema.json")
@@ -260,9 +262,10 @@ def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | None
         return UnreadReason.GENERATOR_DATA
     if path in layout.references.values:
         return UnreadReason.VALUES
-    chart_path = _get_path_in_chart(path, layout.charts)
-    if chart_path is None:
+    chart = find_enclosing_chart(path, layout.charts)
+    if chart is None:
         return None
+    chart_path = path.removeprefix(f"{chart}/")
     if chart_path.startswith("templates/"):
         return UnreadReason.CHART_TEMPLATE
     if chart_path in _CHART_METADATA_FILES:
@@ -271,11 +274,6 @@ def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | None
     return UnreadReason.VALUES if is_values else None
 
 
-def _get_path_in_chart(path: str, charts: Container[str]) -> str | None:
-    """Return the path relative to the innermost enclosing chart, or None if there is none."""
-    directory = path
-    while directory:
-        directory = posixpath.dirname(directory)
-        if directory in charts:
-            return path[len(directory) + 1 :] if directory else path
-    return None
+def find_enclosing_chart(path: str, charts: Container[str]) -> str | None:
+    """Return the directory of the innermost chart that contains a file; "" is the root."""
+    return next((directory for directory in iter_parents(path) if directory in charts), None)

@@ -73,6 +73,7 @@ class _Tool(NamedTuple):
     keywords: Sequence[str] = ()
     comments: Sequence[str] = ()
     workloads: Sequence[Sequence[str]] = ()
+    foreign: Sequence[Sequence[str]] = ()
     kustomize: str = ""
     release: Mapping[str, str] = MappingProxyType({})
     remedy: Fields = MappingProxyType({})
@@ -83,12 +84,6 @@ class _Tool(NamedTuple):
     def strip_comments(self, text: str) -> str:
         markers = tuple(self.comments)
         return "\n".join(line for line in text.split("\n") if not line.lstrip().startswith(markers))
-
-    def has_workloads(self, text: str) -> bool:
-        for patterns in self.workloads:
-            if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
-                return True
-        return False
 
     def search_release(self, key: str, text: str) -> list[str]:
         """Return the matches of a pattern under `release`."""
@@ -143,10 +138,28 @@ def _load_tools() -> list[_Tool]:
     return [_Tool(**entry) for entry in table]
 
 
+def _has_any_match(alternatives: Iterable[Iterable[str]], text: str) -> bool:
+    for patterns in alternatives:
+        if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):
+            return True
+    return False
+
+
+def is_other_format(file: str, text: str) -> bool:
+    """Return whether a file has a known format whose `resources` are not those of Kubernetes."""
+    tools = (tool for tool in _load_tools() if tool.foreign and re.search(tool.files, file))
+    return any(_has_any_match(tool.foreign, text) for tool in tools)
+
+
+def is_vendored(file: str) -> bool:
+    """Return whether a file is in a directory that a package manager fills."""
+    return _VENDORED.search(file) is not None
+
+
 def find_tool_files(files: Mapping[str, ParsedFile], checked: CheckedInput) -> dict[str, ToolFile]:
     """Return the gaps among `files`, in the order of the table."""
     found: dict[str, ToolFile] = {}
-    for number, tool in enumerate(_load_tools()):
+    for number, tool in enumerate(item for item in _load_tools() if not item.foreign):
         projects = dict(_iter_candidates(tool, files))
         may_be_gap = partial(_may_be_gap, tool, checked.tree)
         for file in checked.tree.recorder.search_files(f"tool {number}", projects, may_be_gap):
@@ -176,7 +189,7 @@ def _iter_candidates(tool: _Tool, files: Collection[str]) -> Iterator[tuple[str,
 
 def _filter_paths(pattern: str, files: Iterable[str]) -> Iterator[str]:
     matches = filter(re.compile(pattern).search, files)
-    return (file for file in matches if not _VENDORED.search(file))
+    return (file for file in matches if not is_vendored(file))
 
 
 def _may_be_gap(tool: _Tool, tree: WorkTree, file: str) -> bool:
@@ -200,7 +213,7 @@ def _examine_file(
         return None
     text = tool.strip_comments(content)
     releases = list(_iter_releases(tool, file, text)) if tool.release else []
-    has_workloads = tool.has_workloads(text)
+    has_workloads = _has_any_match(tool.workloads, text)
     has_overrides = bool(releases and tool.search_release("overrides", text))
     has_other_values = has_overrides or not all(_find_renders(item, checked) for item in releases)
     bases = _find_kustomize_bases(tool, file, text, checked)

@@ -85,6 +85,8 @@ class RenderBatch(NamedTuple):
     statuses: tuple[TargetStatus, ...] = ()
     parts: tuple[Part, ...] = ()
     data_references: frozenset[tuple[str, str]] = frozenset()
+    paired_values: frozenset[str] = frozenset()
+    """The values files of standalone charts, including those of charts that never render."""
 
 
 class Discovery(NamedTuple):

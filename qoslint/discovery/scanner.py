@@ -7,7 +7,7 @@ output is checked in its place. That is known for certain only after rendering, 
 2. Parse the *plain* files, which no root kustomization reads. They may hold GitOps objects.
 3. Render the targets; see `work_list`.
 4. Parse the files left out in step 2 that no build used after all, and render again.
-5. Give each file its final status.
+5. Give each file its final status; see `accounting`.
 
 "Parse" and "render" are what a cold run does. Each step first asks the stored plan, which knows
 all that discovery needs of an unchanged file or target; see `source.recorder`. Their documents are
@@ -17,7 +17,6 @@ loaded later, and only if the selection needs them.
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -29,8 +28,9 @@ from qoslint.core.findings import Notice
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
+from qoslint.discovery.accounting import FileAccounts
 from qoslint.discovery.failures import mark_unreached
-from qoslint.discovery.graph import DeploymentGraph, is_sample
+from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import (
     CHART_FILE,
     RepositoryLayout,
@@ -49,14 +49,13 @@ from qoslint.discovery.result import (
     build_discovery,
 )
 from qoslint.discovery.skipped_values import list_skipped_values, read_skipped_values
-from qoslint.discovery.variants import ENVIRONMENT_WORD, VariantIndex
+from qoslint.discovery.variants import VariantIndex
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import (
     KindFilter,
     ParsedFile,
     UnreadReason,
 )
-from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult
 from qoslint.source.document import Route
 from qoslint.source.exclusion import build_exclude_filter
@@ -94,9 +93,6 @@ DEFAULT_EXCLUDE = (
 )
 """Test fixtures and installed packages. `test` is omitted: it often names an environment."""
 
-_HELM_RESOURCES = re.compile(r"^ {0,4}resources:\s++(?:requests|limits):", re.MULTILINE)
-"""Matches the resources in Helm values. Those of Docker Compose are indented further."""
-
 _NEVER_FOR_A_TOOL = frozenset({*NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
 _UNUSED_IF_UNREACHED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
 
@@ -123,7 +119,7 @@ class Scanner:
         Raises:
             UsageError: `tree` cannot walk one of the paths.
         """
-        self._options, self._named = options, named
+        self._options, self._named, self._filter = options, named, kind_filter
         recorder = Recorder(_open_store(tree, kind_filter, options, shared))
         self._tree = tree = RecordingTree(tree.with_mounts(options.mounts.open), recorder)
         entries = _list_entries(tree, paths, options)
@@ -208,9 +204,6 @@ class Scanner:
         unused = dict(_iter_unused_files(files, batch, self._named))
         rendered = _collect_render_inputs(batch.results)
         files |= {**unused, **rendered}
-        # GitOps objects and helmfiles name all the values that they use.
-        if not batch.graph.evidence and not layout.release_files:
-            files |= dict(_iter_values_without_chart(files, tree, batch))
 
         parts = list(self._iter_parts(files, rendered, list_skipped_values(tree, files, batch)))
         values_files = [
@@ -219,6 +212,8 @@ class Scanner:
         tools = _find_other_tools(tree, entries, layout, files, batch)
         for file in tools:
             files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
+        for file, reason in self._find_unaccounted_files(files, batch).items():
+            files[file] = ParsedFile(reason=reason)
 
         walked = {item.path.rpartition("/")[0] for item in entries}
         charts = _find_unrendered_directories(layout.charts, (CHART_FILE,), rendered)
@@ -235,6 +230,23 @@ class Scanner:
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,
+        )
+
+    def _find_unaccounted_files(
+        self, files: Mapping[str, ParsedFile], batch: RenderBatch
+    ) -> Mapping[str, UnreadReason]:
+        def list_template_data(chart: str) -> Collection[str]:
+            return self._work_list.list_template_data(chart) if self._work_list else ()
+
+        included = {
+            item.path: files[item.path]
+            for item in self._entries
+            if isinstance(item, ManifestFile) or item.reason is SkipReason.NOT_YAML
+        }
+        included.pop(STDIN, None)
+        tree, layout = self._tree, self._layout
+        return FileAccounts(tree, layout, batch, self._filter, list_template_data).find_gaps(
+            included
         )
 
     def _iter_parts(
@@ -326,28 +338,6 @@ def _iter_layout_files(
             item.reason is SkipReason.NOT_YAML and item.path.endswith(".gotmpl")
         ):
             yield item.path
-
-
-def _iter_values_without_chart(
-    files: Mapping[str, ParsedFile], tree: RecordingTree, batch: RenderBatch
-) -> Iterator[tuple[str, ParsedFile]]:
-    """Mark the Helm values that no target reads, which are for a chart that a script names."""
-    mentioned = {file for notice in batch.notices for file in notice.subjects}
-    mentioned.update(layer.file for target in batch.unresolved for layer in target.layers)
-    for result in batch.results:
-        if isinstance(result.target.spec, ChartSpec):
-            mentioned.update(layer.file for layer in result.target.spec.layers)
-    candidates = []
-    for file, parsed in files.items():
-        is_template = parsed.reason is SkipReason.NOT_YAML and file.endswith(TEMPLATE_SUFFIXES)
-        if not (is_template or parsed.reason is UnreadReason.NO_KIND):
-            continue
-        if file in mentioned or is_sample(file):
-            continue
-        if re.search("values|helm|deploy", file) or ENVIRONMENT_WORD.search(file):
-            candidates.append(file)
-    for file in tree.search_texts("resources", candidates, _HELM_RESOURCES.search):
-        yield file, ParsedFile(reason=UnreadReason.NO_CHART)
 
 
 def _list_unread_entries(

@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.graph import is_sample
+from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.render.helm.charts import parse_dependencies
 from qoslint.source.document import load_yaml_cached
@@ -38,8 +39,6 @@ _OTHER_PURPOSE = re.compile(
 )
 _TEST_CASE = re.compile(r"(?:^|/)test/(?:[^/]+/){3}")
 """Matches a path so far below `test` that this is a test suite, and not an environment."""
-_CHART_TESTS = "ci/"
-"""The directory in a chart with the values that chart-testing installs it with."""
 _SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
 _SEPARATORS = re.compile(r"([._-])[._-]+")
 _BASE_NAMES = SHARED_NAMES | {"default", "defaults", "global"}
@@ -110,7 +109,7 @@ class ChartMatcher:
             return None
         relative = path.removeprefix(f"{home}/")
         is_in_chart = home in self._charts
-        if is_in_chart and relative.startswith(_CHART_TESTS):
+        if is_in_chart and relative.startswith(CHART_TESTS):
             return None
         # A name such as `eu-west.yaml` says nothing, so the content must leave no doubt.
         is_unnamed = not _is_values_path(relative)

@@ -49,6 +49,11 @@ def split_variant(variant: str) -> frozenset[str]:
     return frozenset(_SYNONYMS.get(word, word) for word in _WORD.findall(variant))
 
 
+def is_production(variant: str) -> bool:
+    """Return whether a variant names production, as `prod-eu` does and `pre-prod` does not."""
+    return any(word.startswith(("prod", "prd")) for word in ENVIRONMENT_WORD.findall(variant))
+
+
 class VariantIndex:
     """The variants of the files in a project."""
 

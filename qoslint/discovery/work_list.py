@@ -68,7 +68,7 @@ from qoslint.source.paths import PathSet
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.stream import CRD_KIND
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, WorkTree
-from qoslint.targets.checkout import Checkout
+from qoslint.targets.checkout import Checkout, CopyLimitError
 from qoslint.targets.commands import render_command_target
 from qoslint.targets.context import RenderContext
 from qoslint.targets.renderers import Renderers
@@ -376,12 +376,24 @@ class WorkList:
             graph=graph,
             data_references=self._builds.needs.data_references,
             resolved_helmfiles=self._releases.resolved_files,
+            paired_values=frozenset(self._standalone.iter_paired_values()),
         )
         batch = apply_failures(batch, failed, self._runner.context, named)
         self._runner.save_locations()
         statuses = tuple(describe_targets(batch))
         parts = self._iter_parts(batch.results, outlines, statuses)
         return batch._replace(statuses=statuses, parts=tuple(parts))
+
+    def list_template_data(self, chart: str) -> Sequence[str]:
+        """Return the files that the templates of the chart in a directory may read."""
+
+        def list_files() -> list[str]:
+            try:
+                return self._checkout.list_readable_inputs(ChartSpec(chart, "", "", ""))
+            except CopyLimitError:
+                return []
+
+        return self._recorder.get_row(("template data", chart), list_files)
 
     def _is_loaded(self, target: UnresolvedTarget) -> bool:
         options = self._options

@@ -224,6 +224,8 @@ class Selector:
         not_understood = _filter_files(
             discovery.not_understood, lambda file: file in tool_files or self._has_file(file)
         )
+        if self._is_release:  # The chart's other values files are not asked for.
+            not_understood.pop(UnreadReason.NO_TARGET, None)
         directories = {posixpath.dirname(file) or "." for file in chain(*not_understood.values())}
         return discovery._replace(
             documents=tuple(filter(has_document, discovery.documents)),
@@ -289,7 +291,7 @@ def _mentions_kind(
 
 def _filter_files(
     by_reason: Mapping[str, tuple[str, ...]], is_selected: Callable[[str], bool]
-) -> Mapping[str, tuple[str, ...]]:
+) -> dict[str, tuple[str, ...]]:
     filtered = {}
     for reason, files in by_reason.items():
         if selected := tuple(filter(is_selected, files)):

@@ -35,6 +35,8 @@ class ChartEnvironment(NamedTuple):
     """The Kubernetes version of the cluster with the same name, if there is one."""
     external: Mapping[str, str] = MappingProxyType({})
     """The text of the `values` outside the root, which only the command line can name."""
+    is_partial: bool = False
+    """Whether it is only a trial of some values, to which a pipeline may add others."""
 
 
 class RemoteRelease(NamedTuple):

@@ -39,7 +39,8 @@ class UnreadReason(StrEnum):
     CONFIG = "qoslint configuration"
     CHART = "Helm chart metadata"
     VALUES = "Helm values"
-    NO_CHART = "Helm values without a chart"
+    NO_TARGET = "pod settings that no target reads"
+    ONLY_DATA = "manifest that is read only as data or values"
     KUSTOMIZATION = "kustomization that is not built"
     GENERATOR_DATA = "content of a generated ConfigMap or Secret"
     CHART_TEMPLATE = "template of a chart that is not rendered"
@@ -79,6 +80,35 @@ _HARMLESS_REASONS = frozenset(
 
 # Every pod template has `containers`, and operators have `resources` outside one.
 _POD_FIELDS = re.compile(r"ontainers|resources\b(?<!\wresources)|\nitems")
+_COMMENT = re.compile(r"(?<!\S)#(?!@).*")
+_SETTING_KEY = re.compile(
+    r"""\b(?P<section>requests|limits)["']?:
+    |(?: \b(?P<amount>cpu|memory)
+       | \bresources\.(?:requests|limits)\.(?:cpu|memory)  # a flat key, as for --set
+       | \bpriorityClassName
+     )["']?[:=][ \t]*+(?!""|''|null\b|~|\{\})\S
+    |/resources/(?:requests|limits)/(?:cpu|memory)\b  # a JSON patch
+    """,
+    re.VERBOSE,
+)
+_MAX_SECTION_LENGTH = 200
+"""The most characters between `requests` or `limits` and its first CPU or memory amount."""
+
+
+def has_setting(text: str) -> bool:
+    """Return whether a text sets a CPU or memory request or limit, or a `priorityClassName`.
+
+    The text need not parse, and the setting may be at any level.
+    """
+    if not any(word in text for word in ("requests", "limits", "priorityClassName")):
+        return False
+    section_end = -1
+    for match in _SETTING_KEY.finditer(_COMMENT.sub("", text)):
+        if match["section"]:
+            section_end = match.end() + _MAX_SECTION_LENGTH
+        elif not match["amount"] or match.start() <= section_end:
+            return True
+    return False
 
 
 class KindFilter(NamedTuple):
@@ -93,7 +123,8 @@ class KindFilter(NamedTuple):
 
     def may_affect_pods(self, kind: str, text: str) -> bool:
         """Return whether a document is of a known kind, or may contain pods or other objects."""
-        return kind in self.known or kind.endswith("List") or _POD_FIELDS.search(text) is not None
+        is_known = kind in self.known or kind.endswith("List")
+        return is_known or _POD_FIELDS.search(text) is not None or has_setting(text)
 
 
 class ParsedFile(NamedTuple):

@@ -299,8 +299,6 @@ class RenderResult(NamedTuple):
     """For each Helm value with a placeholder, the failure to report if a change introduces it."""
     is_skipped: bool = False
     """Whether some or all of the output is not loaded. `target` may then be only an outline."""
-    has_deployers: bool = False
-    """Whether the output is known to have a GitOps object that deploys something."""
     digest: str = ""
     """A value that is equal at two revisions only if the output is."""
     blocked_by: str = ""

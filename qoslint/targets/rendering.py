@@ -198,6 +198,30 @@ class _PreparedChart(NamedTuple):
             value_errors=(*self.value_errors, error),
         )
 
+    def find_culprit(self, text: str) -> RenderError | None:
+        """Return an error about the value whose placeholder a message or an output mentions."""
+        for error in reversed(self.value_errors):
+            for key in (parameter.name for parameter in error.placeholders):
+                if f"${{{key}}}" not in text and f".Values.{key} " not in text:
+                    continue
+                if len(error.placeholders) == 1:
+                    return error
+                message = f"{key} is not set, and a placeholder cannot stand in for it"
+                return RenderError(message, error.file, error.line, cacheable=error.cacheable)
+        return None
+
+    def explain_failure(self, error: RenderError) -> RenderError:
+        """Return the error to report: that of a value which no placeholder solves, or `error`."""
+        if error.remote or not self.value_errors:
+            return error
+        if culprit := self.find_culprit(error.message):
+            return culprit
+        earlier = [item for item in self.value_errors if item.file == error.file]
+        # A placeholder can break the YAML of its template, at a line that only the output has.
+        if "yaml: " in error.message:
+            return (earlier or self.value_errors)[-1]
+        return next((item for item in reversed(earlier) if item.line == error.line), error)
+
     def assume_apis(self, error: MissingApiError) -> _PreparedChart:
         """Add the APIs that the chart insists on. Their CRDs usually come from a remote chart."""
         message = (
@@ -239,8 +263,7 @@ def render_chart_targets(
             ):
                 prepared.append(job.add_placeholders(output))
             elif isinstance(output, RenderError):
-                # A later error may be the fault of a placeholder.
-                cause = job.value_errors[0] if job.value_errors and not output.remote else output
+                cause = job.explain_failure(output)
                 yield context.fail(job.target, cause, *cause.siblings)
             else:
                 yield _parse_chart_output(job, output, source_map, context)
@@ -279,10 +302,10 @@ def _parse_chart_output(
     )
     result = post_render_and_parse(target, output, source_map, context)
     # Placeholders can break the YAML, and in an Application they would invent clusters.
-    if prepared.value_errors and any(
-        file.invalid or has_any_kind(file, DEPLOYING_KINDS) for file in result.parsed_files
-    ):
-        return context.fail(target, prepared.value_errors[0])
+    for parsed, source in zip(result.parsed_files, result.sources, strict=True):
+        if prepared.value_errors and (parsed.invalid or has_any_kind(parsed, DEPLOYING_KINDS)):
+            culprit = prepared.find_culprit(source.text) or prepared.value_errors[-1]
+            return context.fail(target, culprit)
     return result._replace(release=release)
 
 

@@ -80,7 +80,11 @@ EXCLUDABLE = {
         "c/patch.yaml": POD % ("web", "2Gi"),
     },
     "template of a chart": {**CHART, "charts/web/Chart.yaml": "name: web\ntype: library"},
-    "without a chart": {"values-prod.yaml": "resources:\n  limits: {cpu: 1}"},
+    "no target reads": {"agent.yaml": "resources:\n  limits: {cpu: 1}"},
+    "only as data": {
+        "app/kustomization.yaml": "configMapGenerator: [{name: a, files: [web.yaml]}]",
+        "app/web.yaml": WEB,
+    },
     "in no cluster": {"web.yaml": WEB, ".qoslint.yaml": "clusters: [{name: a, paths: [ok]}]"},
     "pods not in Git": {"a.yaml": CUSTOM % ("operators.coreos.com/v1alpha1", "Subscription")},
 }

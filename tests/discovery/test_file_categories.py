@@ -17,7 +17,7 @@ SOPS = "\nsops:\n  mac: z\n"
 CHART = "skipped: Helm chart metadata"
 CONFIG = "skipped: qoslint configuration"
 INVALID = "not understood: does not parse"
-VALUES_TEXT = "kind: DaemonSet\nmetadata: {}\nresources: {limits: {cpu: 1}}\n"
+VALUES_TEXT = "kind: DaemonSet\nmetadata: {}\nresources: {}\n"
 NO_KIND = "skipped: without a Kubernetes kind"
 
 
@@ -49,7 +49,7 @@ def list_categorized_files(discovery):
         ("empty.yaml", "# only a kind of comment\n---\n", "skipped: empty"),
         ("compose.yaml", "services: {a: {image: b}}", NO_KIND),
         (".github/workflows/ci.yml", "on: push\njobs: {a: {kind: b}}", NO_KIND),
-        ("values.yaml", "kind: DaemonSet\nresources: {limits: {cpu: 1}}", NO_KIND),
+        ("values.yaml", "kind: DaemonSet\nresources: {}", NO_KIND),
         ("package.json", '{"name": "a", "kind": 3}', NO_KIND),
         ("broken.yaml", f"{POD}a: [", "not understood: does not parse"),
         ("set.yaml", "kind: ApplicationSet\napiVersion: argoproj.io/v1alpha1\na: [", INVALID),

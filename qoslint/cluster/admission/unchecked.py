@@ -17,6 +17,7 @@ from qoslint.cluster.manifests.stray_settings import find_stray_settings
 from qoslint.core.findings import UncheckedGroup
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_and
+from qoslint.discovery.layout import find_enclosing_chart
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
@@ -26,6 +27,7 @@ from qoslint.source.paths import PathSet
 from qoslint.source.worktree import SkipReason
 
 _SHOW_CAUSE = "Run `qoslint check -v --select QOS901` to see why."
+_REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
     UnreadReason.FETCH_FAILED: (
         "fetch failed",
@@ -61,10 +63,10 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",
     UnreadReason.CHART_TEMPLATE: "Use it in a chart that renders",
-    UnreadReason.NO_CHART: (
-        "Run `qoslint check --fetch REPOSITORY_URL/CHART:VERSION -f {file}` "
-        "(a chart's directory works too), list it under `charts`"
+    UnreadReason.NO_TARGET: (
+        "If it has Helm values, run `qoslint check {chart} -f {file}` and list it under `charts`"
     ),
+    UnreadReason.ONLY_DATA: "If it is applied too, run `qoslint check - < {file}`",
 }
 
 
@@ -93,7 +95,11 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
             files = tuple(file for file in files if not components.contains(file))
         # The line about a helmfile covers its charts.
         if files and not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
-            advice = _FILE_REMEDIES.get(cause, "Fix it").format(file=shlex.quote(files[0]))
+            chart = find_enclosing_chart(files[0], discovery.plan.layout.charts)
+            advice = _FILE_REMEDIES.get(cause, "Fix it").format(
+                file=shlex.quote(files[0]),
+                chart=_REMOTE_CHART if chart is None else shlex.quote(chart or "."),
+            )
             remedy = _offer_exclusion(advice, _find_path_to_exclude(cause, files[0]))
             yield UncheckedGroup("file", cause, files, remedy)
 

@@ -1,4 +1,4 @@
-# The tools that qoslint does not run, and how to tell that one of their files is a gap.
+# The tools that qoslint does not run, and how to tell whether one of their files is a gap.
 # schemas/tools.schema.json describes the keys.
 
 - name: helmfile
@@ -154,3 +154,40 @@
   workloads: [[]]
   remedy:
     command: {run: [jsonnet, '{file}']}
+
+# The formats below are not for Kubernetes, so their requests and limits are no gap.
+
+# In the Compose Specification, `512m` means megabytes.
+- name: Docker Compose
+  files: '(?:^|/)(?:docker-|podman-)?compose[^/]*$'
+  foreign: [[]]
+- name: Docker Compose
+  files: ''
+  foreign:
+    - ['^(?:\{ *)?"?services"?:', '[ {]"?deploy"?:[ \t\r]*+(?:$|[{&*#])']
+
+# `cpu: 1000` means one core.
+- name: Drone
+  files: ''
+  foreign: [['^kind: *pipeline']]
+
+# GitHub Actions, GitLab CI, CircleCI, Buildkite, Woodpecker and Azure Pipelines
+- name: CI pipeline
+  files: '(?:^|/)(?:\.github/(?:workflows|actions)/|\.circleci/|\.buildkite/|\.woodpecker|\.gitlab-ci|azure-pipelines)'
+  foreign: [[]]
+
+- name: OpenAPI
+  files: ''
+  foreign: [['^"?(?:openapi|swagger|asyncapi)"?: *["'']?\d']]
+
+- name: Azure Container Instances
+  files: ''
+  foreign: [['\bmemoryInG[Bb]:']]
+
+- name: helm-unittest
+  files: ''
+  foreign: [['^tests:', '^[ -]*+asserts:']]
+
+- name: qoslint snapshot
+  files: ''
+  foreign: [['^"?snapshotVersion"?:']]

@@ -6,7 +6,9 @@ A pipeline often runs `helm upgrade --set image.tag=...`, so the chart does not 
 
 The next attempt sets `image.repository` to `${image.repository}`. It sets `image.tag` too, which
 would silently be empty once `image` exists. A value that the templates test or have a default for
-is optional, and stays unset.
+is optional. It stays unset, unless the line that uses it fails even so:
+
+    {{ .Values.db.migrationUrl | default .Values.db.url | b64enc }}    db.url gets a placeholder
 """
 
 from __future__ import annotations
@@ -25,6 +27,7 @@ EMPTY_IMAGE_ERROR = "an image is incomplete"
 _MAX_KEYS = 200
 _REFERENCE = re.compile(r"\.Values((?:\.\w+){1,20})")
 _OPTIONAL = re.compile(r"^[- ]*(?:else )?(?:if|with|range)\b|\b(?:default|coalesce|ternary)\b")
+_FALLBACK = re.compile(r"\bdefault[\s(]++\$?\.Values\.([\w.]++)")
 _DECISIVE_KEY = re.compile(r"resources|requests|limits|memory|cpu|priority", re.IGNORECASE)
 """Matches the values for which "unset" would be a guess about the result."""
 _NIL_VALUE = re.compile(r"nil pointer|untyped nil|invalid value; expected|got interface \{\}")
@@ -59,8 +62,13 @@ def find_missing_values(
     optional = {item.key for item in unset if _OPTIONAL.search(item.action)}
     required: set[str] = set()
     if _NIL_VALUE.search(cause):
-        on_line = {item.key for item in unset if item.location == location}
-        named = on_line.intersection(key[1:] for key in _REFERENCE.findall(cause)) or on_line
+        on_line = [item for item in unset if item.location == location]
+        quoted = tuple(_REFERENCE.findall(cause))
+        failing = [item for item in on_line if f".{item.key}".endswith(quoted)] or on_line
+        named = {item.key for item in failing}
+        # Creating the parents of a key may be all that the line needs.
+        if all(_find_unset_parent(values, key) == key for key in named):
+            named = required = _find_blocking_keys(failing)
     elif cause == EMPTY_IMAGE_ERROR or "yaml: " in cause:  # An empty tag leaves `image: web:`.
         named = {item.key for item in unset if item.is_in_image} - optional
     else:
@@ -111,6 +119,17 @@ def _find_required_keys(unset: Sequence[_Reference], message: str, location: Fil
         if is_call or ("." in item.key and item.key in words):
             keys.add(item.key)
     return keys
+
+
+def _find_blocking_keys(references: Sequence[_Reference]) -> set[str]:
+    """Choose among the unset values on a failing line. Setting more could enable other pods."""
+    unguarded = {item.key for item in references if not _OPTIONAL.search(item.action)}
+    if unguarded or not references:
+        return unguarded
+    for item in reversed(references):
+        if item.key.endswith(tuple(_FALLBACK.findall(item.action))):
+            return {item.key}
+    return {references[-1].key}
 
 
 def _iter_references(tree: ChartTree) -> Iterator[_Reference]:

@@ -57,7 +57,51 @@ def join_notices(report):
 )
 def test_values_file_is_paired_with_the_only_chart(repository, file):
     repository.write({**chart(), file: LIMIT % "2Gi", "config/qa.yaml": "database: x"})
-    assert list_pods(repository) == {"default web 1Gi", "prod web 2Gi"}
+    assert list_pods(repository) == {"prod web 2Gi"}
+
+
+@pytest.mark.parametrize(
+    ("variants", "has_defaults"),
+    [
+        (["dev", "staging"], True),
+        (["pre-prod", "nonprod", "products"], True),
+        (["dev", "prod-eu"], False),
+        (["production"], False),
+        (["dev", "staging", "common"], False),
+    ],
+)
+def test_defaults_are_an_environment_unless_they_are_a_base(repository, variants, has_defaults):
+    files = {f"deploy/web/values-{name}.yaml": LIMIT % "2Gi" for name in variants}
+    assert ("default web 1Gi" in list_pods(repository.write(chart() | files))) == has_defaults
+
+
+@pytest.mark.parametrize(("values", "has_defaults"), [("", True), ("image: {tag: v1}", False)])
+def test_defaults_may_lack_only_what_the_pipeline_sets(repository, values, has_defaults):
+    repository.write({**chart(image=TAGGED), "deploy/web/values-dev.yaml": LIMIT % "2Gi" + values})
+    assert ("default web 1Gi" in list_pods(repository)) == has_defaults
+
+
+APPLICATION = """\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: web, namespace: argocd}
+spec:
+  destination: {name: {{ .Values.cluster }}, namespace: shop}
+  source:
+    repoURL: https://example.com/deploy
+    path: deploy/web
+    helm: {valuesObject: {resources: {limits: {memory: {{ .Values.memory }} }}}}
+"""
+
+
+def test_defaults_of_an_app_of_apps_are_an_environment(repository):
+    files = {
+        "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
+        "apps/templates/web.yaml": APPLICATION,
+        "apps/values.yaml": "{cluster: live, memory: 4Gi}",
+        "apps/values-staging.yaml": "{cluster: staging, memory: 2Gi}",
+    }
+    assert list_pods(repository.write(chart() | files)) == {"live web 4Gi", "staging web 2Gi"}
 
 
 def test_shared_values_come_before_those_of_each_variant(repository):
@@ -100,6 +144,58 @@ def test_deploy_time_value_gets_a_placeholder(repository, files):
     report = repository.write(files).check()
     assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
     assert "unset values: image.tag." in join_notices(report)
+
+
+def chart_with_secret(*expressions, values="db: {url: null, readUrl: null}"):
+    lines = [f"  key{number}: {text}" for number, text in enumerate(expressions)]
+    secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\ndata:\n" + "\n".join(lines)
+    return {**chart(values=values), "deploy/web/templates/secret.yaml": secret}
+
+
+@pytest.mark.parametrize(
+    "expressions",
+    [
+        ["{{ .Values.db.readUrl | default .Values.db.url | b64enc }}"],
+        ["{{ default .Values.db.url .Values.db.readUrl | b64enc }}"],
+        ["{{ coalesce .Values.db.readUrl .Values.db.url | b64enc }}"],
+        ["{{ if .Values.db.url }}YQ=={{ end }}", "{{ .Values.db.url | b64enc }}"],
+        ["{{ if .Values.db.readUrl }}YQ=={{ else }}{{ .Values.db.url | b64enc }}{{ end }}"],
+        ['{{ if contains "tls" .Values.db.url }}YQ=={{ end }}'],
+    ],
+)
+def test_only_the_value_that_fails_gets_a_placeholder(repository, expressions):
+    report = repository.write(chart_with_secret(*expressions)).check()
+    assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
+    assert "unset values: db.url." in join_notices(report)
+
+
+def test_fallback_without_a_parent_gets_a_placeholder(repository):
+    files = chart_with_secret("{{ .Values.db.a | default .Values.db.url | b64enc }}", values="")
+    assert repository.write(files).check().coverage.pods == {"Guaranteed": 1}
+
+
+@pytest.mark.parametrize("option", ["--set=db.readUrl=a", "--values=other.yaml"])
+def test_placeholders_apply_beside_values_from_the_command_line(history, option):
+    files = chart_with_secret("{{ .Values.db.readUrl | b64enc }}", "{{ .Values.db.url | b64enc }}")
+    history.commit({**files, "other.yaml": "db: {readUrl: a}", "deploy/web/qa.yaml": LIMIT % "2Gi"})
+    assert history.status("check", "deploy/web", "--require-complete", option) == 0
+
+
+@pytest.mark.parametrize(
+    ("expression", "values", "expected"),
+    [
+        ('{{ fail "choose a mode" }}', "db: {}", "choose a mode"),
+        ("{{ range $host := .Values.db.hosts | uniq }}a{{ end }}", "", "hosts|uniq"),
+        ("{{ len .Values.db.tls }}{{ (index .Values.db.tls 0).name }}", "db: {}", "len"),
+    ],
+)
+def test_failure_is_not_blamed_on_a_solved_value(repository, expression, values, expected):
+    solved = '{{ required "solved" .Values.db.url }}'
+    [finding] = (
+        repository.write(chart_with_secret(solved, expression, values=values)).check().findings
+    )
+    assert re.search(expected, finding.message)
+    assert "solved" not in finding.message
 
 
 def test_missing_resources_make_the_pod_unknown(repository):
@@ -169,13 +265,6 @@ def test_file_beside_chart_yaml_is_paired_by_its_keys(repository):
     compose = "services: {a: {deploy: {resources: {limits: {memory: 1g}}}}}\nresources: {}\nx: y"
     files = {"deploy/web/eu-west.yaml": LIMIT % "2Gi", "deploy/web/compose.yaml": compose}
     assert list_pods(repository.write(chart() | files)) == {"default web 1Gi", "eu-west web 2Gi"}
-
-
-@pytest.mark.parametrize("file", ["deploy/redis/values-prod.yaml", "deploy/values-prod.yaml.j2"])
-def test_values_that_no_local_chart_reads_are_a_gap(repository, file):
-    values = "master:\n  resources:\n    limits: {memory: 1Gi}\n"
-    [group] = repository.write({**chart(), file: values}).check().coverage.unchecked
-    assert group.names == (file,)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,178 @@
+"""The files that size pods, but that no target checks. They are found by subtraction.
+
+    all YAML files with a workload or a setting
+    - the inputs of targets, whether they rendered or are listed as unchecked themselves
+    - the files that are checked on their own, or already listed for another reason
+    - the excluded files: by the user, as an example, by GitOps, or as another format
+    = the files that are listed here
+
+So nothing needs to be known about `logging/agent.yaml`, which a Makefile passes to `helm -f`.
+Being an input is not enough for a manifest: if a chart reads it as values, or Kustomize copies it
+into a ConfigMap, its pods are not checked, although a script may still apply it.
+
+Each search is stored by the content of the file, so a warm run reads only the edited files.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass
+from functools import partial
+
+from qoslint.core.fields import as_mapping
+from qoslint.core.findings import NoticeKind
+from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosing_chart
+from qoslint.discovery.other_tools import is_other_format, is_vendored
+from qoslint.discovery.plain_files import may_affect_pods
+from qoslint.discovery.result import RenderBatch
+from qoslint.render.parsing import (
+    KindFilter,
+    ParsedFile,
+    UnreadReason,
+    get_kind,
+    has_setting,
+    parse_file_text,
+)
+from qoslint.render.records import ChartSpec
+from qoslint.render.target import RenderResult
+from qoslint.source.document import Route
+from qoslint.source.encoding import read_text
+from qoslint.source.paths import iter_parents
+from qoslint.source.recorder import RecordingTree
+from qoslint.source.worktree import TEMPLATE_SUFFIXES, SkipReason, UnreadableFileError
+
+_YAML_TEMPLATE_SUFFIXES = (
+    *(f"{name}{suffix}" for name in (".yaml", ".yml", "values") for suffix in TEMPLATE_SUFFIXES),
+    *(".gotmpl", ".tftpl"),
+)
+_UNCLAIMED_REASONS = (
+    UnreadReason.NO_KIND,
+    UnreadReason.VALUES,
+    UnreadReason.GENERATOR_DATA,
+    UnreadReason.UNREACHED,
+)
+"""The reasons for which a file is neither checked nor reported."""
+_EXAMPLE_NAME = re.compile(r"(?<![^._-])(?:example|sample)s?(?![^._-])")
+_CONTAINERS = re.compile(r"""\bcontainers["']?:""")
+
+
+@dataclass(frozen=True)
+class FileAccounts:
+    """What the targets of one revision do with its files."""
+
+    tree: RecordingTree
+    layout: RepositoryLayout
+    batch: RenderBatch
+    kind_filter: KindFilter
+    list_template_data: Callable[[str], Collection[str]]
+    """Returns the files that the chart in a directory can read through `.Files`."""
+
+    def find_gaps(self, files: Mapping[str, ParsedFile]) -> dict[str, UnreadReason]:
+        """Return the reason for each gap among `files`, which the user has not excluded."""
+        used, data = self._split_inputs()
+        is_manifest = partial(_is_manifest, kind_filter=self.kind_filter)
+        only_data = sorted(files.keys() & (data - used))
+        hidden = self.tree.search_texts("manifest", only_data, is_manifest)
+
+        used.update(data, self._iter_listed_inputs())
+        unused = [file for file in files if file not in used and _is_unclaimed(file, files[file])]
+        sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
+        unread = [file for file in sizing if not self._is_accounted_for(file, files[file], used)]
+        return {
+            **dict.fromkeys(hidden, UnreadReason.ONLY_DATA),
+            **dict.fromkeys(unread, UnreadReason.NO_TARGET),
+        }
+
+    def _split_inputs(self) -> tuple[set[str], set[str]]:
+        """Return the inputs that count as checked, and those whose objects are only data."""
+        used: set[str] = set()
+        data: set[str] = set()
+        for result in self.batch.results:
+            # GitOps states what is deployed, so no script is presumed to apply the file too.
+            is_deployed = self.batch.graph.find_clusters(result.target.route)
+            own_data = set() if is_deployed else self._list_data_inputs(result)
+            data |= own_data
+            used.update(set(result.inputs).difference(own_data, result.unread))
+        return used, data
+
+    def _list_data_inputs(self, result: RenderResult) -> set[str]:
+        spec, references = result.target.spec, self.layout.references
+        if isinstance(spec, ChartSpec):
+            defaults = posixpath.join(spec.directory, "values.yaml")
+            return {defaults, *(layer.file for layer in spec.layers if layer.is_file)}
+        return {
+            file for file in result.inputs if file in references.data or file in references.values
+        }
+
+    def _iter_listed_inputs(self) -> Iterator[str]:
+        """Yield the files that a target, or a notice about them, already stands for."""
+        batch = self.batch
+        yield from (*batch.raw_inputs, *batch.paired_values, *batch.resolved_helmfiles)
+        for status in batch.statuses:
+            yield from (*status.files, *status.found_paths)
+            yield from (layer.file for layer in status.values_layers)
+        for notice in batch.notices:
+            if notice.kind is NoticeKind.UNCHECKED:
+                yield from notice.subjects
+
+    def _may_size_pods(self, file: str) -> bool:
+        text = read_text(self.tree, file)
+        if text is None:
+            text = _read_damaged_text(self.tree, file)
+        has_workload = _CONTAINERS.search(text) and may_affect_pods(text, self.kind_filter)
+        return bool(has_workload or has_setting(text)) and not is_other_format(file, text)
+
+    def _is_accounted_for(self, file: str, parsed: ParsedFile, used: Collection[str]) -> bool:
+        if self._is_example(file) or self._is_ignored(file) or self.tree.resolve(file) in used:
+            return True
+        chart = find_enclosing_chart(file, self.layout.charts)
+        if chart is None:
+            return False
+        name = file.removeprefix(f"{chart}/")
+        if name == "values.yaml" or name.startswith(CHART_TESTS):
+            return True  # If the chart is not rendered, its templates are listed.
+        # A template that computes a name for `.Files` could read anything, but hardly values.
+        return parsed.reason is not UnreadReason.VALUES and file in self.list_template_data(chart)
+
+    def _is_example(self, file: str) -> bool:
+        has_name = _EXAMPLE_NAME.search(posixpath.basename(file)) is not None
+        return has_name or is_vendored(file) or self.batch.graph.is_example(Route(file))
+
+    def _is_ignored(self, file: str) -> bool:
+        """Return whether GitOps leaves out a file, other than by not listing it in `resources`."""
+        if not self.batch.graph.is_ignored(Route(file)):
+            return False
+        is_skipped = any(file in result.unread for result in self.batch.results)
+        return not is_skipped and self.layout.kustomizations.keys().isdisjoint(iter_parents(file))
+
+
+def is_yaml_template(file: str) -> bool:
+    """Return whether a name such as `values.yaml.j2` is that of a template for YAML."""
+    return file.endswith(_YAML_TEMPLATE_SUFFIXES)
+
+
+def _is_unclaimed(file: str, parsed: ParsedFile) -> bool:
+    if parsed.reason is SkipReason.NOT_YAML:
+        return is_yaml_template(file)
+    # A syntax error in a manifest is a finding.
+    return parsed.reason in _UNCLAIMED_REASONS and not parsed.invalid and not file.endswith(".json")
+
+
+def _read_damaged_text(tree: RecordingTree, file: str) -> str:
+    try:
+        return tree.read(file).decode(errors="replace")
+    except UnreadableFileError:
+        return ""
+
+
+def _is_manifest(text: str, kind_filter: KindFilter) -> bool:
+    """Return whether `kubectl apply` would create pods or policies. Values can have a `kind`."""
+    for document in parse_file_text("data", text, kind_filter).documents:
+        fields = as_mapping(document.data)
+        if "apiVersion" in fields and ("spec" in fields or "items" in fields):
+            is_relevant = get_kind(fields) in kind_filter.relevant - {"Service"}
+            if is_relevant or _CONTAINERS.search(document.text) or has_setting(document.text):
+                return True
+    return False

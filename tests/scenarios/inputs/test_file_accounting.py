@@ -1,0 +1,156 @@
+"""A file with a workload or a setting is read by a target, excluded, or listed as unchecked."""
+
+import pytest
+
+from qoslint.render.parsing import UnreadReason, has_setting
+from tests.project import sources
+
+SIZED = "agent:\n  resources:\n    limits: {memory: 1Gi}\n"
+WEB = sources.deployment("web", "256Mi")
+MINER = sources.deployment("miner", "256Mi")
+PLAYBOOK = """\
+- hosts: localhost
+  tasks:
+    - kubernetes.core.k8s:
+        definition:
+          apiVersion: v1
+          kind: Pod
+          spec:
+            containers: [{name: a, image: a}]
+"""
+GENERATOR = "configMapGenerator: [{name: a, files: [miner.yaml]}]\n"
+HELMFILE = "releases: [{name: web, chart: charts/web, values: [k8s/miner.yaml]}]\n"
+
+
+def list_gaps(repository, files):
+    groups = repository.write(files).check().coverage.unchecked
+    return {name: group.cause for group in groups for name in group.names}
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("requests:\n  ephemeral-storage: 1Gi\n  cpu: 1", True),
+        ("requests:\ncpu: 1", True),
+        ('{"limits": {"memory": "1Gi"}}', True),
+        ("limits:\r\n  memory: {{ memory }}\r\n", True),
+        ("priorityClassName: high", True),
+        ("set: {resources.limits.memory: 1Gi}", True),
+        ("- {op: add, path: /spec/containers/0/resources/limits/cpu, value: 1}", True),
+        ("resources: {}\n# limits:\n#   cpu: 1", False),
+        ("priorityClassName: ''\nlimits:\n  cpu:\n  memory: null", False),
+        ("limits:\n  cpu:\n    type: string", False),
+        ("requests: {storage: 1Gi}", False),
+        ("vm: {memory: 2Gi}\nlimits: {connections: 5}", False),
+        ("resourceFieldRef: {resource: limits.memory}", False),
+    ],
+)
+def test_setting_is_recognized_without_parsing(text, expected):
+    assert has_setting(text) == expected
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        ("logging/agent.yaml", SIZED),
+        ("logging/agent.yaml", "priorityClassName: high"),
+        ("logging/agent.yaml", SIZED + "\t- ["),
+        ("roles/agent/templates/settings.yml.j2", SIZED),
+        ("playbook.yaml", PLAYBOOK),
+    ],
+)
+def test_file_that_no_target_reads_is_listed(repository, file, text):
+    assert list_gaps(repository, {"web.yaml": WEB, file: text}) == {file: UnreadReason.NO_TARGET}
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        ("docker-compose.prod.yml", SIZED),
+        ("stack.yml", "services:\n  a:\n    deploy:\n      resources: {limits: {memory: 512m}}"),
+        (".drone.yml", "kind: pipeline\nsteps: [{resources: {limits: {cpu: 1000}}}]"),
+        (".github/workflows/ci.yml", SIZED),
+        ("api.yaml", "openapi: 3.0.0\n" + SIZED),
+        ("examples/large.yaml", SIZED),
+        ("values.example.yaml", SIZED),
+        ("tests/agent.yaml", SIZED),
+        ("agent.yaml", "replicas: 2"),
+    ],
+)
+def test_excluded_file_is_not_listed(repository, file, text):
+    report = repository.write({"web.yaml": WEB, file: text}).check()
+    assert (report.coverage.unchecked, report.findings) == ((), ())
+
+
+@pytest.mark.slow
+def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
+    files = sources.chart("charts/web") | {
+        "root.yaml": sources.application("web", "charts/web", helm={"valueFiles": ["prod.yaml"]}),
+        "charts/web/templates/notes.yaml": '{{ $_ := .Files.Get "files/agent.yaml" }}',
+        "charts/web/prod.yaml": SIZED,
+        "charts/web/values-qa.yaml": SIZED,
+        "charts/web/ci/large-values.yaml": SIZED,
+        "charts/web/files/agent.yaml": SIZED,
+    }
+    assert list_gaps(repository, files) == {"charts/web/values-qa.yaml": UnreadReason.NO_TARGET}
+
+
+@pytest.mark.slow
+def test_values_of_a_failed_chart_are_not_listed_again(repository):
+    files = sources.chart("web") | {
+        "web/templates/broken.yaml": '{{ fail "no" }}',
+        "web/values-qa.yaml": SIZED,
+    }
+    assert UnreadReason.NO_TARGET not in list_gaps(repository, files).values()
+
+
+@pytest.mark.slow
+def test_gitops_excludes_a_file_only_explicitly(repository):
+    directory = {"recurse": True, "exclude": "skipped.yaml"}
+    files = {
+        "root.yaml": sources.application("plain", "plain", directory=directory),
+        "app.yaml": sources.application("built", "built"),
+        "plain/web.yaml": WEB,
+        "plain/skipped.yaml": SIZED,
+        "plain/stray.yaml": SIZED,
+        "built/kustomization.yaml": "resources: [miner.yaml]",
+        "built/miner.yaml": MINER,
+        "built/forgotten.yaml": SIZED,
+    }
+    assert list_gaps(repository, files).keys() == {"plain/stray.yaml", "built/forgotten.yaml"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "reader",
+    [{"k8s/kustomization.yaml": GENERATOR}, {"helmfile.yaml": HELMFILE}],
+    ids=["data", "values"],
+)
+def test_change_cannot_hide_a_new_manifest(history, reader):
+    history.commit(sources.chart("charts/web")).commit({"k8s/miner.yaml": MINER, **reader})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
+    history.commit({"web.yaml": WEB})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"root.yaml": sources.application("k8s", "k8s")},
+        {"kustomization.yaml": "resources: [k8s/miner.yaml]"},
+        {"k8s/miner.yaml": "kind: Deployment\napiVersion: apps/v1\n" + SIZED},
+    ],
+    ids=["deployed", "also applied", "only values"],
+)
+def test_data_is_no_gap(repository, files):
+    base = {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": MINER}
+    assert list_gaps(repository, base | files) == {}
+
+
+@pytest.mark.slow
+def test_change_reports_only_its_own_unread_files(history):
+    history.commit({"web.yaml": WEB, "agent.yaml": SIZED}).commit({"miner.yaml": MINER})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
+    history.commit({"agent.yaml": SIZED.replace("1Gi", "2Gi")})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 1

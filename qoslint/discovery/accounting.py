@@ -77,13 +77,19 @@ class FileAccounts:
         hidden = self.tree.search_texts("manifest", only_data, is_manifest)
 
         used.update(data, self._iter_listed_inputs())
-        unused = [file for file in files if file not in used and _is_unclaimed(file, files[file])]
+        unused = [file for file in files if file not in used and _is_unclaimed(file, files)]
         sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
-        unread = [file for file in sizing if not self._is_accounted_for(file, files[file], used)]
-        return {
-            **dict.fromkeys(hidden, UnreadReason.ONLY_DATA),
-            **dict.fromkeys(unread, UnreadReason.NO_TARGET),
-        }
+        gaps = dict.fromkeys(hidden, UnreadReason.ONLY_DATA)
+        for file in sizing:
+            if not self._is_accounted_for(file, files[file], used):
+                gaps[file] = self._name_reason(file)
+        return gaps
+
+    def _name_reason(self, file: str) -> UnreadReason:
+        if file in self.layout.kustomization_files:
+            return UnreadReason.KUSTOMIZATION
+        is_patch = file in self.layout.references.patches
+        return UnreadReason.PATCH if is_patch else UnreadReason.NO_TARGET
 
     def _split_inputs(self) -> tuple[set[str], set[str]]:
         """Return the inputs that count as checked, and those whose objects are only data."""
@@ -125,7 +131,11 @@ class FileAccounts:
         return bool(has_workload or has_setting(text)) and not is_other_format(file, text)
 
     def _is_accounted_for(self, file: str, parsed: ParsedFile, used: Collection[str]) -> bool:
-        if self._is_example(file) or self._is_ignored(file) or self.tree.resolve(file) in used:
+        if (
+            self._is_example(file)
+            or self._is_ignored(file, parsed)
+            or self.tree.resolve(file) in used
+        ):
             return True
         chart = find_enclosing_chart(file, self.layout.charts)
         if chart is None:
@@ -140,10 +150,13 @@ class FileAccounts:
         has_name = _EXAMPLE_NAME.search(posixpath.basename(file)) is not None
         return has_name or is_vendored(file) or self.batch.graph.is_example(Route(file))
 
-    def _is_ignored(self, file: str) -> bool:
-        """Return whether GitOps leaves out a file, other than by not listing it in `resources`."""
+    def _is_ignored(self, file: str, parsed: ParsedFile) -> bool:
+        """Return whether GitOps leaves a file out on purpose."""
         if not self.batch.graph.is_ignored(Route(file)):
             return False
+        if parsed.reason is UnreadReason.UNREACHED:
+            return True
+        # Only manifests can be deployed, so it says nothing if values are skipped or not listed.
         is_skipped = any(file in result.unread for result in self.batch.results)
         return not is_skipped and self.layout.kustomizations.keys().isdisjoint(iter_parents(file))
 
@@ -153,9 +166,11 @@ def is_yaml_template(file: str) -> bool:
     return file.endswith(_YAML_TEMPLATE_SUFFIXES)
 
 
-def _is_unclaimed(file: str, parsed: ParsedFile) -> bool:
+def _is_unclaimed(file: str, files: Mapping[str, ParsedFile]) -> bool:
+    parsed = files[file]
     if parsed.reason is SkipReason.NOT_YAML:
-        return is_yaml_template(file)
+        # If its output is committed beside it, that stands for it.
+        return is_yaml_template(file) and posixpath.splitext(file)[0] not in files
     # A syntax error in a manifest is a finding.
     return parsed.reason in _UNCLAIMED_REASONS and not parsed.invalid and not file.endswith(".json")
 

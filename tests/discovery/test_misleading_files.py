@@ -89,7 +89,7 @@ def test_config_file_is_recognized_by_content(repository, texts, category):
             f"kind: ENC[AES256_GCM,]\nspec: {{containers: []}}{SOPS}",
             "not understood: encrypted with SOPS",
         ),
-        (VALUES_TEXT, VALUES),
+        ("kind: DaemonSet\nmetadata: {}\nresources: {}\n", VALUES),
         (CONFIG_MAP, VALUES),
         ("a: [", VALUES),
     ],

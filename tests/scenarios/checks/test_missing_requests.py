@@ -84,13 +84,13 @@ def test_workloads_that_rarely_run_get_notes(check, manifest, severity):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("prod", "severity"), [(MEMORY, "note"), ("{}", "warning")])
-def test_chart_defaults_are_a_note_if_environments_override_them(check, prod, severity):
+@pytest.mark.parametrize(("values", "severity"), [(MEMORY, "note"), ("{}", "warning")])
+def test_chart_defaults_are_a_note_if_environments_override_them(check, values, severity):
     files = {
         "Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
         "templates/app.yaml": app("{{ toJson .Values.resources }} "),
         "values.yaml": "resources: {}",
-        "values-prod.yaml": f"resources: {prod}",
+        "values-eu.yaml": f"resources: {values}",
     }
     assert {item for item in check(files) if item.startswith(severity)} == {f"{severity} QOS103"}
     assert ("warning QOS103" in check({})) == (severity == "warning")

@@ -129,7 +129,9 @@ LAYOUTS = {
     },
 }
 RENDERED_LAYOUTS = {
-    "chart of apps": chart(app("web", "{{ .Values.path }}"), east="path: a", west="path: b"),
+    "chart of apps": chart(
+        app("web", "{{ .Values.path }}"), common="{}", east="path: a", west="path: b"
+    ),
     "Flux bootstrap": {
         "k8s/east/flux/sync.yaml": flux("flux-system", "k8s/east/flux") + flux("web", "a"),
         "k8s/west/flux/sync.yaml": flux("flux-system", "k8s/west/flux") + flux("web", "b"),
@@ -426,11 +428,14 @@ def test_invalid_yaml_is_an_error_only_if_it_may_be_deployed(repository, file, t
     assert list_rules(repository, ".", file) == ["QOS901"]
 
 
-def test_unused_component_is_not_a_gap(repository):
+def test_unused_component_is_a_gap_in_a_fleet_only_if_it_sizes_pods(repository):
     component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
     files = {"c/kustomization.yaml": component + "patches: [{path: p.yaml}]", "c/p.yaml": pod("a")}
     assert repository.write(files).check().coverage.gaps
-    assert not repository.write(FLEET).check().coverage.gaps
+    [group] = repository.write(FLEET).check().coverage.unchecked
+    assert group.names == ("c/p.yaml",)
+    labels = "apiVersion: v1\nkind: Service\nmetadata: {name: a, labels: {a: b}}"
+    assert not repository.write({"c/p.yaml": labels}).check().coverage.gaps
 
 
 @slow
@@ -482,8 +487,10 @@ def test_environment_without_conflicts_is_still_separate(repository):
 @slow
 def test_skipped_values_file_is_reported(repository):
     config = {".qoslint.yaml": "clusters: [{name: prod, paths: [.]}]"}
-    report = repository.write(chart(OPTIONAL, prod="a: 1", ha="a: 2") | config).check()
-    assert any("not checked: chart/values-ha.yaml." in item.message for item in report.notices)
+    report = repository.write(
+        chart(OPTIONAL, prod="a: 1", ha="priorityClassName: a") | config
+    ).check()
+    assert [group.names for group in report.coverage.unchecked] == [("chart/values-ha.yaml",)]
 
 
 def test_other_revision_has_its_own_advice(repository):

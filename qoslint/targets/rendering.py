@@ -207,7 +207,13 @@ class _PreparedChart(NamedTuple):
                 if len(error.placeholders) == 1:
                     return error
                 message = f"{key} is not set, and a placeholder cannot stand in for it"
-                return RenderError(message, error.file, error.line, cacheable=error.cacheable)
+                return RenderError(
+                    message,
+                    error.file,
+                    error.line,
+                    cacheable=error.cacheable,
+                    depends_on_values=True,
+                )
         return None
 
     def explain_failure(self, error: RenderError) -> RenderError:

@@ -3,7 +3,8 @@
 A change can get a rejected pod past the check without fixing it. It can add a policy that makes the
 pod unknown, or name the LimitRange's file as the values of a chart. Or it can delete
 `clusters/prod/apps.yaml`, so that `apps/web` is only checked on its own, without the LimitRanges
-and nodes of prod. Deleting `apps/web` too is an ordinary removal.
+and nodes of prod. Deleting `apps/web` too is an ordinary removal, and so is taking it out of prod
+while another cluster still deploys it.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from dataclasses import dataclass, replace
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
-from qoslint.cluster.assembly.scopes import is_scope_object
+from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.core.findings import Location
 from qoslint.diff.matching import ClusterPair, pair_clusters, pair_workloads
@@ -49,10 +50,14 @@ def _describe_workload(
 def find_lost_workloads(
     base: Sequence[EvaluatedCluster],
     head: Sequence[EvaluatedCluster],
-    head_entry_points: Container[str],
+    lacks_only_entry_point: Callable[[KubeObject], bool],
 ) -> Iterator[CoverageLoss]:
-    """Compare all clusters of two revisions. Entry points are given as files."""
-    removed, added = [], []
+    """Compare all clusters of two revisions.
+
+    `lacks_only_entry_point` returns whether the head has all files of an object of the base, but
+    not the entry point that deployed them.
+    """
+    removed, added, without_cluster = [], [], set()
     for clusters in pair_alike(base, head):
         for before, after, _ in pair_workloads(clusters):
             if before and after:
@@ -60,10 +65,12 @@ def find_lost_workloads(
                     yield _describe_workload(before, after)
             elif after:
                 added.append(after)
-            elif before and _is_deployed(before):
+            elif before and _is_deployed(before.workload.object):
                 removed.append(before)
+                if clusters.after is None and lacks_only_entry_point(before.workload.object):
+                    without_cluster.add(before)
     if removed:
-        yield from _find_undeployed(removed, added, head, head_entry_points)
+        yield from _find_undeployed(removed, added, head, without_cluster)
 
 
 def find_lost_objects(
@@ -78,6 +85,7 @@ def find_lost_objects(
     head_objects = [obj for item in head for obj in item.cluster.objects]
     by_file = {(obj.kind, obj.origin_file): obj for obj in head_objects}
     names = {(obj.kind, obj.name) for obj in head_objects}
+    deployed = {(obj.kind, obj.origin_file) for obj in head_objects if _is_deployed(obj)}
     for before, after in pair_alike(base, head):
         if before is None:
             continue
@@ -96,7 +104,8 @@ def find_lost_objects(
             loss = CoverageLoss(truncate_label(f"{obj.kind} {name}"), obj, old.name, None, new.name)
             same_file = by_file.get((obj.kind, obj.origin_file))
             if same_file and is_scope_object(obj) and old.variant is None:
-                yield replace(loss, after=same_file, entry_point=obj.route.file)
+                if (obj.kind, obj.origin_file) not in deployed or _has_users(obj, before, after):
+                    yield replace(loss, after=same_file, entry_point=obj.route.file)
             elif same_file or (obj.kind, obj.name) in names:
                 continue
             elif (is_scope_object(obj) or obj in workloads) and (location := locate(obj)):
@@ -107,7 +116,7 @@ def _find_undeployed(
     removed: Iterable[EvaluatedWorkload],
     added: Iterable[EvaluatedWorkload],
     head: Sequence[EvaluatedCluster],
-    head_entry_points: Container[str],
+    without_cluster: Container[EvaluatedWorkload],
 ) -> Iterator[CoverageLoss]:
     """Yield the removed workloads whose manifests are still in the repository."""
     standalone = {item.cluster.name for item in head if _is_standalone(item)}
@@ -120,8 +129,8 @@ def _find_undeployed(
         entry_point = before.workload.object.document.source.route.file
         name, template = _get_name(before), _get_template(before)
         after = orphans_by_name.get(name) or orphans_by_template.get(template)
-        # While its entry point remains, a cluster may drop a workload that others still run.
-        if after is None and entry_point not in head_entry_points:
+        # A cluster may drop a workload that others still run. But nothing prunes a whole cluster.
+        if after is None and before in without_cluster:
             after = all_by_label.get(before.label)
         if after:
             yield _describe_workload(before, after, entry_point)
@@ -148,8 +157,22 @@ def _is_unknown(evaluated: EvaluatedWorkload) -> bool:
     return get_pod_status(evaluated) == UNKNOWN or (is_mutated and evaluated.admitted is None)
 
 
-def _is_deployed(evaluated: EvaluatedWorkload) -> bool:
-    rendered = evaluated.workload.object.document.source.rendered
+def _has_users(obj: KubeObject, before: EvaluatedCluster, after: EvaluatedCluster | None) -> bool:
+    """Return whether a cluster keeps a workload that a LimitRange, quota or class applied to."""
+    workloads = after.workloads if after else ()
+    if is_namespaced(obj.kind):
+        return any(item.namespace == before.cluster.resolve_namespace(obj) for item in workloads)
+    for item in workloads:
+        if item.effective is None or obj.data.get("globalDefault"):
+            return True
+        pod = item.effective.authored
+        if obj.name in (pod.priority_class_name, pod.runtime_class_name):
+            return True
+    return False
+
+
+def _is_deployed(obj: KubeObject) -> bool:
+    rendered = obj.document.source.rendered
     return rendered is not None and rendered.declared_by is not None
 
 

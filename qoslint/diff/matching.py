@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from itertools import product
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.diff.records import WorkloadChangeType
+
+_MAX_COMPARED_PAIRS = 10_000
+"""If more clusters are renamed at once, they are paired in the order of their names."""
 
 
 class WorkloadPair(NamedTuple):
@@ -36,17 +41,63 @@ class ClusterPair(NamedTuple):
 def pair_clusters(
     base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster]
 ) -> Iterator[ClusterPair]:
-    """Pair clusters by name; exactly one removed and one added cluster count as a rename."""
+    """Pair clusters by name; a removed and an added one may be a rename."""
     before = {evaluated.cluster.name: evaluated for evaluated in base}
     after = {evaluated.cluster.name: evaluated for evaluated in head}
-    removed = [name for name in before if name not in after]
-    added = [name for name in after if name not in before]
-    renamed = dict(zip(added, removed, strict=True)) if len(added) == len(removed) == 1 else {}
+    removed = {name: item for name, item in before.items() if name not in after}
+    added = {name: item for name, item in after.items() if name not in before}
+    renamed = _find_renames(removed, added) if removed and added else {}
     for name, cluster in after.items():
         yield ClusterPair(before.get(renamed.get(name, name)), cluster)
     for name in removed:
         if name not in renamed.values():
             yield ClusterPair(before[name], None)
+
+
+def _find_renames(
+    removed: Mapping[str, EvaluatedCluster], added: Mapping[str, EvaluatedCluster]
+) -> dict[str, str]:
+    """Return the old name for each new one. The most similar clusters are paired first."""
+    if len(removed) * len(added) > _MAX_COMPARED_PAIRS:
+        return dict(zip(sorted(added), sorted(removed), strict=False))
+    traits = {name: _list_traits(item) for name, item in (*removed.items(), *added.items())}
+    similarity = {}
+    for new, old in product(sorted(added), sorted(removed)):
+        if not traits[new].objects.isdisjoint(traits[old].objects):
+            similarity[new, old] = sum(map(_measure_overlap, traits[new], traits[old]))
+    renamed: dict[str, str] = {}
+    for new, old in sorted(similarity, key=similarity.__getitem__, reverse=True):
+        if new not in renamed and old not in renamed.values():
+            renamed[new] = old
+    other_new, other_old = added.keys() - renamed.keys(), removed.keys() - renamed.values()
+    if len(other_new) == len(other_old) == 1:
+        renamed[other_new.pop()] = other_old.pop()
+    return renamed
+
+
+class _ClusterTraits(NamedTuple):
+    """What a renamed cluster tends to keep."""
+
+    files: set[str]
+    texts: set[str]
+    objects: set[str]
+    words: set[str]
+    """The parts of its name, such as `prod` in `eu-prod`."""
+
+
+def _list_traits(evaluated: EvaluatedCluster) -> _ClusterTraits:
+    objects = evaluated.cluster.objects
+    return _ClusterTraits(
+        {f"{obj.route.file} {obj.origin_file}" for obj in objects},
+        {obj.document.text for obj in objects},
+        {f"{obj.kind} {obj.name}" for obj in objects},
+        set(re.split(r"[\W_]+", evaluated.cluster.name)),
+    )
+
+
+def _measure_overlap(first: set[str], second: set[str]) -> float:
+    """Return the Jaccard index: 0 for disjoint sets, and 1 for equal ones."""
+    return len(first & second) / len(first | second)
 
 
 def pair_workloads(clusters: ClusterPair) -> Iterator[WorkloadPair]:

@@ -7,6 +7,7 @@ revision is evidence that it does not:
     web needs gold, defined here  gold is deleted or undeployed   broken
     web needs gold, defined here  web needs glod                  broken
     web needs gold, not here      the same                        it may exist elsewhere
+    and db needs top, not here    web needs top                   it may exist elsewhere
 
 Classes, the ConfigMaps, Secrets and variables that Flux reads, and values files are all compared in
 this way.
@@ -45,6 +46,8 @@ VARIABLE = "variable"
 """The kind of a reference to a Flux `postBuild` variable."""
 _DATA = "data"
 """The kind of a reference to a ConfigMap or Secret, which can replace each other."""
+_OBJECT_KINDS = ("PriorityClass", "RuntimeClass", _DATA)
+"""The kinds of references that something outside the repository can satisfy."""
 
 _DATA_FIELDS = {
     ("helm.toolkit.fluxcd.io", "HelmRelease"): ("spec", "valuesFrom"),
@@ -110,6 +113,13 @@ class ReferenceReader:
         yield from self._iter_path_references()
         # Of one user's references to a name, the last counts. One use without a default is enough.
         yield from sorted(self._iter_variable_references(), key=lambda item: not item.provider)
+
+    def relies_on(self, name: str) -> bool:
+        """Return whether an object needs a class, ConfigMap or Secret that is not here."""
+        for item in self.iter_references():
+            if item.name == name and item.kind in _OBJECT_KINDS and item.provider is None:
+                return True
+        return False
 
     def _iter_class_references(self, evaluated: EvaluatedWorkload) -> Iterator[Reference]:
         if evaluated.effective is None:

@@ -65,6 +65,8 @@ class TargetStatus(NamedTuple):
     """The local values of a chart that could not be resolved."""
     found_paths: tuple[str, ...] = ()
     """See `UnresolvedTarget.found_paths`."""
+    unread_paths: tuple[str, ...] = ()
+    """The directory and the missing files of a target that could not be resolved."""
     is_remote: bool = False
     """Whether it could not be resolved because it is in another repository."""
 

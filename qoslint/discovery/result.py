@@ -246,6 +246,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
     if failure and failure.is_optional and reason not in _REMOTE_REASONS:
         reason = UnreadReason.STANDALONE
     values_files = tuple(layer.file for layer in target.layers if layer.document is None)
+    directories = () if target.directory is None else (target.directory,)
     return TargetStatus(
         name=target.name,
         route=target.route,
@@ -257,6 +258,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         is_skipped=failure is None,
         layers=target.layers,
         found_paths=target.found_paths,
+        unread_paths=(*directories, *target.missing_paths),
         is_remote=target.remote is not None,
     )
 

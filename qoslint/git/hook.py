@@ -7,7 +7,7 @@ from enum import Enum, auto
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.git.listing import SYMLINK_MODE, select_relevant_files
+from qoslint.git.listing import SUBMODULE_MODE, SYMLINK_MODE, select_relevant_files
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit, iter_staged_changes, list_tracked_files, resolve_head
 
@@ -56,9 +56,10 @@ def detect_hook_run(root: Path) -> HookRun:
     messages: tuple[str, ...] = ()
     if is_manual and "PRE_COMMIT" in os.environ:  # It does not tell hooks about --all-files.
         messages = ("qoslint: checking only the staged changes; --all-files needs a clean index",)
+    modes = {mode for change in changes for mode in (change.old_mode, change.mode)}
     is_relevant = (
         select_relevant_files(staged, staged)
-        or any(change.mode == SYMLINK_MODE for change in changes)  # It may lead to a directory.
+        or modes & {SYMLINK_MODE, SUBMODULE_MODE}  # Either may stand for a directory.
         or select_relevant_files(staged, list_tracked_files(git))
     )
     return HookRun(HookScope.CHANGE if is_relevant else HookScope.NOTHING, messages=messages)

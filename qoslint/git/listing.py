@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
@@ -60,7 +60,7 @@ _MAX_FILES = 200_000
 MAX_REVISION_BYTES = 2 << 30
 _REGULAR_MODES = ("100644", "100755", "100664")
 SYMLINK_MODE = "120000"
-_SUBMODULE_MODE = "160000"
+SUBMODULE_MODE = "160000"
 _SKIP_WORKTREE_TAG = b"S "
 """The prefix of `git ls-files -t` for a file with the `skip-worktree` bit."""
 _UNSAFE_NAME = re.compile(r"/(?:\.{0,2}|\.git[. ]*)/", re.IGNORECASE)
@@ -75,7 +75,8 @@ class RevisionListing(NamedTuple):
     """The files and submodules of a revision."""
 
     blobs: tuple[Blob, ...]
-    submodules: tuple[str, ...]
+    submodules: Mapping[str, str]
+    """The commit id of each submodule, by directory."""
     directory_count: int = 0
 
 
@@ -126,10 +127,25 @@ def list_sparse_exclusions(
     excluded = {
         path: entry
         for path, entry in entries.items()
-        if entry.mode == _SUBMODULE_MODE
+        if entry.mode == SUBMODULE_MODE
         or (entry.is_skipped and not os.path.lexists(reader.git.root / path))
     }
     return _build_listing(reader, excluded, "the tree outside the sparse checkout")
+
+
+def list_work_tree_submodules(git: Git, worktree_files: WorktreeFiles) -> dict[str, str]:
+    """Return the staged commit of each submodule, or "" if another one is checked out."""
+    if f" {SUBMODULE_MODE} ".encode() not in worktree_files.index:
+        return {}
+    entries = _parse_entries(worktree_files.index)
+    commits = {path: entry.id for path, entry in entries.items() if entry.mode == SUBMODULE_MODE}
+    checked_out = [path for path in commits if os.path.lexists(git.root / path / ".git")]
+    if checked_out:
+        # Git would run filters to compare files, and itself to see whether a submodule is dirty.
+        options = ("-z", "--name-only", "--ignore-submodules=dirty", "--")
+        output = run_git(git, "diff-files", *options, *checked_out)
+        commits.update((os.fsdecode(path), "") for path in output.split(b"\0") if path)
+    return commits
 
 
 def _read_tree_entries(git: Git, commit: Commit) -> dict[str, GitTreeEntry]:
@@ -176,8 +192,8 @@ def _build_listing(
             f"directories (maximum: {_MAX_FILES:,} files, {MAX_REVISION_BYTES >> 20:,} MiB and "
             f"{_MAX_FILES:,} directories)"
         )
-    submodules = (path for path, entry in entries.items() if entry.mode == _SUBMODULE_MODE)
-    return RevisionListing(blobs, tuple(submodules), directories)
+    submodules = {path: entry.id for path, entry in entries.items() if entry.mode == SUBMODULE_MODE}
+    return RevisionListing(blobs, submodules, directories)
 
 
 def _count_directories(paths: Iterable[str]) -> int:

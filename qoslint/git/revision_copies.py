@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from functools import cached_property
 from itertools import repeat
@@ -17,6 +17,7 @@ from qoslint.git.listing import (
     RevisionListing,
     list_revision,
     list_sparse_exclusions,
+    list_work_tree_submodules,
     select_needed_files,
     select_relevant_files,
 )
@@ -98,8 +99,8 @@ class RevisionCopies:
         self._by_commit: dict[str, RevisionTree] = {}
         self.trees: list[RevisionTree] = []
         """All copies that were opened."""
-        self.submodules: dict[str, None] = {}
-        """The submodule directories of the opened commits, as an ordered set."""
+        self.submodules: dict[str | None, Mapping[str, str]] = {}
+        """The `RevisionListing.submodules` of each opened commit; None is the work tree."""
         self.lfs_pointers: dict[Commit, tuple[str, ...]] = {}
         """The files that are only Git LFS pointers, by commit."""
         self.omitted_files: set[str] = set()
@@ -119,12 +120,13 @@ class RevisionCopies:
             if pointers := self._add_blobs(tree, listing):
                 self.lfs_pointers[commit] = pointers
             self._add_unversioned(tree, unversioned)
-            self.submodules |= dict.fromkeys(listing.submodules)
+            self.submodules[commit.id] = listing.submodules
         return self._by_commit[commit.id]
 
     def open_work_tree(self) -> WorkTree:
         """Return the work tree or, if it is sparse, a copy completed from the index."""
         assert self._worktree_files is not None, "it is the compared revision"
+        self.submodules[None] = list_work_tree_submodules(self._git, self._worktree_files)
         excluded = list_sparse_exclusions(self._reader, self._worktree_files)
         if excluded is None:
             return self._work_tree

@@ -132,6 +132,7 @@ class StagedChange(NamedTuple):
     """A file that the next commit would add, change or delete."""
 
     path: str
+    old_mode: str
     mode: str
     id: str | None
     """The blob id; None for a deletion."""
@@ -159,12 +160,14 @@ def iter_staged_changes(git: Git, head: Commit) -> Iterator[StagedChange]:
 
     Files from `git add --intent-to-add` are excluded, because they would not be committed.
     """
-    options = ("--cached", "--raw", "--no-abbrev", "--no-renames", "--ita-invisible-in-index")
-    output = run_git(git, "diff-index", "-z", *options, "--no-ext-diff", "--no-textconv", head.id)
+    options = ["--cached", "--raw", "--no-abbrev", "--no-renames", "--ita-invisible-in-index"]
+    # Otherwise `ignore = all` in .gitmodules would hide a changed submodule.
+    options += ("--ignore-submodules=none", "--no-ext-diff", "--no-textconv")
+    output = run_git(git, "diff-index", "-z", *options, head.id)
     parts = output.removesuffix(b"\0").split(b"\0") if output else []
     for fields, path in zip(parts[::2], parts[1::2], strict=True):
-        _, mode, _, object_id, status = fields.decode("ascii").split(" ")
-        yield StagedChange(os.fsdecode(path), mode, None if status == "D" else object_id)
+        old_mode, mode, _, object_id, status = fields.decode("ascii").removeprefix(":").split(" ")
+        yield StagedChange(os.fsdecode(path), old_mode, mode, None if status == "D" else object_id)
 
 
 class WorktreeFiles:

@@ -212,6 +212,8 @@ class UnresolvedTarget(NamedTuple):
     """The values files or chart directory that it needs, and that the repository lacks."""
     found_paths: tuple[str, ...] = ()
     """The other values files that it needs."""
+    is_pinned: bool = False
+    """Whether it deploys another revision of this repository, which may have `missing_paths`."""
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
     declared_by: DocumentKey | None = None

@@ -105,7 +105,9 @@ class RenderContext(NamedTuple):
                 location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
             files = tuple(dict.fromkeys((*target.files, location.file)))
             invalid = self._build_invalid_document(target, message, location, reason, files)
-            yield replace(invalid, remote=remote, missing_paths=target.missing_paths)
+            # A change cannot remove a file from another revision.
+            missing = () if target.is_pinned and not target.is_certain else target.missing_paths
+            yield replace(invalid, remote=remote, missing_paths=missing)
 
     def _iter_failures(
         self, target: RenderTarget, errors: Iterable[RenderError]

@@ -62,6 +62,7 @@ def make_document(workloads, causes=1, name="PriorityClass low"):
         "workloads": workloads,
         "nodes": [],
         "unchanged": 3,
+        "notCompared": [],
     }
 
 

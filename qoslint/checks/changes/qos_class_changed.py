@@ -28,6 +28,9 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
         f"{OBJECT} changes from {difference.before} to {difference.after}{expectation_clause}: "
         f"{describe_change_causes(change)}.",
         severity=severity,
+        help="No action is needed: the new QoS class is no weaker."
+        if severity is Severity.NOTE
+        else "",
     )
 
 

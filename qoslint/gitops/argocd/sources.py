@@ -564,7 +564,10 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
             merged = apply_overrides(source, directory, context)
             spec = _build_spec(source, merged, directory, root, ref_sources, context)
         except UnresolvedTargetError as error:
-            yield _add_known_inputs(error.unresolved, source, ref_sources, context)
+            unresolved = _add_known_inputs(error.unresolved, source, ref_sources, context)
+            holders = (source, *ref_sources.values())
+            is_pinned = any(any(holder.check_revision(context)) for holder in holders)
+            yield unresolved._replace(is_pinned=is_pinned)
         except LimitError as error:
             yield source.build_unresolved(str(error))
         else:

@@ -255,12 +255,14 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         yield from _resolve_target(obj, context)
     except UnresolvedTargetError as error:
         layers = _get_available_layers(obj, context) if error.unresolved.remote else ()
-        directory = None
+        directory, is_pinned = None, False
         with contextlib.suppress(UnresolvedTargetError):
             if chart_ref := _find_chart_ref(obj, context):
+                source = find_source(chart_ref.source, chart_ref.owner, context.objects)
+                is_pinned = any(check_source_revision(source, context))
                 directory = _resolve_chart_directory(obj, chart_ref, context)
         raise UnresolvedTargetError(
-            error.unresolved._replace(layers=layers, directory=directory)
+            error.unresolved._replace(layers=layers, directory=directory, is_pinned=is_pinned)
         ) from error
 
 

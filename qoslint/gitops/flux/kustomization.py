@@ -103,9 +103,9 @@ def resolve_kustomization(
     if not context.repository.is_directory(directory):
         is_certain = is_missing_directory(source_ref, directory, obj, context)
         message = f"directory '{path}' does not exist"
-        raise UnresolvedTargetError(
-            obj.build_missing_path(directory, message, "spec", "path", is_certain=is_certain)
-        )
+        missing = obj.build_missing_path(directory, message, "spec", "path", is_certain=is_certain)
+        is_pinned = any(check_source_revision(source, context))
+        raise UnresolvedTargetError(missing._replace(is_pinned=is_pinned))
     variables = _collect_variables(obj, spec, context)
     for reference in variables.missing:
         yield Notice(

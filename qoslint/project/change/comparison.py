@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Unpack
 
 from qoslint.config.overrides import Options
@@ -18,13 +18,19 @@ from qoslint.diff.references import BrokenReference, ReferenceReader, find_broke
 from qoslint.engine.subjects import ChangeInput
 from qoslint.project.api import Paths, list_paths
 from qoslint.project.change.files import ChangedFiles
-from qoslint.project.change.gaps import promote_new_failures, select_coverage_losses
+from qoslint.project.change.gaps import (
+    list_uncompared_input,
+    promote_new_failures,
+    select_coverage_losses,
+)
 from qoslint.project.change.revisions import RevisionArguments, RevisionPair, check_out_revisions
+from qoslint.project.change.submodules import report_changed_submodules
 from qoslint.project.change.upgrades import attribute_upgrades
 from qoslint.project.footprint import collect_context_paths
 from qoslint.project.load import load_request
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.request import RANKING_NEEDS
+from qoslint.project.selection_types import Selection
 from qoslint.project.state import ProjectState
 from qoslint.reports.diff.document import DiffDocument, build_diff_document
 from qoslint.source.document import load_yaml
@@ -53,7 +59,8 @@ class ComparedRevisions:
     def build_diff(self) -> DiffDocument:
         """Return the document of `qoslint diff`."""
         revisions = self.pair.base.revision, self.pair.head.revision
-        return build_diff_document(*revisions, self.comparison, self.locations)
+        not_compared = list_uncompared_input(self.base, self.head)
+        return build_diff_document(*revisions, self.comparison, self.locations, not_compared)
 
     def build_check_input(self) -> ChangeInput:
         """Return the input of the rules that compare revisions."""
@@ -69,13 +76,31 @@ class ComparedRevisions:
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head
+        is_external = cache(self._is_external_at_base)
         for item in find_broken_references(_read_references(base), _read_references(head)):
             user, provider = item.after.ref.object, item.before.provider
             is_removed_here = provider is not None and head.selector.paths.contains(provider.file)
             document = head.documents[user.source, user.document]
             is_selected = is_removed_here or head.selector.has_document(document)
-            if is_selected and not self._is_only_excluded(item):
+            is_switched = item.after.name != item.before.name
+            if not is_selected or (is_switched and is_external(item.after.name)):
+                continue
+            if not self._is_only_excluded(item):
                 yield item
+
+    def _is_external_at_base(self, name: str) -> bool:
+        """Return whether the base relies on an object from elsewhere, such as `Secret db`.
+
+        Its other users are not affected by the change, so they may have to be loaded first.
+        """
+        base, word = self.base, name.rpartition(" ")[2]
+        if _read_references(base).relies_on(name):
+            return True
+        files = tuple(file for file in base.discovery.files if word in (base.read_text(file) or ""))
+        if not files:  # It is a typo.
+            return False
+        users = load_request(replace(base.request, selection=Selection(files)))
+        return _read_references(users).relies_on(name)
 
     def _is_only_excluded(self, broken: BrokenReference) -> bool:
         """Return whether the provider is as it was, but no longer checked, which is a warning."""
@@ -110,6 +135,8 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     )
     files = ChangedFiles(edited, base.read_text, head.read_text)
     head = promote_new_failures(base, head, files)
+    submodules = report_changed_submodules(pair.base.submodules, pair.head.submodules, head)
+    head = replace(head, discovery=head.discovery.add_notices(submodules))
     comparison = attribute_upgrades(compare_clusters(base.clusters, head.clusters), base, head)
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))
     locations: dict[RevisionRef, Location] = {}

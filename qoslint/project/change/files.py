@@ -1,9 +1,10 @@
-"""The files and lines that a change edits. What only moved has no edited lines."""
+"""The files and lines that a change edits. Moving or reindenting a line does not edit it."""
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import cache, cached_property
 from itertools import chain, islice, takewhile
 
@@ -18,6 +19,7 @@ _MAX_INDEXED_LINES = 2_000_000
 """Old lines indexed for rename detection, at about 200 bytes each."""
 _MAX_COMPARED_LINES = 10_000_000
 """Total old lines compared with renamed files; further files count as new."""
+_BLANKS = re.compile(r"[ \t]+")
 
 
 class ChangedFiles:
@@ -38,6 +40,7 @@ class ChangedFiles:
         self._line_budget = _MAX_COMPARED_LINES
         self.find_origin = cache(self._find_origin)
         self._diff_file = cache(self._compute_diff)
+        self._list_old_documents = cache(self._split_old_texts)
 
     def is_edited(self, file: str) -> bool:
         """Return whether a file of the head is new, or has another text than before any move."""
@@ -45,22 +48,15 @@ class ChangedFiles:
 
     def has_edited_line(self, file: str, span: Span) -> bool:
         """Return whether a line of the span is new or modified, or one was deleted inside it."""
-        return self._has_change(file, span, margin=0)
+        return _has_change(self._diff_file(file, _remove_blanks), span, margin=0)
 
     def is_near_edit(self, file: str, span: Span) -> bool:
-        """Return the same, but also for a line that was deleted just before or after the span."""
-        return self._has_change(file, span, margin=1)
+        """Return whether the change edits the span, or deletes a line next to it."""
+        return _has_change(self._diff_file(file, _remove_blanks), span, margin=1)
 
-    def _has_change(self, file: str, span: Span, margin: int) -> bool:
-        changes = self._diff_file(file)
-        if changes is None:
-            return True
-        first, last = span.start.line, span.end.line
-        if span.end.column == 1 and last > first:  # The end is exclusive.
-            last -= 1
-        if not changes.edited.isdisjoint(range(first, last + 1)):
-            return True
-        return not changes.deleted_after.isdisjoint(range(first - margin, last + margin))
+    def is_near_edit_or_indent(self, file: str, span: Span) -> bool:
+        """Like `is_near_edit`, but blanks count: indenting can put a suppression into effect."""
+        return _has_change(self._diff_file(file, str), span, margin=1)
 
     def translate_name(self, name: str, file: str) -> str:
         """Return a name that may contain the path of `file`, as it was before the file moved."""
@@ -72,15 +68,15 @@ class ChangedFiles:
                 return name.replace(new, old)
         return name
 
-    def _compute_diff(self, file: str) -> ChangedLines | None:
+    def _compute_diff(self, file: str, normalize: Callable[[str], str]) -> ChangedLines | None:
         """Return None for an unreadable file. A YAML document may come from another file."""
         new, old = self._read_head(file), self._read_base(self.find_origin(file))
         if new is None:
             return None
-        changes = find_changed_lines(old or "", new)
+        changes = find_changed_lines(normalize(old or ""), normalize(new))
         moved: set[int] = set()
         for chunk in split_documents(new) if changes.edited else ():
-            if _strip_markers(chunk.text) in self._old_documents:
+            if normalize(_strip_markers(chunk.text)) in self._list_old_documents(normalize):
                 moved.update(range(chunk.line, chunk.line + len(chunk.text.splitlines())))
         return changes._replace(edited=changes.edited - moved)
 
@@ -89,7 +85,7 @@ class ChangedFiles:
         text = self._read_head(file)
         if text is None or self._read_base(file) is not None:
             return file
-        lines = Counter(split_lines(text))
+        lines = _count_lines(text)
         common_counts = {
             old: (lines & self._old_lines.lines[old]).total()
             for old in self._old_lines.find_candidates(lines)
@@ -120,14 +116,33 @@ class ChangedFiles:
                 texts[file] = text
         return texts
 
-    @cached_property
-    def _old_documents(self) -> set[str]:
+    def _split_old_texts(self, normalize: Callable[[str], str]) -> set[str]:
         chunks = chain.from_iterable(map(split_documents, self._old_texts.values()))
-        return {_strip_markers(chunk.text) for chunk in chunks}
+        return {normalize(_strip_markers(chunk.text)) for chunk in chunks}
 
     @cached_property
     def _old_lines(self) -> _LineIndex:
         return _LineIndex(self._old_texts)
+
+
+def _has_change(changes: ChangedLines | None, span: Span, margin: int) -> bool:
+    if changes is None:
+        return True
+    first, last = span.start.line, span.end.line
+    if span.end.column == 1 and last > first:  # The end is exclusive.
+        last -= 1
+    if not changes.edited.isdisjoint(range(first, last + 1)):
+        return True
+    return not changes.deleted_after.isdisjoint(range(first - margin, last + margin))
+
+
+def _remove_blanks(text: str) -> str:
+    """An indent that alters the meaning gives another finding, which is new without this test."""
+    return _BLANKS.sub("", text)
+
+
+def _count_lines(text: str) -> Counter[str]:
+    return Counter(split_lines(_remove_blanks(text)))
 
 
 def _strip_markers(document: str) -> str:
@@ -138,7 +153,7 @@ class _LineIndex:
     """An inverted index from lines to the files that contain them."""
 
     def __init__(self, texts: Mapping[str, str]) -> None:
-        self.lines = {file: Counter(split_lines(text)) for file, text in texts.items()}
+        self.lines = {file: _count_lines(text) for file, text in texts.items()}
         self._files_by_line: dict[str, list[str]] = {}
         for file, lines in self.lines.items():
             for line in lines:

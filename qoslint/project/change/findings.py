@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
-from itertools import product
+from itertools import chain, product
 
+from qoslint.core.fields import get_str
 from qoslint.core.findings import FindingKey, Severity
 from qoslint.diff.matching import pair_clusters
+from qoslint.discovery.path_filter import PathFilter
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
+from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
 from qoslint.project.state import ProjectState
-from qoslint.source.document import InvalidDocument
+from qoslint.render.parsing import UnreadReason
+from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.paths import PathSet
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 
 def is_touched(group: Sequence[Violation], compared: ComparedRevisions) -> bool:
@@ -48,6 +55,75 @@ def _affects_edit(failure: InvalidDocument, is_error: bool, compared: ComparedRe
             inputs += target.inputs
     is_deployed = head.discovery.plan.graph.is_deployed(failure.route)
     return is_deployed and any(map(compared.files.is_edited, inputs))
+
+
+class RepairedInput:
+    """The files and targets that were broken at the base revision, and no longer are.
+
+    The base has no findings for what they deploy, so all that is behind them looks new.
+    """
+
+    def __init__(self, compared: ComparedRevisions) -> None:
+        """Find the failures that only the base has."""
+        self._compared = compared
+        remaining = set(map(_name_failure, _iter_broken(compared.head)))
+        failures = [
+            item for item in _iter_broken(compared.base) if _name_failure(item) not in remaining
+        ]
+        self.names = tuple(dict.fromkeys(map(_name_failure, failures)))
+        self._error_files = {item.source.path for item in failures}
+        # Kustomize often does not say which kustomization is wrong.
+        for file in chain.from_iterable(item.inputs for item in failures):
+            if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES:
+                self._error_files.add(file)
+
+    def hid(self, group: Sequence[Violation]) -> bool:
+        """Return whether a finding is in unedited input that the base could not reach."""
+        if not self.names:
+            return False
+        for violation in group:
+            owner = violation.ref.object
+            document = self._compared.head.documents.get((owner.source, owner.document))
+            if document is None or violation.rule.check.kind.requires is Input.CHANGE:
+                return False
+            if isinstance(document, Document) and _name_object(document) in self._base_objects:
+                return False
+            if self._other_edits.has_document(document.source, document.number):
+                return False
+        return True
+
+    @cached_property
+    def _other_edits(self) -> PathFilter:
+        """The objects that are built from an edited file, other than one that had an error."""
+        base, head = self._compared.base.loader.tree, self._compared.head.loader.tree
+        discovery = self._compared.head.discovery
+        files = set(discovery.files) - self._error_files
+        edited = PathSet.from_paths(
+            file for file in files if base.identify(file) != head.identify(file)
+        )
+        return PathFilter(edited, (), discovery.plan.layout.kustomizations)
+
+    @cached_property
+    def _base_objects(self) -> set[Hashable]:
+        return set(map(_name_object, self._compared.base.discovery.documents))
+
+
+def _iter_broken(state: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield the failures that are not merely unsupported. A syntax error has no reason."""
+    for item in state.discovery.invalid:
+        if item.missing_paths or item.reason in (None, UnreadReason.RENDER_FAILED):
+            yield item
+
+
+def _name_failure(failure: InvalidDocument) -> str:
+    source = failure.source
+    return source.rendered.target if source.rendered else source.path
+
+
+def _name_object(document: Document) -> Hashable:
+    source, data = document.source, document.data
+    name = get_str(data, "kind"), get_str(data, "metadata", "name")
+    return source.rendered and source.rendered.target, source.route, name
 
 
 def list_new_groups(

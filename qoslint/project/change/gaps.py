@@ -43,6 +43,32 @@ def list_new_gaps(
     return tuple(dict.fromkeys(new))
 
 
+def list_uncompared_input(base: ProjectState, head: ProjectState) -> list[str]:
+    """Name the changed targets, files and submodules whose pods one of the revisions lacks."""
+    before, after = set(_iter_unread_input(base)), set(_iter_unread_input(head))
+    return sorted({name for name, _ in before ^ after})
+
+
+def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, Hashable]]:
+    """Yield the name of each, and a value that changes with it."""
+    selected, identify = state.selected, state.loader.tree.identify
+    declarations = {(item.source.id, item.number): item for item in state.discovery.documents}
+    explained: set[str] = set()
+    for target in selected.plan.unrendered:
+        # The digest of a failed target covers neither its parameters nor its missing source.
+        declaration = declarations.get(target.declared_by) if target.declared_by else None
+        texts = declaration and declaration.text, *(item.text for item in target.values_layers)
+        inputs = tuple(map(identify, target.inputs))
+        yield target.name, (target.route, target.digest, target.failure, texts, inputs)
+        explained.update(target.inputs)
+    for file in chain(selected.tool_files, *selected.not_understood.values()):
+        if file not in explained:
+            yield file, identify(file)
+    for notice in selected.assumptions:
+        if notice.kind is NoticeKind.UNCHECKED:
+            yield from ((subject, None) for subject in notice.subjects)
+
+
 def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
     """Yield the objects that `head` checks less, if they are selected at either revision."""
     plan = head.discovery.plan
@@ -62,9 +88,15 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
                     return Location(file, locate_field(document, ("kind",), FieldPart.ENTRY)[0])
         return None
 
+    def lacks_only_entry_point(obj: KubeObject) -> bool:
+        rendered, entry_point = obj.document.source.rendered, obj.route.file
+        files = set(rendered.inputs if rendered else ()) - {entry_point}
+        is_complete = all(head.read_text(file) is not None for file in files)
+        return is_complete and entry_point not in entry_points
+
     selected = {obj for item in (*base.clusters, *head.clusters) for obj in item.cluster.objects}
     for loss in chain(
-        find_lost_workloads(base.all_clusters, head.all_clusters, entry_points),
+        find_lost_workloads(base.all_clusters, head.all_clusters, lacks_only_entry_point),
         find_lost_objects(base.all_clusters, head.all_clusters, locate),
     ):
         if loss.before in selected or loss.after in selected:

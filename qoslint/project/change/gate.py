@@ -10,18 +10,18 @@ A merge is checked against each parent, and a change to the configuration under 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.errors import QoslintError
 from qoslint.core.findings import Finding, Notice, Report, Severity, fold_chart_defaults
-from qoslint.core.text import format_count
+from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.kinds import Input
 from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.project.change.comparison import ComparedRevisions, compare_revisions
-from qoslint.project.change.findings import is_touched, list_new_groups
+from qoslint.project.change.findings import RepairedInput, is_touched, list_new_groups
 from qoslint.project.change.gaps import list_new_gaps, promote_new_assumptions
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
@@ -85,12 +85,12 @@ def _check_against(
 
     run = run_rules(head, head.request.rules, compared.build_check_input())
     result = build_report(run, head)
-    findings = _select_findings(result.report.findings, run, compared)
+    findings, omissions = _select_findings(result.report.findings, run, compared)
     report = replace(
         result.report,
         findings=_drop_superseded(findings, _list_change_rules(run)),
         notices=(
-            *_report_omitted(result.report.findings, findings, pair.base.revision.label),
+            *omissions,
             *promote_new_assumptions(result.report.notices, base, head),
         ),
         new_gaps=list_new_gaps(base, head, compared.losses),
@@ -104,7 +104,7 @@ def _check_against(
         head_config=pair.head.own_config or pair.head.config,
         head_state=head,
         head_run=run,
-        touches=compared.files.is_near_edit,
+        touches=compared.files.is_near_edit_or_indent,
     )
     gated = report_new_suppressions(replace(result, report=report), audited)
     return ChangeCheckResult(gated, _drop_change_rules(result.report, run), compared)
@@ -112,8 +112,8 @@ def _check_against(
 
 def _select_findings(
     findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions
-) -> tuple[Finding, ...]:
-    """Keep the findings that the change touches, and those that the base revision lacks."""
+) -> tuple[list[Finding], list[Notice]]:
+    """Keep the findings that the change touches or the base lacks, and count the others."""
     groups = run.baseline_match.new  # One for each finding.
     touched = [is_touched(group, compared) for group in groups]
     guessed = [any(violation.is_guessed for violation in group) for group in groups]
@@ -124,13 +124,28 @@ def _select_findings(
         if is_guessed or not is_kept
     }
     new = list_new_groups(groups, _run_rules_at_base(compared.base, codes), compared)
-    selected = []
-    for item, is_kept, is_guessed, is_new in zip(findings, touched, guessed, new, strict=True):
+    repaired = RepairedInput(compared)
+    shown, existing, uncovered = [], [], []
+    rows = zip(findings, groups, touched, guessed, new, strict=True)
+    for finding, group, is_edited, is_guessed, is_new in rows:
         if is_new and is_guessed:  # The guess excuses only what was already there.
-            selected.append(replace(item, severity=Severity.ERROR))
-        elif is_new or is_kept:
-            selected.append(item)
-    return tuple(selected)
+            shown.append(replace(finding, severity=Severity.ERROR))
+        elif not (is_edited or is_new):
+            existing.append(finding)
+        elif not is_edited and finding.severity is not Severity.ERROR and repaired.hid(group):
+            uncovered.append(finding)
+        else:
+            shown.append(finding)
+    notices = []
+    if uncovered:
+        count = format_count(len(fold_chart_defaults(uncovered)), "older finding")
+        names = join_truncated(repaired.names)
+        notices.append(Notice(f"Repairing {names} uncovers {count} (list: qoslint check)."))
+    if omitted := len(fold_chart_defaults(shown + existing)) - len(fold_chart_defaults(shown)):
+        count = format_count(omitted, "existing finding")
+        base_name = compared.pair.base.revision.label
+        notices.append(Notice(f"{count} hidden (unchanged since {base_name})."))
+    return shown, notices
 
 
 def _run_rules_at_base(base: ProjectState, codes: Collection[str]) -> ViolationGroups:
@@ -175,14 +190,6 @@ def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tup
         if (finding.severity is Severity.ERROR and (finding.field or finding.rule in codes))
         or not failing.issuperset((key.object, key.field) for key in finding.occurrences)
     )
-
-
-def _report_omitted(
-    findings: Sequence[Finding], shown: Sequence[Finding], base_name: str
-) -> Iterator[Notice]:
-    if omitted := len(fold_chart_defaults(findings)) - len(fold_chart_defaults(shown)):
-        count = format_count(omitted, "existing finding")
-        yield Notice(f"{count} hidden (unchanged since {base_name}).")
 
 
 def _combine(trusted: CheckResult, own: CheckResult, config_from: str) -> CheckResult:

@@ -13,13 +13,15 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.config.baseline_file import read_baseline
+from qoslint.config.charts import assign_charts
 from qoslint.config.loader import Config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs, find_project, split_context
 from qoslint.config.overrides import (
@@ -51,7 +53,7 @@ from qoslint.project.change.scope import has_same_settings
 from qoslint.project.request import Needs, Request
 from qoslint.project.selection_types import Selection
 from qoslint.remote.lock import read_lock
-from qoslint.render.options import RenderOptions
+from qoslint.render.options import ChartEnvironment, RenderOptions
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.encoding import read_text
 from qoslint.source.git_metadata import find_git_root
@@ -112,6 +114,8 @@ class RevisionInput(NamedTuple):
     """The tree to read files from; None reads the config's root directory."""
     config_error: str = ""
     """The reason why the revision's own config is invalid, if it is."""
+    submodules: Mapping[str, str] = MappingProxyType({})
+    """See `RevisionListing.submodules`."""
 
 
 class RevisionPair(NamedTuple):
@@ -299,7 +303,10 @@ def _load_pair(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) 
         pair = _fall_back_to_head_config(error, base, checkouts, plugins)
     else:
         pair = RevisionPair(before, _load_revision(checkouts.head, trusted, checkouts, plugins))
-    head = _add_own_config(pair.head, checkouts, plugins) if trusted else pair.head
+    head = pair.head
+    if trusted:
+        head = _add_own_config(head, checkouts, plugins)
+        head = _follow_moved_charts(head, pair.base.config, checkouts.head.tree)
     return _limit_lock_files(RevisionPair(pair.base, head), checkouts)
 
 
@@ -347,6 +354,54 @@ def _add_own_config(
         reason = str(error) if isinstance(error, ConfigError) else f"at the change: {error}"
         return head._replace(own_config=head.config._replace(rules=settings), config_error=reason)
     return head._replace(own_config=config)
+
+
+def _follow_moved_charts(head: RevisionInput, base: Config, tree: WorkTree) -> RevisionInput:
+    """Update the trusted `charts` for the charts and values files that a change moves or deletes.
+
+    If their entries were only dropped, a renamed file would escape the trusted rules.
+    """
+    assert head.own_config is not None
+    trusted, own = head.config.rendering, head.own_config.rendering
+    charts = {}
+    if base.rendering.charts.keys() - trusted.charts.keys():  # A chart moved, or was deleted.
+        charts = {key: own.charts[key] for key in own.charts if key not in base.rendering.charts}
+    for directory, environments in trusted.charts.items():
+        charts[directory] = _update_environments(environments, own.charts.get(directory, ()), tree)
+    releases = []
+    for release in trusted.remote_releases:
+        successors = [
+            item.environment
+            for item in own.remote_releases
+            if (item.chart.name, item.environment.name)
+            == (release.chart.name, release.environment.name)
+        ]
+        for environment in _update_environments([release.environment], successors, tree):
+            releases.append(release._replace(environment=environment))
+    rendering = trusted._replace(charts=charts, remote_releases=tuple(releases))
+    clusters = assign_charts(head.config.clusters, charts)
+    return head._replace(config=head.config._replace(rendering=rendering, clusters=clusters))
+
+
+def _update_environments(
+    trusted: Sequence[ChartEnvironment], own: Sequence[ChartEnvironment], tree: WorkTree
+) -> tuple[ChartEnvironment, ...]:
+    """Return the trusted environments of a chart. Those that lack a file follow the change's."""
+    successors = {item.name: item for item in own}
+    updated, has_missing_file = [], False
+    for environment in trusted:
+        successor = successors.pop(environment.name, None)
+        remaining = {file for file in environment.values if read_text(tree, file) is not None}
+        if remaining.issuperset(environment.values):
+            updated.append(environment)
+            continue
+        has_missing_file = True
+        if successor and remaining.issubset(successor.values):
+            updated.append(environment._replace(values=successor.values))
+        elif successor:  # It also drops a file that still exists, which would relax the check.
+            updated.append(environment)
+    # The environment may have been renamed with its file.
+    return (*updated, *successors.values()) if has_missing_file else tuple(trusted)
 
 
 def _load_own_pair(
@@ -458,8 +513,8 @@ def _list_existing(paths: tuple[str, ...], root: Path) -> list[str]:
 
 def _report_checkout_gaps(copies: RevisionCopies) -> Iterator[Notice]:
     """Yield notices about submodules, omitted files and Git LFS pointers."""
-    if copies.submodules:
-        names = join_truncated(tuple(copies.submodules), len(copies.submodules))
+    if submodules := sorted(set[str]().union(*copies.submodules.values())):
+        names = join_truncated(submodules, len(submodules))
         if copies.from_work_tree:
             effect = "are read from the working tree for both revisions"
         else:
@@ -508,7 +563,9 @@ def _load_revision(
             config = load_configured_baseline(config, config_root or tree.root)
     except ConfigError as error:
         raise ConfigError(f"at {revision.name or 'the working tree'}: {error}") from error
-    return RevisionInput(revision, config, project.paths if existing_paths else (), tree=tree)
+    paths = project.paths if existing_paths else ()
+    submodules = checkouts.copies.submodules[revision.commit]
+    return RevisionInput(revision, config, paths, tree=tree, submodules=submodules)
 
 
 def _report_missing_config(checkouts: _Checkouts) -> Iterator[Notice]:

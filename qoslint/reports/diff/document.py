@@ -186,6 +186,8 @@ class DiffDocument(TypedDict):
     nodes: list[NodeChangeJson]
     unchanged: int
     """The number of unchanged workloads."""
+    notCompared: list[str]
+    """The changed targets and files that were not rendered or read at one of the revisions."""
 
 
 class ComparedRevision(NamedTuple):
@@ -214,6 +216,7 @@ def build_diff_document(
     head: ComparedRevision,
     comparison: Comparison,
     locations: Mapping[RevisionRef, Location],
+    not_compared: Iterable[str] = (),
 ) -> DiffDocument:
     """Build the document, with causes by impact and workloads by cluster and name."""
     impacts = group_by_cause(comparison.workloads, locations)
@@ -232,6 +235,7 @@ def build_diff_document(
         ],
         "nodes": [_serialize_node(node, locations) for node in comparison.nodes],
         "unchanged": comparison.unchanged,
+        "notCompared": list(not_compared),
     }
 
 

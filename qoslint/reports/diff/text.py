@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from typing import TypeAlias
 
 from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.core.escaping import MAX_MARKDOWN_ROWS, take_fitting_lines
 from qoslint.core.findings import Finding
 from qoslint.core.style import PLAIN_STYLE, Style
-from qoslint.core.text import format_count, join_with_and
+from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.diff.messages import ADMISSION_LABELS, NO_MEMORY_EVICTION, format_transition
 from qoslint.diff.records import MEMORY_THRESHOLD
 from qoslint.output.console import Cell, render, styled
@@ -43,6 +44,9 @@ _MAX_CAUSES_LENGTH = 15_000
 _MAX_CELL_LENGTH = 4000
 """Prevents one workload from crowding out the others."""
 
+_Copies: TypeAlias = list[WorkloadChangeJson]
+"""One workload in several environments."""
+
 
 def render_diff(document: DiffDocument, style: Style) -> str:
     """Render changed workloads grouped by cause, most important first."""
@@ -63,23 +67,23 @@ def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
     yield styled(_format_totals(document), "strong")
     if verbosity < 0:
         return
+    yield from _describe_uncompared(document)
     show_cluster = _has_several_clusters(document)
-    groups: dict[tuple[int, ...], list[WorkloadChangeJson]] = defaultdict(list)
-    for workload in sorted(document["workloads"], key=_rank_importance):
-        groups[tuple(workload["causes"])].append(workload)
+    groups: dict[tuple[int, ...], list[_Copies]] = defaultdict(list)
+    for copies in _group_copies(document["workloads"], document["causes"]):
+        groups[tuple(sorted({number for item in copies for number in item["causes"]}))].append(
+            copies
+        )
     for numbers, workloads in groups.items():
         yield ""
         causes = [document["causes"][number] for number in numbers]
-        for cause in causes:
-            title, *edits = _describe_cause(cause)
-            yield styled(title, "strong")
-            yield from (f"  {line}" for line in edits)
+        yield from _describe_causes(causes)
         if not causes:
             yield styled("Other workloads" if document["causes"] else "Workloads", "strong")
         printed = {_format_edit(edit) for cause in causes for edit in cause["edits"]}
-        for workload in workloads:
-            yield f"  {_format_name(workload, show_cluster)} ({_format_location(workload['at'])})"
-            for line in _describe_workload(workload, verbosity > 0):
+        for copies in workloads:
+            yield f"  {_format_names(copies, show_cluster)} ({_format_locations(copies)})"
+            for line in _describe_copies(copies, verbosity > 0):
                 if verbosity > 0 or len(workloads) > 1 or line not in printed:
                     yield f"    {line}"
     for node in document["nodes"]:
@@ -96,23 +100,25 @@ def _build_markdown(
     document: DiffDocument, verbose: bool, findings: Sequence[Finding] = ()
 ) -> Iterator[str]:
     yield from ("<!-- qoslint diff -->", f"### {_format_totals(document)}", "")
+    for line in _describe_uncompared(document):
+        yield from (escape_cell(line), "")
     show_cluster = _has_several_clusters(document)
     workloads = [item for item in document["workloads"] if not _has_finding(item, findings)]
     if described := len(document["workloads"]) - len(workloads):
         yield from (f"The findings above describe {described} of them.", "")
-    rows = []
-    for workload in sorted(workloads, key=_rank_importance):
-        lines = [escape_cell(line) for line in _describe_workload(workload, verbose)]
+    rows, groups = [], _group_copies(workloads, document["causes"])
+    for copies in groups:
+        lines = [escape_cell(line) for line in _describe_copies(copies, verbose)]
         rows.append(
-            f"| {escape_cell(_format_name(workload, show_cluster))} "
+            f"| {escape_cell(_format_names(copies, show_cluster))} "
             f"| {'<br>'.join(_truncate(lines, _MAX_CELL_LENGTH, 'and {} more'))} "
-            f"| {escape_cell(_format_location(workload['at']))} |"
+            f"| {escape_cell(_format_locations(copies))} |"
         )
     if rows:
         yield from ("| Workload | Change | Location |", "|---|---|---|")
         yield from (*_truncate(rows, _MAX_TABLE_LENGTH, "\n{} more not shown."), "")
     named = {label for finding in findings for label in finding.objects}
-    unlisted = _iter_unlisted_causes(document["causes"], workloads)
+    unlisted = _iter_unlisted_causes(document["causes"], groups)
     causes = [
         *(_describe_cause(cause) for cause in unlisted if cause["name"] not in named),
         *(_describe_node(node, show_cluster) for node in document["nodes"]),
@@ -123,22 +129,23 @@ def _build_markdown(
 
 
 def _has_finding(workload: WorkloadChangeJson, findings: Sequence[Finding]) -> bool:
-    label = truncate_label(_format_name(workload, show_cluster=False))
+    label = truncate_label(_format_names([workload], show_cluster=False))
     return any(label in item.objects and workload["cluster"] in item.clusters for item in findings)
 
 
 def _iter_unlisted_causes(
-    causes: Sequence[CauseJson], workloads: Sequence[WorkloadChangeJson]
+    causes: Sequence[CauseJson], rows: Sequence[_Copies]
 ) -> Iterator[CauseJson]:
-    """Yield the causes of `workloads`, except one that only repeats the row of its one workload."""
+    """Yield the causes of the rows, except one that only repeats the row of its one workload."""
     listed = {}
-    for workload in workloads:
-        for number in workload["causes"]:
-            listed[number] = set(map(_format_difference, workload["differences"]))
-    for number, differences in sorted(listed.items()):
+    for copies in rows:
+        for workload in copies:
+            listed.update(dict.fromkeys(workload["causes"], copies))
+    for number, copies in sorted(listed.items()):
         cause = causes[number]
+        differences = {_format_difference(item) for copy in copies for item in copy["differences"]}
         edits = set(map(_format_edit, cause["edits"]))
-        if len(cause["workloads"]) > 1 or not edits.issubset(differences):
+        if len(cause["workloads"]) > len(copies) or not edits.issubset(differences):
             yield cause
 
 
@@ -168,6 +175,9 @@ def _rank_importance(workload: WorkloadChangeJson) -> tuple[bool, ...]:
 
 def _format_totals(document: DiffDocument) -> str:
     workloads, unchanged = document["workloads"], document["unchanged"]
+    uncompared = format_count(len(document["notCompared"]), "changed source")
+    if document["notCompared"] and not workloads and not document["nodes"]:
+        return f"{uncompared} not compared; {format_count(unchanged, 'checked workload')} unchanged"
     if not workloads and not document["nodes"]:
         return (
             "No QoS, admission, resource or eviction changes in "
@@ -185,7 +195,13 @@ def _format_totals(document: DiffDocument) -> str:
     if major := ", ".join(f"{count} {label}" for label, count in counts.items() if count):
         text += f" ({major})"
     nodes = f"{format_count(len(document['nodes']), 'node profile')} changed; "
-    return f"{nodes if document['nodes'] else ''}{text}, {unchanged} unchanged"
+    text = f"{nodes if document['nodes'] else ''}{text}, {unchanged} unchanged"
+    return f"{text}; {uncompared} not compared" if document["notCompared"] else text
+
+
+def _describe_uncompared(document: DiffDocument) -> Iterator[str]:
+    if names := document["notCompared"]:
+        yield f"Not compared: {join_truncated(names, len(names))}."
 
 
 def _format_revisions(document: DiffDocument) -> str:
@@ -206,9 +222,80 @@ def _format_location(at: RevisionLocationJson) -> str:
     return f"{'base ' if at['revision'] == 'base' else ''}{format_file_line(at)}"
 
 
-def _format_name(workload: WorkloadChangeJson, show_cluster: bool) -> str:
-    cluster = f" in cluster {workload['cluster']}" if show_cluster else ""
-    return f"{workload['kind']} {workload['namespace']}/{workload['name']}{cluster}"
+def _format_locations(copies: _Copies) -> str:
+    locations = dict.fromkeys(_format_location(item["at"]) for item in copies)
+    return join_truncated(locations, len(locations))
+
+
+def _group_copies(
+    workloads: Sequence[WorkloadChangeJson], causes: Sequence[CauseJson]
+) -> list[_Copies]:
+    """Join the copies of each workload that share a change, most important first."""
+    groups: list[_Copies] = []
+    by_change: dict[Hashable, _Copies] = {}
+    for workload in sorted(workloads, key=_rank_importance):
+        name = workload["name"].replace(workload["cluster"], "").strip("-")  # As in `web-prod`.
+        # Each environment has its own template, but may share a LimitRange or class.
+        shared = {
+            causes[number]["name"]
+            for number in workload["causes"]
+            if causes[number]["kind"] not in _CAUSE_PREFIXES
+        }
+        identity = workload["kind"], name, workload["changeType"], frozenset(shared)
+        changes = [*map(_format_difference, workload["differences"])] or [""]
+        keys = [(identity, change) for change in changes]
+        copies = next((by_change[key] for key in keys if key in by_change), [])
+        if not copies:
+            groups.append(copies)
+        copies.append(workload)
+        for key in keys:
+            by_change.setdefault(key, copies)
+    return groups
+
+
+def _format_names(copies: _Copies, show_cluster: bool) -> str:
+    """Format as `Deployment shop/web in clusters dev and prod`."""
+    clusters: dict[str, list[str]] = defaultdict(list)
+    for item in copies:
+        clusters[f"{item['namespace']}/{item['name']}"].append(item["cluster"])
+    names = []
+    for name, own in clusters.items():
+        is_evident = len(clusters) > 1 and all(cluster in name for cluster in own)  # `prod/web`
+        names.append(
+            f"{name} in {_format_clusters(own)}" if show_cluster and not is_evident else name
+        )
+    return f"{copies[0]['kind']} {', '.join(names)}"
+
+
+def _format_clusters(names: Iterable[str]) -> str:
+    unique = sorted(set(names))
+    return f"{'clusters' if len(unique) > 1 else 'cluster'} {join_with_and(unique)}"
+
+
+def _describe_copies(copies: _Copies, verbose: bool) -> Iterator[str]:
+    """Yield each line once, and say where it applies unless that is everywhere."""
+    owners: dict[str, _Copies] = defaultdict(list)
+    for workload in copies:
+        for line in dict.fromkeys(_describe_workload(workload, verbose)):
+            owners[line].append(workload)
+    clusters = {item["cluster"] for item in copies}
+    for line, own in owners.items():
+        if len(own) == len(copies):
+            yield line
+        elif len(clusters) == len(copies):
+            yield f"{line} (in {_format_clusters(item['cluster'] for item in own)})"
+        else:
+            yield f"{line} ({_format_names(own, show_cluster=len(clusters) > 1)})"
+
+
+def _describe_causes(causes: Sequence[CauseJson]) -> Iterator[Cell]:
+    """Yield the titles and edits. Causes that make the same edits list them once, together."""
+    by_edits: dict[tuple[str, ...], list[CauseJson]] = defaultdict(list)
+    for cause in causes:
+        by_edits[tuple(map(_format_edit, cause["edits"]))].append(cause)
+    for alike in by_edits.values():
+        yield from (styled(next(_describe_cause(cause)), "strong") for cause in alike)
+        yield from (f"  {line}" for line in _describe_edits(alike[-1]["edits"]))
 
 
 def _describe_cause(cause: CauseJson) -> Iterator[str]:

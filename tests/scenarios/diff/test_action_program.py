@@ -10,6 +10,7 @@ from qoslint.cli.action import Job, build_arguments, run_action
 from qoslint.core.errors import UsageError
 from qoslint.project.loader import RevisionLoader
 from qoslint.source.document import load_yaml
+from tests.scenarios.diff.test_gate import REMOTE_RELEASE
 
 ACTION = load_yaml((Path(__file__).parents[3] / "action.yml").read_text("utf-8"))
 POD = """\
@@ -132,3 +133,11 @@ def test_category_input_wins_over_the_cluster(create_job, category, expected):
     outputs = run(create_job(category=category, fetch="false", args="--cluster default")).outputs
     (log,) = json.loads(Path(outputs["sarif-file"]).read_text("utf-8"))["runs"]
     assert log.get("automationDetails", {}).get("id") == expected
+
+
+def test_summary_does_not_call_an_unrendered_chart_unchanged(create_job, history):
+    history.commit({"web.yaml": REMOTE_RELEASE, "api.yaml": POD % "api"})
+    history.commit({"web.yaml": REMOTE_RELEASE.replace("1.0.0", "2.0.0")})
+    summary = run(create_job(since="HEAD~1", fetch="false")).summary
+    assert "### 1 changed source not compared; 1 checked workload unchanged" in summary
+    assert "Not compared: HelmRelease shop/web" in summary

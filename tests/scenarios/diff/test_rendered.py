@@ -69,22 +69,7 @@ def test_base_edit_changes_all_overlays(history):
 
 Shared template changed (base base/api.yaml:15): affects 4 workloads
   container 'app' limits.cpu: 1 → none
-  Deployment dev/api in cluster dev (base/api.yaml:4)
-    QoS class: Guaranteed → Burstable
-    container 'app' limits.cpu: 1 → none
-    running pods: replaced by the rollout
-    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
-  Deployment prod/api in cluster prod (base/api.yaml:4)
-    QoS class: Guaranteed → Burstable
-    container 'app' limits.cpu: 1 → none
-    running pods: replaced by the rollout
-    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
-  Deployment staging/api in cluster staging (base/api.yaml:4)
-    QoS class: Guaranteed → Burstable
-    container 'app' limits.cpu: 1 → none
-    running pods: replaced by the rollout
-    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
-  Deployment test/api in cluster test (base/api.yaml:4)
+  Deployment dev/api, prod/api, staging/api, test/api (base/api.yaml:4)
     QoS class: Guaranteed → Burstable
     container 'app' limits.cpu: 1 → none
     running pods: replaced by the rollout

@@ -187,10 +187,10 @@ def _describe_move(path: FieldPath, name: str, destination: FieldPath | None) ->
 
 
 def _describe_stray(stray: StraySetting) -> MisplacedField:
-    first, *others = stray.destinations
+    """Name the place, but leave the move to the user: a model does not have every field."""
     places = join_truncated(f"`{format_field_path(path)}`" for path in stray.destinations)
-    remedy = f"Move it to one of {places}." if others else f"Move it to {places}."
-    return MisplacedField(stray.path, remedy, None if others else first)
+    choice = "one of " if len(stray.destinations) > 1 else ""
+    return MisplacedField(stray.path, f"Move it to {choice}{places}.")
 
 
 def _find_similar_keys(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:

@@ -139,7 +139,7 @@ POSTGRES = ("postgresql.cnpg.io/v1", "Cluster")
 )
 def test_setting_of_custom_resource_names_its_place(repository, text, advice):
     [finding] = find(repository, text)
-    assert finding.help == advice
+    assert (finding.help, finding.edits) == (advice, ())
     assert not any(group.kind == "setting" for group in repository.check().coverage.unchecked)
 
 
@@ -179,6 +179,11 @@ def test_setting_that_may_have_a_reader_is_unchecked(repository):
 def test_setting_that_the_operator_knows_is_accounted_for(repository, text):
     assert find(repository, text) == []
     assert not any(group.kind == "setting" for group in repository.check().coverage.unchecked)
+
+
+def test_block_per_component_is_not_taken_for_a_misplaced_block(repository):
+    spec = f"{{vaultPodSpec: {{{CONTAINERS}}}, resources: {{vault: {BLOCK}}}}}"
+    assert find(repository, custom("vault.banzaicloud.com/v1alpha1", "Vault", spec)) == []
 
 
 def test_unknown_workflow_templates_are_one_group(repository):

@@ -212,7 +212,8 @@ def group_unknown_pods(
 def group_run_templates(pods: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
     """Yield the unknown pods of workflow and pipeline templates as one group, if there are any."""
     if pods:
-        remedy = "Add a Workflow or run that uses the template; its pods are checked."
+        advice, obj = "Check the runs that use it instead", pods[0].workload.object
+        remedy = f"{advice}." if obj.is_rendered else _offer_exclusion(advice, obj.file)
         names = tuple(item.label for item in pods)
         yield UncheckedGroup("pod", "template that each run completes", names, remedy)
 

@@ -61,12 +61,11 @@ def find_stray_settings(
     if not (is_modeled or workloads) or any(map(_is_unchecked_or_builtin, workloads)):
         return []
     used = {path for item in workloads if item.built for path in item.built.origins.values()}
-    pod_specs = [path for item in workloads if not item.built for path in _list_pod_fields(item)]
-    settings = [
-        path
-        for path in _iter_settings(obj)
-        if path not in used and not any(_is_within(path, spec) for spec in pod_specs)
-    ]
+    pod_fields = {path for item in workloads if not item.built for path in _list_pod_fields(item)}
+    settings = []
+    for path in _iter_settings(obj):
+        if path not in used and pod_fields.isdisjoint(_list_prefixes(path)):
+            settings.append(path)
     if not settings:
         return []  # The usual case, which need not evaluate the model again.
     model = _ModelFields(obj, kind, used)
@@ -96,6 +95,11 @@ def _iter_settings(obj: KubeObject) -> Iterator[FieldPath]:
             yield path
 
 
+def _list_prefixes(path: FieldPath) -> list[FieldPath]:
+    """Return the fields around a path, outermost first, and the path itself."""
+    return [path[: end + 1] for end in range(len(path))]
+
+
 def _is_within(path: FieldPath, parent: FieldPath) -> bool:
     return path[: len(parent)] == parent
 
@@ -115,7 +119,7 @@ class _ModelFields:
                 for spec in self._expand(template.spec):
                     fields.update((*spec, name) for name in (*CONTAINER_LISTS, _PRIORITY))
             fields |= list_read_fields(obj, kind)
-        self._fields = {path[: end + 1] for path in fields for end in range(len(path))}
+        self._fields = {prefix for path in fields for prefix in _list_prefixes(path)}
         self._branches = {path[:-1] for path in self._fields if path[-1] not in _BLOCK_FIELDS}
         self._by_name: dict[object, list[FieldPath]] = {}
         for path in sorted(self._fields | self._listed, key=str):
@@ -145,8 +149,7 @@ class _ModelFields:
 
     def find_stray(self, setting: FieldPath) -> StraySetting:
         """Return the outermost field around a setting that has a place, or else its block."""
-        for end in range(1, len(setting) + 1):
-            path = setting[:end]
+        for path in _list_prefixes(setting):
             if path not in self._fields and (destinations := self._find_destinations(path)):
                 return StraySetting(path, destinations)
         return StraySetting(setting if setting[-1] == _PRIORITY else setting[:-2] or setting[:1])
@@ -163,7 +166,8 @@ class _ModelFields:
             distance = _measure_distance(path[:-1], other[:-1])
             if distance > _MAX_DISTANCE or get_at_path(self._data, other):
                 continue
-            if self._is_block(other) or not is_block:
+            # Some operators have a `resources` with one block per component.
+            if name in RESOURCE_LISTS or self._is_block(other) == is_block:
                 by_distance.setdefault(distance, []).append(other)
         return tuple(by_distance[min(by_distance)]) if by_distance else ()
 

@@ -248,12 +248,23 @@ def _extract_unserved(
             for paths in kind.templates
         ]
     for workload in found:
-        containers = as_list(workload.pod_spec.get("containers"))
-        is_complete = bool(containers) and all("image" in as_mapping(item) for item in containers)
-        if is_complete or (obj.is_rendered and has_unserved_type(obj)):
+        if not _may_be_mistyped_patch(workload, kind):
             yield replace(workload, tags=(*tags, UNSERVED_TYPE), is_custom=False, unresolved=())
-        elif containers:  # Kustomize does not compare the type of a patch that has a target.
+        elif workload.pod_spec.get("containers"):
             yield replace(workload, tags=(*tags, PARTIAL_APPLY))
+
+
+def _may_be_mistyped_patch(workload: Workload, kind: WorkloadKind | None) -> bool:
+    """Kustomize ignores the type of a patch that has a target, and so does `kubectl patch`."""
+    obj = workload.object
+    if obj.is_rendered and has_unserved_type(obj):
+        return False
+    containers = as_list(workload.pod_spec.get("containers"))
+    if not containers or any("image" not in as_mapping(item) for item in containers):
+        return True
+    # A patch that only sets the image has nothing to select pods by.
+    lacks_labels = kind is not None and kind.group == "apps" and not workload.pod_labels
+    return lacks_labels and (obj.is_unused or not obj.api_version)
 
 
 def build_operator_workloads(

@@ -64,6 +64,10 @@ kinds:
         replicas: >-
           =None if app.dynamicAllocation.enabled or conf['spark.dynamicAllocation.enabled'] == 'true'
           else first(item.instances, conf['spark.executor.instances'], 1)
+    # The priority of the batch scheduler's PodGroup.
+    priorityClass:
+      - spec.batchSchedulerOptions.priorityClassName
+      - spec.template.batchSchedulerOptions.priorityClassName
     jvmSizes:
       - spec.*.memory
       - spec.*.memoryOverhead

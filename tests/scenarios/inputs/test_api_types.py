@@ -95,6 +95,7 @@ def test_other_documents_are_not_rejected(repository):
         ("values.yaml", write("v1", "Deployment", NAMED)),
         ("patch.yaml", write("v1", "Deployment", PATCH)),
         ("patch.yaml", write("", "Deployment", PATCH)),
+        ("patch.yaml", write("", "Deployment", TEMPLATE.replace("{labels: {app: web}}", "{}"))),
         ("patch.yaml", write("extensions/v1beta1", "Deployment", NAMED)),
         ("web.yaml", write("${API}", "Deployment", TEMPLATE)),
         ("web.yaml.j2", write("{{ api }}", "Deployment", TEMPLATE)),

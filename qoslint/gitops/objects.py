@@ -94,8 +94,8 @@ class GitOpsObject(NamedTuple):
     root: FieldPath
     assumption: str = ""
     """An assumption under which the object is resolved, without a final period."""
-    is_fleet: bool = False
-    """Whether it generates Applications for clusters that may not all be in Git."""
+    fleet_reason: str = ""
+    """As `RenderInfo.fleet_reason`, for the targets that it declares."""
 
     @property
     def kind(self) -> str:
@@ -172,9 +172,9 @@ class GitOpsObject(NamedTuple):
             "Some Helm values are encrypted or not in Git" if is_partial else ""
         )
         rendered = self.document.source.rendered
-        is_fleet = self.is_fleet or bool(rendered and rendered.is_fleet)
+        fleet_reason = self.fleet_reason or (rendered.fleet_reason if rendered else "")
         target = RenderTarget(self.title, self.file, spec, line, declaration=declaration)
-        return target._replace(caveat=caveat, is_fleet=is_fleet)
+        return target._replace(caveat=caveat, fleet_reason=fleet_reason)
 
     def build_unresolved(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None

@@ -130,8 +130,8 @@ class RenderTarget(NamedTuple):
     """The GitOps object that deploys the target."""
     is_chart_copy: bool = False
     """Whether its chart is one that Kustomize downloads into the repository."""
-    is_fleet: bool = False
-    """As `RenderInfo.is_fleet`."""
+    fleet_reason: str = ""
+    """As `RenderInfo.fleet_reason`."""
     digest: str = ""
     """Set if it is only an outline, which lacks its data; see `gitops.deployer_rows`."""
 

@@ -91,8 +91,8 @@ class RenderInfo(NamedTuple):
     """The name of the Helm release, if nothing states it."""
     is_partial: bool = False
     """Whether a remote dependency was left out."""
-    is_fleet: bool = False
-    """Whether a generator may send the same objects to clusters that are not in Git."""
+    fleet_reason: str = ""
+    """A clause that says why the same objects may go to clusters that are not in Git, or ""."""
     unsubstituted: str = ""
     """For a Flux Kustomization, its output before `postBuild`."""
 

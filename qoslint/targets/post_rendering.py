@@ -114,7 +114,7 @@ def _describe_render(
         is_standalone_chart=target.is_standalone_chart,
         assumed_release=target.assumed_release,
         is_partial=bool(output.omitted),
-        is_fleet=target.is_fleet,
+        fleet_reason=target.fleet_reason,
         unsubstituted="".join(item.text for item in output.texts) if has_post_build else "",
     )
 

@@ -40,10 +40,6 @@ _MIN_HEAP_SAVING_PERCENT = 25
 _AUTOSCALED = "an autoscaler's utilization target depends on the request"
 MEMORY_TARGET_FIXES = "by hand, you can raise the request, raise the target, or drop the metric"
 _CACHE = "the rest of the usage is page cache, which the kernel reclaims"
-_FLEET = (
-    "its ApplicationSet may select clusters that are not in Git (list all of them, with `labels`, "
-    "under `clusters` in the configuration)"
-)
 _HEADER = re.compile(r"(?:[ \t]*+(?:#.*+|---.*+)?\r?\n){0,50}")
 _GENERATED = re.compile(
     r"do not (?:edit|modify)|@generated|auto-?generated|automatically generated"
@@ -117,6 +113,7 @@ class Guards:
             self._keep_autoscaled_request,
             self._require_evidence,
             self._keep_limit,
+            self._keep_exposed_request,
             self._fit_heap,
         ):
             allowed, refusal = guard(amounts)
@@ -191,8 +188,8 @@ class Guards:
     def _explain_narrow_scope(self) -> str:
         """Say why the usage may not be that of all the clusters that run the workload."""
         rendered = self.evaluated.workload.object.document.source.rendered
-        if rendered and rendered.is_fleet:
-            return _FLEET
+        if rendered and rendered.fleet_reason:
+            return rendered.fleet_reason
         # A target that failed may hide another workload that the measurement matches.
         rivals = self.cluster.iter_unrendered_elsewhere()
         if self.cluster.is_snapshot_unnamed and (rival := next(rivals, None)):
@@ -203,6 +200,18 @@ class Guards:
         """The formula lowers a limit only together with a request that equals it."""
         amounts = self.current if wanted.limit < self.current.limit else wanted
         return amounts, "its request equals its limit, and limits are never lowered"
+
+    def _keep_exposed_request(self, wanted: Amounts) -> tuple[Amounts, str]:
+        """A program can derive its own limit from the request, as with GOMEMLIMIT."""
+        if wanted.request >= self.current.request:
+            return wanted, ""
+        for container in self._iter_containers():
+            for variable in as_list(container.get("env")):
+                source = get_str(variable, "valueFrom", "resourceFieldRef", "resource")
+                if source == f"requests.{self.resource}":
+                    name = get_str(variable, "name")
+                    return self.current, f"its program may size itself by the request ({name})"
+        return wanted, ""
 
     def _fit_heap(self, wanted: Amounts) -> tuple[Amounts, str]:
         """A heap may grow to its maximum, on top of other memory that is at most the peak."""

@@ -1,6 +1,7 @@
 """Each guard holds back an edit that is made once its cause is removed."""
 
 import json
+import re
 from typing import NamedTuple
 
 import pytest
@@ -240,6 +241,93 @@ def test_hub_does_not_lower_a_fleet_until_the_clusters_are_declared(resize, depl
     assert list(changed) == ["deploy/web.yaml"]
 
 
+def build_chart(container_fields="tty: true", others=""):
+    template = deployment("web", "{{ toJson .Values.resources }}")
+    return {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/values.yaml": f"resources: {LARGE.resources}\n",
+        "web/templates/web.yaml": f"{template}{'':10}{container_fields}\n{others}",
+    }
+
+
+@pytest.mark.slow
+def test_fleet_bundle_is_lowered_only_for_a_named_cluster(resize):
+    bundle = "targetCustomizations:\n  - name: eu\n    %s\n    helm: {values: {resources: %s}}\n"
+    files = {**build_chart(), "web/fleet.yaml": bundle % ("clusterGroup: eu", LARGE.resources)}
+    changed, output = resize(files, {"shop/web": PEAK}, "--downsize", cluster="eu")
+    assert not changed
+    assert "give each a target customization with `clusterName`" in output
+    files["web/fleet.yaml"] = bundle % ("clusterName: eu", LARGE.resources)
+    changed, _ = resize(files, {"shop/web": PEAK}, "--downsize", cluster="eu")
+    assert list(changed) == ["web/fleet.yaml"]
+
+
+REQUEST = '{{ .Values.resources.requests.memory | trimSuffix "Mi" }}'
+FROM_FIELD = "env: [{name: GOMEMLIMIT, valueFrom: {resourceFieldRef: {resource: requests.%s}}}]"
+HEAP_MAP = """---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: shop}, data: {OPTS: "%s"}}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fields", "others", "reason"),
+    [
+        (FROM_FIELD % "memory", "", "may size itself by the request (GOMEMLIMIT)"),
+        (FROM_FIELD % "cpu", "", ""),
+        (f"args: ['--cache={REQUEST}mb']", "", "would also change the arguments or variables"),
+        (
+            "envFrom: [{configMapRef: {name: a}}]",
+            HEAP_MAP % "-Xmx{{ div (.Values.resources.requests.memory | trimSuffix `Mi`) 4 }}m",
+            "would also change the arguments or variables",
+        ),
+        ("envFrom: [{configMapRef: {name: a}}]", HEAP_MAP % "-Xmx64m", ""),
+    ],
+)
+def test_request_that_sizes_the_program_is_not_lowered(resize, fields, others, reason):
+    changed, output = resize(build_chart(fields, others), {"shop/web": PEAK}, "--downsize")
+    assert bool(changed) == (not reason)
+    assert reason in output
+
+
+@pytest.mark.slow
+def test_chart_with_values_from_another_tool_is_lowered_once_they_are_listed(resize):
+    release = 'resource "helm_release" "a" {\n  chart = "./web"\n  values = [var.values]\n}\n'
+    files = {**build_chart(), "main.tf": release}
+    changed, output = resize(files, {"shop/web": PEAK}, "--downsize")
+    assert not changed
+    assert "main.tf deploys the chart with other values (list them under `charts`)" in output
+    files[".qoslint.yaml"] = "charts: [{path: web, environments: {prod: {values: [prod.yaml]}}}]"
+    changed, _ = resize({**files, "web/prod.yaml": "a: b\n"}, {"shop/web": PEAK}, "--downsize")
+    assert len(changed) == 1
+
+
+@pytest.mark.slow
+def test_advice_matches_usage_to_the_namespace_of_a_release(resize):
+    files = build_chart()
+    files["web/templates/web.yaml"] = files["web/templates/web.yaml"].replace(
+        "namespace: shop", "namespace: {{ .Release.Namespace }}"
+    )
+    _, output = resize(files, {"shop/web": PEAK}, "--downsize", "--dry-run")
+    (setting,) = re.findall("put `(.*?)` in .qoslint.yaml", output)
+    changed, _ = resize({**files, ".qoslint.yaml": setting}, {"shop/web": PEAK}, "--downsize")
+    assert list(changed) == ["web/values.yaml"]
+
+
+def test_manifest_of_several_namespaces_is_not_lowered_for_one(resize):
+    manifest = deployment("web", LARGE.resources)
+    files = {
+        "web.yaml": manifest.replace("  namespace: shop\n", ""),
+        ".qoslint.yaml": "clusters: [{name: default, namespace: shop}]",
+    }
+    usage = {"shop/web": PEAK, "prod/web": PEAK}
+    changed, output = resize(files, usage, "--downsize")
+    assert not changed
+    assert "names no namespace, and may be deployed to prod too" in output
+    assert resize(files, {"shop/web": PEAK}, "--downsize")[0]
+    assert resize({"web.yaml": manifest}, usage, "--downsize")[0]
+
+
 def test_shared_line_does_not_change_a_workload_that_a_vertical_autoscaler_sizes(resize):
     web, db = (json.dumps(load_yaml(deployment(name, name.upper()))) for name in ("web", "db"))
     text = f"apiVersion: v1\nkind: List\nitems:\n  - {web}\n  - {db}\n"
@@ -316,7 +404,7 @@ def test_memory_target_of_a_container_that_shares_the_line_is_named(resize):
     text = deployment("web", f"&same {memory(100)}") + sidecar + autoscaler("memory", "log")
     changed, output = resize({"web.yaml": text}, {"shop/web": PEAK})
     assert not changed
-    assert "(HorizontalPodAutoscaler web) of Deployment shop/web; by hand, you can raise" in output
+    assert "(HorizontalPodAutoscaler web) of Deployment shop/web in default; by hand, you" in output
 
 
 def test_heap_guard_ignores_an_overridden_variable(fix):

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import math
+import posixpath
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.heaps import resolve_program_inputs
+from qoslint.cluster.manifests.objects import iter_authored_containers
 from qoslint.core.findings import OBJECT, FieldRef
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.fixing.source_fixes import VALUE_CARRIERS
+from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.project.guessed_values import index_tool_files
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.render.records import ChartSpec
@@ -35,6 +40,8 @@ class ProjectSizes(ClusterSizes):
         super().__init__(state.with_cluster("").clusters)
         self.documents = state.documents
         self.snapshots = state.config.snapshots
+        self.tool_files = index_tool_files(state)
+        """By route, the file of a tool that sets values which qoslint does not see."""
         self._targets = state.discovery.plan.targets
 
     def is_shared(self, file: str, target: RenderTarget) -> bool:
@@ -131,16 +138,21 @@ class SizeBounds:
         breaches = {}
         for key, evaluated in self.sizes.workloads.items():
             new_blocks = after.get_resources(key)
+            subject, edited = f"{evaluated.label} in {evaluated.cluster}", after.workloads.get(key)
             for name, old in self.sizes.get_resources(key).items():
                 new = new_blocks.get(name, Resources())
                 if breach := next(self._iter_breaches(evaluated, name, old, new), ""):
-                    breaches[key] = f"it would also {breach.replace(OBJECT, evaluated.label)}"
+                    breaches[key] = f"it would also {breach.replace(OBJECT, subject)}"
+                elif edited and _is_lowered(old, new) and _has_other_inputs(evaluated, edited):
+                    # A heap or cache size that follows the request is a limit too.
+                    breaches[key] = f"it would also change the arguments or variables of {subject}"
             if key not in breaches and (protection := self._explain_protection(evaluated)):
                 # The object can change although its pod is unknown, and the pod through another.
-                edited = after.workloads.get(key, evaluated).workload.object
                 is_resized = self.sizes.get_resources(key) != new_blocks
-                if is_resized or edited.data != evaluated.workload.object.data:
-                    subject = f"{evaluated.label} in {evaluated.cluster}"
+                if (
+                    is_resized
+                    or (edited or evaluated).workload.object.data != evaluated.workload.object.data
+                ):
                     breaches[key] = f"it would also change {subject}, which {protection}"
         return breaches
 
@@ -158,6 +170,8 @@ class SizeBounds:
                 continue
             if old.data == new.data or get_kind(old.data) in VALUE_CARRIERS:
                 continue
+            if posixpath.basename(old.source.path) in FLEET_FILES and not old.source.rendered:
+                continue  # A bundle carries values too, but has no kind.
             for path, value in walk_fields(new.data):
                 if isinstance(value, dict | list) or value == get_at_path(old.data, path):
                     continue
@@ -215,6 +229,24 @@ class SizeBounds:
         measured = self.measured.get((evaluated, name, resource))
         is_live = measured is not None and measured.usage.evidence.is_autoscaled
         return is_live or is_autoscaled(evaluated, name, resource)
+
+
+def _is_lowered(old: Resources, new: Resources) -> bool:
+    return any(
+        get_amounts(new, sized).request < get_amounts(old, sized).request
+        for sized in SIZED_RESOURCES
+    )
+
+
+def _has_other_inputs(before: EvaluatedWorkload, after: EvaluatedWorkload) -> bool:
+    """Return whether an argument or variable differs, or a heap setting in a ConfigMap."""
+
+    def iter_values(evaluated: EvaluatedWorkload) -> Iterator[str]:
+        for _, container in iter_authored_containers(evaluated.workload.pod_spec):
+            inputs = resolve_program_inputs(container, evaluated.find_config_maps)
+            yield from filter(None, (item.value for item in inputs))
+
+    return list(iter_values(before)) != list(iter_values(after))
 
 
 def _get_target_id(document: Document) -> str:

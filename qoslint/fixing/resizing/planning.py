@@ -168,6 +168,9 @@ class ResizePlanner:
             return "a VerticalPodAutoscaler sets its resources"
         if proposal.size == (measured.request, measured.limit):
             return proposal.refusal or "the formula gives the current amounts"
+        tool_file = self.bounds.sizes.tool_files.get(measured.evaluated.workload.object.route)
+        if tool_file and proposal.is_reduction:
+            return f"{tool_file} deploys the chart with other values (list them under `charts`)"
         if measured.path is None:
             return "its containers were not measured separately"
         for query in proposal.list_amounts():

@@ -61,6 +61,10 @@ _CLUSTERS_ADVICE = (
     "commit the cluster Secrets, or configure `labels` and `annotations` under `clusters`"
 )
 _ASSUMED_CLUSTER = f"The cluster is a placeholder; {_CLUSTERS_ADVICE}"
+_UNKNOWN_CLUSTERS = (
+    "its ApplicationSet may select clusters that are not in Git (list all of them, with `labels`, "
+    "under `clusters` in the configuration)"
+)
 _NAME_FIELDS = ("name", "namespace", "releaseName", "namePrefix", "nameSuffix")
 
 
@@ -220,7 +224,8 @@ class Expander:
             if "git" not in iter_scalars(generator):
                 self._outputs[key] = output
         kinds = (get_generator_kind(item) for _, item in walk_generators([generator]))
-        obj = obj._replace(is_fleet="clusters" in kinds and not argo.has_all_clusters)
+        if "clusters" in kinds and not argo.has_all_clusters:
+            obj = obj._replace(fleet_reason=_UNKNOWN_CLUSTERS)
         assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
         is_exact = _has_exact_parameters(obj, context)
         return [

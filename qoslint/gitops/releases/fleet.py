@@ -32,6 +32,10 @@ _BUNDLE_KEY = re.compile(
 )
 _CLUSTER_VALUE = re.compile(r"\$\{[^{}\n]*\}|global\.fleet\.clusterLabels\.[\w./-]+")
 _CLUSTER_FILTERS = ("clusterName", "clusterGroup", "clusterGroupSelector")
+_UNKNOWN_CLUSTERS = (
+    "its Fleet bundle may go to several clusters (give each a target customization with "
+    "`clusterName`)"
+)
 
 
 def resolve_bundle(file: str, repository: LocalRepository) -> Iterator[TargetResolution]:
@@ -58,13 +62,15 @@ def _iter_variants(bundle: GitOpsObject) -> Iterator[tuple[str, Sequence[GitOpsO
         caveat = "These defaults apply only to clusters that no target customization matches"
         if not is_true(entry, "doNotDeploy"):
             name = get_str(entry, "name") or get_str(entry, "clusterName") or f"target{index:03}"
-            yield name, (bundle, get_child(bundle, "targetCustomizations", index))
+            reason = "" if get_str(entry, "clusterName") else _UNKNOWN_CLUSTERS
+            options = get_child(bundle, "targetCustomizations", index)
+            yield name, (bundle, options._replace(fleet_reason=reason))
         # The first match wins, and an empty selector matches every cluster.
         if get_field(entry, "clusterSelector") == {} and not any(
             get_field(entry, key) for key in _CLUSTER_FILTERS
         ):
             return
-    yield "", (bundle._replace(assumption=caveat),)
+    yield "", (bundle._replace(assumption=caveat, fleet_reason=_UNKNOWN_CLUSTERS),)
 
 
 def _get_option(options: Sequence[GitOpsObject], *path: str) -> object:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
@@ -142,11 +143,8 @@ def load_usage(
     for cluster in clusters:
         own_files = [usage_files[name] for name in targets if cluster.cluster.name in targets[name]]
         usages = [usage for file in own_files for usage in file.usages]
-        index = PodOwnerIndex(owners[cluster])  # A cluster runs much that a repository lacks.
         live = snapshot_usages.get(cluster.cluster.snapshot, ())
-        usages += [
-            item for item in live if index.find_by_workload(item.namespace, item.kind, item.name)
-        ]
+        usages += _select_live_usages(live, cluster, owners[cluster])
         nodes = [node for file in own_files for node in file.nodes]
         joined = match_measurements(usages, owners[cluster], workloads.owners, nodes)
         by_cluster[cluster.cluster.name] = joined
@@ -169,6 +167,25 @@ def load_usage(
         notices += _report_unmeasured(snapshot, unmeasured, is_explained=is_explained)
         notices += _suggest_namespace(name, snapshot.usages, readers, by_cluster, workloads.owners)
     return LoadedUsage(by_cluster, tuple(notices))
+
+
+def _select_live_usages(
+    usages: Iterable[MeasuredUsage], cluster: EvaluatedCluster, owners: Iterable[PodOwner]
+) -> Iterator[MeasuredUsage]:
+    """Yield the usage of a cluster's workloads. A cluster runs much that a repository lacks."""
+    index, matched, other_namespaces = PodOwnerIndex(owners), [], {}
+    for item in usages:
+        if index.find_by_workload(item.namespace, item.kind, item.name):
+            matched.append(item)
+        else:
+            other_namespaces[item.kind, item.name] = item.namespace
+    objects = (item.workload.object for item in cluster.workloads)
+    portable = {(obj.kind, obj.name) for obj in objects if not obj.has_stated_namespace}
+    for item in matched:
+        key, gap = (item.kind, item.name), item.evidence.gap
+        if key in portable and (other := other_namespaces.get(key)):
+            gap = f"its manifest names no namespace, and may be deployed to {other} too"
+        yield item._replace(evidence=item.evidence._replace(gap=gap))
 
 
 def _read_arguments(
@@ -218,12 +235,15 @@ def _suggest_namespace(
     Matching by name alone could size production from the usage of staging.
     """
     clusters_by_owner: dict[PodOwner, list[str]] = {}
+    charts = {}
     for cluster in clusters:
         measured = by_cluster[cluster.cluster.name].usages
         for workload in cluster.workloads:
             owner = build_pod_owner(workload)
             if not workload.stated_namespace and owner not in measured:
                 clusters_by_owner.setdefault(owner, []).append(cluster.cluster.name)
+                if (obj := workload.workload.object).namespace:  # It is that of the release.
+                    charts[owner] = posixpath.dirname(obj.document.source.path) or "."
     if not clusters_by_owner:
         return
     has_matches = any(by_cluster[cluster.cluster.name].usages for cluster in clusters)
@@ -236,10 +256,14 @@ def _suggest_namespace(
         namespace = usage.namespace[:253]
         name = names[0] if len(names) == 1 else "NAME"
         choices = "" if len(names) == 1 else f", where NAME is one of {join_truncated(names)}"
+        setting = f"clusters: [{{name: {name}, namespace: {namespace}}}]"
+        if chart := charts.get(owners[0]):
+            environments = f"{{{name}: {{namespace: {namespace}}}}}"
+            setting = f"charts: [{{path: {chart}, environments: {environments}}}]"
+            choices += ", and list all of the chart's environments there, with their `values`"
         yield Notice(
             f"The usage of {owners[0].kind} {owners[0].name} is in namespace {namespace}, but its "
-            f"manifest names none. To match them, put `clusters: [{{name: {name}, "
-            f"namespace: {namespace}}}]` in .qoslint.yaml{choices}.",
+            f"manifest names none. To match them, put `{setting}` in .qoslint.yaml{choices}.",
             file,
             # If other workloads match, this one may only have the name of another team's.
             kind=NoticeKind.INFO if has_matches else NoticeKind.UNCHECKED,

@@ -69,6 +69,8 @@ class TargetStatus(NamedTuple):
     """The directory and the missing files of a target that could not be resolved."""
     is_remote: bool = False
     """Whether it could not be resolved because it is in another repository."""
+    directory: str | None = None
+    """See `UnresolvedTarget.directory`."""
 
     @property
     def values_layers(self) -> tuple[ValuesLayer, ...]:

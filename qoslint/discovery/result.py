@@ -260,6 +260,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         found_paths=target.found_paths,
         unread_paths=(*directories, *target.missing_paths),
         is_remote=target.remote is not None,
+        directory=target.directory,
     )
 
 

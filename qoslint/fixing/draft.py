@@ -193,10 +193,14 @@ def _index_unseen_readers(state: ProjectState) -> dict[str, str]:
     rendered = {
         target.id for target in map(get_document_target, state.documents.values()) if target
     }
+    inputs = {file for target in state.discovery.plan.targets for file in target.inputs}
     readers = {}
     for target in state.discovery.plan.unrendered:
         if target.definition is None or target.definition.id not in rendered:
             readers.update(dict.fromkeys(set(target.inputs) - set(target.files), target.name))
+        if target.directory is not None:  # It is unknown which of the files a plugin reads.
+            files = filter(PathSet.from_paths([target.directory or "."]).contains, inputs)
+            readers.update(dict.fromkeys(files, target.name))
     # A failed overlay that includes a release would deploy that release's directory too.
     for target in state.discovery.plan.targets:
         release = target.definition

@@ -314,6 +314,21 @@ def test_advice_matches_usage_to_the_namespace_of_a_release(resize):
     assert list(changed) == ["web/values.yaml"]
 
 
+def test_directory_that_a_plugin_deploys_elsewhere_is_not_edited(resize):
+    dev, prod = (
+        CHILD.replace("child", name).replace(
+            'server: "https://kubernetes.default.svc"', f"name: {name}"
+        )
+        for name in ("dev", "prod")
+    )
+    files = {"deploy/web.yaml": deployment("web", LARGE.resources), "apps/dev.yaml": dev}
+    assert resize(files, {"shop/web": PEAK}, "--downsize", cluster="dev")[0]
+    files["apps/prod.yaml"] = prod.replace("path: deploy", "path: deploy, plugin: {name: a}")
+    changed, output = resize(files, {"shop/web": PEAK}, "--downsize", cluster="dev")
+    assert not changed
+    assert "Application argocd/prod reads deploy/web.yaml too, but could not be rendered" in output
+
+
 def test_manifest_of_several_namespaces_is_not_lowered_for_one(resize):
     manifest = deployment("web", LARGE.resources)
     files = {

@@ -185,6 +185,11 @@ def _build_render_options(
     charts: ConfiguredCharts,
 ) -> RenderOptions:
     path_clusters = clusters if _has_only_path_clusters(clusters) else ()
+    destinations = [
+        (normalize_destination(spec.destination or spec.name), spec)
+        for spec in clusters
+        if (spec.declared and spec.destination) or not spec.paths
+    ]
     return RenderOptions(
         renderer=file.data.get("renderer", "auto"),
         helm_version=file.data.get("helmVersion", ""),
@@ -193,11 +198,8 @@ def _build_render_options(
         charts=charts.environments,
         remote_releases=charts.remote_releases,
         path_clusters=frozenset(spec.name for spec in path_clusters),
-        cluster_versions={
-            normalize_destination(spec.destination or spec.name): spec.kubernetes
-            for spec in clusters
-            if (spec.declared and spec.destination) or not spec.paths
-        },
+        cluster_versions={name: spec.kubernetes for name, spec in destinations},
+        declared_clusters=frozenset(name for name, spec in destinations if spec.declared),
         project_directory=project.directory or ".",
         cluster_paths=tuple(path for spec in clusters for path in spec.required_paths),
         revisions=tuple(file.data.get("revisions", ())),

@@ -155,7 +155,7 @@ def build_graph(
     if any(map(_is_local_deployment, chain.from_iterable(active.values()))):
         aliases = _index_servers(registered)
         graph = graph._replace(aliases=aliases, hub=aliases.get(IN_CLUSTER, IN_CLUSTER))
-        graph = _add_entry_points(graph, active, options.cluster_versions)
+        graph = _add_entry_points(graph, active, options.declared_clusters)
         graph = _add_destinations(graph, entries, parents, failed)
         graph = graph._replace(managed=PathSet.from_paths(_iter_managed(graph, targets)))
     return graph._replace(configured=graph.drop_entry_directories(options.cluster_paths))

@@ -76,6 +76,8 @@ class RenderOptions(NamedTuple):
     """Root-relative gitignore patterns of files that discovery skips. Renderers may read them."""
     cluster_versions: Mapping[str, str] = MappingProxyType({})
     """The Kubernetes versions of the configured clusters, by normalized destination or name."""
+    declared_clusters: frozenset[str] = frozenset()
+    """The keys of `cluster_versions` that the configuration states, and not just a snapshot."""
     revisions: tuple[str, ...] = ()
     """Patterns for the branches and tags that the checked files represent."""
     argo_clusters: tuple[ArgoCluster, ...] = ()

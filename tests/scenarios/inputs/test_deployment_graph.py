@@ -8,6 +8,7 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from qoslint.core.findings import Severity
 from qoslint.core.schema import validate_json
+from tests.usage.snapshot.manifests import snapshot
 
 URL = "https://git.example/deploy"
 LOCAL = "server: https://kubernetes.default.svc"
@@ -753,6 +754,16 @@ def test_conflicting_environments_are_separate_clusters(repository, pattern):
     repository.write(environment_roots(pattern) | shared)
     assert list_pods(repository) == {"dev": "a web", "prod": "b web", "in-cluster": "c"}
     assert list_rules(repository) == []
+
+
+def test_snapshot_of_the_hub_does_not_merge_the_environments(history):
+    shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": pod("c", "1Gi")}
+    history.repository.write(environment_roots() | shared)
+    before = history.run("clusters").stdout
+    assert "root-prod.yaml" in before
+    hub = snapshot({}, cluster="in-cluster")
+    history.repository.write({"qoslint-snapshot-in-cluster.yaml": hub})
+    assert history.run("clusters").stdout == before
 
 
 @pytest.mark.parametrize(

@@ -413,6 +413,10 @@ READ_IT = "Read it in the template web/templates/pod.yaml. Remove it only if you
             | {"web/values.yaml": "other: {}\n" + SIDECAR},
             READ_IT,
         ),
+        (
+            chart(values=DEFAULTS + "vpa: {minAllowed: {cpu: 1}}"),
+            "Read it in a template. Remove it only if you do not need it.",
+        ),
         (wrapper(nest("db:", SIDECAR)), "Remove it."),
         (
             wrapper(

@@ -47,7 +47,7 @@ _SWITCHES = {"enabled": False, "enable": False, "create": False, "deploy": False
 MAX_CANDIDATES = 1000
 _MAX_NULLS = 20
 _MAX_SUGGESTED_KEYS = 100
-_POD_FIELD = re.compile(rb"\b(?:containers|resources):")
+_POD_FIELD = re.compile(r"\bcontainers:|\bimage:")
 _SERVING_KIND = re.compile(r"kind: (?:Deployment|StatefulSet|DaemonSet)")
 _CHECKSUM = re.compile(r"\b[0-9a-f]{64}\b")
 
@@ -286,7 +286,7 @@ class _Suggester:
         has_own_templates = scope in self._own_charts and has_manifests(chart)
         inner = name[len(scope) :]
         is_meant = has_own_templates or _has_key(load_chart_defaults(chart), inner)
-        template = _find_pod_template(chart, inner) if is_meant else ""
+        template = _find_intended_template(chart, inner) if is_meant else ""
         return UnreadKey(
             key, name, tuple(suggestions), tuple(alternatives), has_own_templates, template
         )
@@ -311,26 +311,24 @@ def _has_key(values: HelmValues, key: FieldPath) -> bool:
     return bool(key) and key[-1] in as_mapping(get_at_path(values, key[:-1]))
 
 
-def _find_pod_template(chart: ChartTree, key: FieldPath) -> str:
+def _find_intended_template(chart: ChartTree, key: FieldPath) -> str:
     """Return the template that is most likely meant to read a key of a chart, or "" if none is.
 
     For `worker.resources`, that is the one with containers that reads the most of `.Values.worker`.
+    A key such as `vpa.minAllowed.cpu` is not for a pod, so a template must read a part of it.
     """
     prefixes = [".".join(map(str, ("Values", *key[:end]))) for end in range(len(key), 0, -1)]
-
-    def rank(name: str) -> tuple[object, ...]:
-        text = chart.files[name].decode(errors="replace")
+    is_for_pod = is_priority_key(key) or any(is_resources_key((step,)) for step in key)
+    ranks = {}
+    for name, content in sorted(chart.files.items()):
+        if not name.startswith("templates/") or name.endswith("NOTES.txt"):
+            continue
+        text = content.decode(errors="replace")
         mentions = [text.count(prefix) for prefix in prefixes]
-        is_serving = bool(_SERVING_KIND.search(text))
-        return mentions, any(str(step) in name for step in key[:-1]), is_serving, -len(name)
-
-    names = [
-        name
-        for name, content in chart.files.items()
-        if name.startswith("templates/") and _POD_FIELD.search(content)
-    ]
-    best = max(sorted(names), key=rank, default="")
-    return f"{chart.name}/{best}" if best else ""
+        if _POD_FIELD.search(text) if is_for_pod else any(mentions):
+            is_named = any(str(step) in name for step in key[:-1])
+            ranks[name] = mentions, is_named, bool(_SERVING_KIND.search(text)), -len(name)
+    return f"{chart.name}/{max(ranks, key=ranks.__getitem__)}" if ranks else ""
 
 
 def _iter_declared_settings(

@@ -65,6 +65,8 @@ _MISSING_FILE = re.compile(
 _QUOTED_LITERAL = re.compile(r"(?:literal|env) source.*?: (?:invalid|line) .*", re.DOTALL)
 _QUOTED_VALUE = re.compile(r": node contents:.*|(?<= is out of bounds) for value .*", re.DOTALL)
 _QUOTED_OBJECT = re.compile(r"map\[string\]interface \{\}\{.*\}", re.DOTALL)
+_QUOTED_CONFLICT = re.compile(r'(?<=ID conflict): \[\{(?:.*?"kind":"(\w+)")?.*', re.DOTALL)
+"""Matches whole objects, whose origin annotations name a temporary directory."""
 _QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
 _ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
 _WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
@@ -120,6 +122,7 @@ def _sanitize_stderr(result: ProcessResult) -> str:
     for pattern in (_QUOTED_CONFIG, _QUOTED_VALUE, _QUOTED_HELM_COMMAND):
         stderr = pattern.sub("", stderr)
     stderr = _QUOTED_LITERAL.sub("a generator literal or env line is not in key=value form", stderr)
+    stderr = _QUOTED_CONFLICT.sub(r" between \1 objects", stderr)
     stderr = _QUOTED_OBJECT.sub("an object", stderr)
     if prefix := _ERROR_PREFIX.search(stderr):
         stderr = stderr[prefix.end() :]

@@ -283,6 +283,19 @@ def test_replacement_error_does_not_leak_secret(repository, kubectl, source, tar
 
 
 @pytest.mark.slow
+def test_namespace_conflict_does_not_quote_the_objects(repository, kubectl):
+    secret = "{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: %s}, data: {a: canary}}"
+    repository.write(
+        {
+            "prod/kustomization.yaml": "{namespace: shop, resources: [s.yaml]}",
+            "prod/s.yaml": f"{secret % 'a'}\n---\n{secret % 'b'}",
+        }
+    )
+    message = build_expecting_error(repository, kubectl, "prod")
+    assert message.endswith("ID conflict between Secret objects")
+
+
+@pytest.mark.slow
 def test_generator_error_does_not_leak_secret(repository, kubectl):
     repository.write(
         {

@@ -22,7 +22,6 @@ from dataclasses import dataclass
 from functools import partial
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import NoticeKind
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosing_chart
 from qoslint.discovery.other_tools import is_other_format, is_vendored
 from qoslint.discovery.plain_files import may_affect_pods
@@ -83,7 +82,8 @@ class FileAccounts:
         for file in sizing:
             if not self._is_accounted_for(file, files[file], used):
                 gaps[file] = self._name_reason(file)
-        return gaps
+        # Other values than settings can add pods, and these files are meant for a local chart.
+        return gaps | dict.fromkeys(files.keys() & self.batch.pairings, UnreadReason.UNPAIRED)
 
     def _name_reason(self, file: str) -> UnreadReason:
         if file in self.layout.kustomization_files:
@@ -113,15 +113,12 @@ class FileAccounts:
         }
 
     def _iter_listed_inputs(self) -> Iterator[str]:
-        """Yield the files that a target, or a notice about them, already stands for."""
+        """Yield the files that a target stands for, even if it does not read them."""
         batch = self.batch
         yield from (*batch.raw_inputs, *batch.paired_values, *batch.resolved_helmfiles)
         for status in batch.statuses:
             yield from (*status.files, *status.found_paths)
             yield from (layer.file for layer in status.values_layers)
-        for notice in batch.notices:
-            if notice.kind is NoticeKind.UNCHECKED:
-                yield from notice.subjects
 
     def _may_size_pods(self, file: str) -> bool:
         text = read_text(self.tree, file)

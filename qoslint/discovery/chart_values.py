@@ -21,8 +21,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from qoslint.core.fields import Fields
-from qoslint.core.findings import Notice, NoticeKind
-from qoslint.core.text import join_truncated
 from qoslint.discovery.failures import downgrade_failures, is_broken_file
 from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.variants import DEFAULT_VARIANT, is_production
@@ -97,20 +95,13 @@ class StandaloneCharts:
             for result in alternatives:
                 yield result if _has_invalid_values(result) else downgrade_failures(result)
 
-    def report_skipped_values(self) -> Iterator[Notice]:
-        """Yield a notice for the values files that `render` left out, because of their chart."""
-        files = [file for group in self._files.values() for file in group]
-        unpaired = [file for file in files if not file.is_certain]
-        if unpaired:
-            paths = tuple(file.path for file in unpaired)
-            others = f", as is that of {join_truncated(paths[1:], limit=2)}" if paths[1:] else ""
-            yield Notice(
-                f"Its chart is unclear{others}. "
-                f"Pair them in .qoslint.yaml, as in `{self._format_setting(unpaired)}`.",
-                paths[0],
-                kind=NoticeKind.UNCHECKED,
-                subjects=paths,
-            )
+    def suggest_pairings(self) -> dict[str, str]:
+        """Return a `charts` setting for each values file that more than one chart may read."""
+        pairings: dict[str, str] = {}
+        for chart, files in self._files.items():
+            if unpaired := [file.path for file in files if not file.is_certain]:
+                pairings |= dict.fromkeys(unpaired, self._format_setting(chart))
+        return pairings
 
     def iter_paired_values(self) -> Iterator[str]:
         """Yield the values files that the last `render` call rendered a chart with."""
@@ -193,12 +184,8 @@ class StandaloneCharts:
         name = f"{chart.name} ({files[-1].removeprefix(f'{chart.directory}/')})"
         return chart._replace(name=name, spec=spec, variant=variant)
 
-    def _format_setting(self, unpaired: Sequence[ValuesFile]) -> str:
-        """Write the `charts` entry for the first file's likeliest chart.
-
-        It replaces detection, so it must list the other values of that chart too.
-        """
-        chart = unpaired[0].chart
+    def _format_setting(self, chart: str) -> str:
+        """Write a chart's entry. It replaces detection, so it lists the certain files too."""
         environments: dict[str, list[str]] = defaultdict(list)
         for file in self._files[chart]:
             environments[file.variant].append(f"/{file.path}")

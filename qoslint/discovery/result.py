@@ -87,6 +87,8 @@ class RenderBatch(NamedTuple):
     data_references: frozenset[tuple[str, str]] = frozenset()
     paired_values: frozenset[str] = frozenset()
     """The values files of standalone charts, including those of charts that never render."""
+    pairings: Mapping[str, str] = MappingProxyType({})
+    """See `Discovery.pairings`."""
 
 
 class Discovery(NamedTuple):
@@ -118,6 +120,8 @@ class Discovery(NamedTuple):
     """The files that failed targets would have read."""
     has_targets: bool = False
     """Whether the project has any target, selected or not."""
+    pairings: Mapping[str, str] = MappingProxyType({})
+    """For each values file whose chart is unclear, the setting that pairs it with the likeliest."""
 
     def add_notices(self, notices: Iterable[Notice]) -> Discovery:
         """Return the result with further assumptions."""
@@ -192,6 +196,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=(*batch.values, *files.values),
         raw_inputs=frozenset(batch.raw_inputs),
+        pairings=batch.pairings,
         has_targets=bool(batch.results or batch.unresolved),
     )
 

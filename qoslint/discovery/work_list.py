@@ -366,7 +366,7 @@ class WorkList:
         graph, failed = self._graph
         loaded = list(filter(self._is_loaded, outlines))
         completed = dict(zip(map(id, loaded), self._gitops.rows.complete(loaded), strict=True))
-        notices = [*self._collect_notices(results), *self._standalone.report_skipped_values()]
+        notices = self._collect_notices(results)
         notices += (item for item in self._resolutions if isinstance(item, Notice))
         batch = RenderBatch(
             tuple(drop_overridden_objects(results)),
@@ -377,6 +377,7 @@ class WorkList:
             data_references=self._builds.needs.data_references,
             resolved_helmfiles=self._releases.resolved_files,
             paired_values=frozenset(self._standalone.iter_paired_values()),
+            pairings=self._standalone.suggest_pairings(),
         )
         batch = apply_failures(batch, failed, self._runner.context, named)
         self._runner.save_locations()

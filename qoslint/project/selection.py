@@ -215,17 +215,15 @@ class Selector:
         def has_notice(notice: Notice) -> bool:
             if notice.kind is NoticeKind.UNCHECKED and notice.file in declaring_files:
                 return True
-            if not notice.file or notice.file in inputs or self._has_file(notice.file):
-                return True
-            # A summary names only one of its files, so a change is found in its subjects.
-            return bool(self.selection.change and notice.subjects)
+            return not notice.file or notice.file in inputs or self._has_file(notice.file)
 
         tool_files = set(self._iter_tool_files(discovery, {target.route for target in targets}))
         not_understood = _filter_files(
             discovery.not_understood, lambda file: file in tool_files or self._has_file(file)
         )
         if self._is_release:  # The chart's other values files are not asked for.
-            not_understood.pop(UnreadReason.NO_TARGET, None)
+            for reason in (UnreadReason.NO_TARGET, UnreadReason.UNPAIRED):
+                not_understood.pop(reason, None)
         directories = {posixpath.dirname(file) or "." for file in chain(*not_understood.values())}
         return discovery._replace(
             documents=tuple(filter(has_document, discovery.documents)),

@@ -40,6 +40,7 @@ class UnreadReason(StrEnum):
     CHART = "Helm chart metadata"
     VALUES = "Helm values"
     NO_TARGET = "pod settings that no target reads"
+    UNPAIRED = "values whose chart is unclear"
     ONLY_DATA = "manifest that is read only as data or values"
     KUSTOMIZATION = "kustomization that is not built"
     GENERATOR_DATA = "content of a generated ConfigMap or Secret"

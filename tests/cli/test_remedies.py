@@ -67,7 +67,13 @@ def assert_complete(qoslint, *options):
     assert "Not checked" not in result.stdout
 
 
+SIZED_CHART = {**CHART, "charts/web/values.yaml": VALUES % "1Gi"}
 EXCLUDABLE = {
+    "is unclear": {
+        **SIZED_CHART,
+        **{name.replace("web", "api", 1): text for name, text in SIZED_CHART.items()},
+        "charts/values-prod.yaml": VALUES % "1Gi",
+    },
     "a template": {"my [app].j2": WEB + "{% endif %}"},
     "does not parse": {"web.yaml": WEB + "- ["},
     "SOPS": {
@@ -95,15 +101,9 @@ def test_printed_option(read_remedy, qoslint, cause):
     assert_complete(qoslint, *shlex.split(read_remedy(EXCLUDABLE[cause], cause)))
 
 
-SIZED_CHART = {**CHART, "charts/web/values.yaml": VALUES % "1Gi"}
 CONFIGURABLE = {
     "revision": {"app.yaml": APPLICATION},
     "no operator model": {"a.yaml": CUSTOM % ("example.com/v1", "Cache")},
-    "is unclear": {
-        **SIZED_CHART,
-        **{name.replace("web", "api", 1): text for name, text in SIZED_CHART.items()},
-        "charts/values-prod.yaml": VALUES % "1Gi",
-    },
 }
 
 

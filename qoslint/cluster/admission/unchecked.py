@@ -64,8 +64,10 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.RAW_INPUT: "Make its target render",
     UnreadReason.CHART_TEMPLATE: "Use it in a chart that renders",
     UnreadReason.NO_TARGET: (
-        "If it has Helm values, run `qoslint check {chart} -f {file}` and list it under `charts`"
+        "If it has Helm values, run `qoslint check {chart} -f {file}`{hint} "
+        "and list it under `charts`"
     ),
+    UnreadReason.UNPAIRED: "Pair it with its chart in .qoslint.yaml, as in `{setting}`",
     UnreadReason.ONLY_DATA: "If it is applied too, run `qoslint check - < {file}`",
 }
 
@@ -95,13 +97,20 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
             files = tuple(file for file in files if not components.contains(file))
         # The line about a helmfile covers its charts.
         if files and not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
-            chart = find_enclosing_chart(files[0], discovery.plan.layout.charts)
-            advice = _FILE_REMEDIES.get(cause, "Fix it").format(
-                file=shlex.quote(files[0]),
-                chart=_REMOTE_CHART if chart is None else shlex.quote(chart or "."),
-            )
+            advice = _format_file_advice(cause, files[0], discovery)
             remedy = _offer_exclusion(advice, _find_path_to_exclude(cause, files[0]))
             yield UncheckedGroup("file", cause, files, remedy)
+
+
+def _format_file_advice(cause: str, file: str, discovery: Discovery) -> str:
+    charts = discovery.plan.layout.charts
+    chart = find_enclosing_chart(file, charts)
+    return _FILE_REMEDIES.get(cause, "Fix it").format(
+        file=shlex.quote(file),
+        chart=_REMOTE_CHART if chart is None else shlex.quote(chart or "."),
+        hint=" (a chart's directory works too)" if charts and chart is None else "",
+        setting=discovery.pairings.get(file),
+    )
 
 
 def _group_tool_files(files: set[str], discovery: Discovery) -> Iterator[UncheckedGroup]:

@@ -171,11 +171,6 @@
   files: ''
   foreign: [['^kind: *pipeline']]
 
-# GitHub Actions, GitLab CI, CircleCI, Buildkite, Woodpecker and Azure Pipelines
-- name: CI pipeline
-  files: '(?:^|/)(?:\.github/(?:workflows|actions)/|\.circleci/|\.buildkite/|\.woodpecker|\.gitlab-ci|azure-pipelines)'
-  foreign: [[]]
-
 - name: OpenAPI
   files: ''
   foreign: [['^"?(?:openapi|swagger|asyncapi)"?: *["'']?\d']]

@@ -57,6 +57,7 @@ def test_setting_is_recognized_without_parsing(text, expected):
         ("logging/agent.yaml", SIZED + "\t- ["),
         ("roles/agent/templates/settings.yml.j2", SIZED),
         ("playbook.yaml", PLAYBOOK),
+        (".github/workflows/cd.yml", "run: helm upgrade a b --set resources.limits.memory=1Gi"),
     ],
 )
 def test_file_that_no_target_reads_is_listed(repository, file, text):
@@ -69,7 +70,6 @@ def test_file_that_no_target_reads_is_listed(repository, file, text):
         ("docker-compose.prod.yml", SIZED),
         ("stack.yml", "services:\n  a:\n    deploy:\n      resources: {limits: {memory: 512m}}"),
         (".drone.yml", "kind: pipeline\nsteps: [{resources: {limits: {cpu: 1000}}}]"),
-        (".github/workflows/ci.yml", SIZED),
         ("api.yaml", "openapi: 3.0.0\n" + SIZED),
         ("examples/large.yaml", SIZED),
         ("values.example.yaml", SIZED),

@@ -118,10 +118,11 @@ def test_name_decides_between_charts(repository):
 def test_ambiguous_values_come_with_the_setting_that_pairs_them(repository):
     repository.write(chart() | chart("deploy/api") | {"deploy/values-prod.yaml": LIMIT % "2Gi"})
     assert list_pods(repository) == {"default web 1Gi", "default api 1Gi"}
-    [setting] = re.findall("`(charts: .*)`", join_notices(repository.check()))
+    [group] = repository.check().coverage.unchecked
+    [setting] = re.findall("`(charts: .*?)`", group.remedy)
     repository.write({".qoslint.yaml": setting})
     assert list_pods(repository) == {"default web 1Gi", "prod api 2Gi"}
-    assert "values-prod" not in join_notices(repository.check())
+    assert not repository.check().coverage.unchecked
 
 
 SCHEMA = json.dumps({"properties": {"image": {"required": ["tag"]}}})
@@ -287,4 +288,4 @@ def test_missing_value_is_not_blamed_on_the_template_alone(repository):
 def test_values_of_a_test_suite_are_no_environment(repository):
     repository.write({**chart(), "test/v1/cases/upgrade/values.yaml": LIMIT % "2Gi"})
     assert list_pods(repository) == {"default web 1Gi"}
-    assert "Its chart is unclear" in join_notices(repository.check())
+    assert "chart is unclear" in join_notices(repository.check())

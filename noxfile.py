@@ -3,7 +3,6 @@
 import os
 import platform
 import shutil
-import sys
 import tempfile
 from pathlib import Path
 
@@ -17,6 +16,7 @@ DEPLOYERS = ("helmfile ==1.5.2", "kubernetes-helm ==4.2.0", "jsonnet ==0.22.0", 
 FLUX = "flux ==2.8.8"
 WORKFLOW_LINTERS = ("actionlint ==1.7.12", "shellcheck")
 ACT = "act ==0.2.87"
+OLDEST_PYTHON = "python 3.11.*"
 NEWEST_PYTHON = "python 3.15.*"
 CONTROL_PLANE = ("kubernetes-server ==1.34.3", "etcd")
 RENDERERS = {
@@ -91,17 +91,18 @@ def pins(session: nox.Session) -> None:
     )
 
 
-@nox.session
+@nox.session(default=False)
 def docs(session: nox.Session) -> None:
     """Build the documentation site into site/."""
     session.run("mkdocs", "build", "--strict")
 
 
-@nox.session
+@nox.session(default=False)
 def package(session: nox.Session) -> None:
     """Build the wheel, install it into a new environment and check the examples with it.
 
-    With `-- DIRECTORY`, the source archive and the wheel are kept there.
+    With `-- DIRECTORY`, the source archive and the wheel are kept there. The release workflow does
+    that, and a slow test runs its job.
     """
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory)
@@ -121,25 +122,34 @@ def package(session: nox.Session) -> None:
 
 @nox.session
 def newest(session: nox.Session) -> None:
-    """Run the fast tests on the newest Python, from conda-forge, with the newest dependencies."""
+    """Run the fast tests and build the site with the newest Python and dependencies."""
     python = _install_conda(session, "python", NEWEST_PYTHON) / "python"
-    _test_in_new_environment(session, python, resolution="highest")
+    _test_source_archive(session, python, resolution="highest")
 
 
 @nox.session
 def lowest(session: nox.Session) -> None:
-    """Run the fast tests with the lowest versions of the dependencies in pyproject.toml."""
-    _test_in_new_environment(session, Path(sys.executable), resolution="lowest-direct")
+    """Run the fast tests and build the site with the oldest supported Python and dependencies."""
+    python = _install_conda(session, "oldest-python", OLDEST_PYTHON) / "python"
+    _test_source_archive(session, python, resolution="lowest-direct")
 
 
-def _test_in_new_environment(session: nox.Session, python: Path, resolution: str) -> None:
+def _test_source_archive(session: nox.Session, python: Path, resolution: str) -> None:
+    """Unpack the source archive, and use only that, in a new environment."""
     with tempfile.TemporaryDirectory() as directory:
-        session.run("uv", "venv", "--quiet", f"--python={python}", directory)
-        session.run(
-            *("uv", "pip", "install", "--quiet", f"--python={directory}", "--compile-bytecode"),
-            *(f"--resolution={resolution}", "--group=test", "--editable=.[embedded]"),
-        )
-        session.run(Path(directory, "bin/python"), "-m", "pytest", "-q", *session.posargs)
+        root, venv = Path(directory), Path(directory, "venv")
+        session.run("uv", "build", "--quiet", "--sdist", f"--out-dir={root}")
+        [archive] = root.glob("*.tar.gz")
+        shutil.unpack_archive(archive, root, filter="data")
+        session.run("uv", "venv", "--quiet", f"--python={python}", venv)
+        with session.chdir(root / archive.name.removesuffix(".tar.gz")):
+            session.run(
+                *("uv", "pip", "install", "--quiet", f"--python={venv}", "--compile-bytecode"),
+                *(f"--resolution={resolution}", "--group=test", "--group=docs"),
+                "--editable=.[embedded]",
+            )
+            session.run(venv / "bin/python", "-m", "pytest", "-q", *session.posargs)
+            session.run(venv / "bin/python", "-m", "mkdocs", "build", "--strict", "--quiet")
 
 
 @nox.session
@@ -190,7 +200,6 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
         "QOSLINT_TEST_RENDERERS": str(renderers),
         "QOSLINT_TEST_DEPLOYERS": str(_install_conda(session, "deployers", *DEPLOYERS)),
         "QOSLINT_TEST_FLUX": str(_install_conda(session, "flux", FLUX)),
-        "QOSLINT_TOOLS": str(Path(sys.executable).parent),
         "QOSLINT_TEST_AXE": str(modules / "axe-core/axe.min.js"),
     }
     if (platform.system(), platform.machine()) == ("Linux", "x86_64"):

@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 import textwrap
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -31,6 +32,8 @@ gc.set_threshold(50_000)
 # Use the embedded renderers whatever is on the PATH. Set the variable to test other binaries.
 os.environ.setdefault("QOSLINT_RENDERER_PATH", "")
 
+_PYPROJECT = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text("utf-8"))
+REPOSITORY_NAME = _PYPROJECT["project"]["urls"]["Repository"].removeprefix("https://github.com/")
 BUILTIN_PLUGINS = load_builtin_plugins()
 _SCRUBBED_VARIABLES = (
     *("CI", "NO_COLOR", "FORCE_COLOR", "COLUMNS", "TZ", "GITHUB_WORKSPACE"),

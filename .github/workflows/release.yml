@@ -32,10 +32,11 @@ jobs:
           python -m pip install --quiet --upgrade 'pip>=25.1'
           python -m pip install --quiet --group package
           nox --session package -- dist
-      - name: Insist that the tag is the version
+      - name: Insist that the tag is the version, and that the package names this repository
         run: |
           ls dist
           test -e "dist/qoslint-${GITHUB_REF_NAME#v}.tar.gz"
+          grep --fixed-strings "Repository = \"https://github.com/$GITHUB_REPOSITORY\"" pyproject.toml
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
           name: dist
@@ -90,3 +91,27 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/* schemas/*.json
+  site:
+    name: Publish the documentation
+    needs: publish
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions:
+      contents: write # to push the branch gh-pages
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: "3.13"
+      - name: Install qoslint and MkDocs
+        run: |
+          python -m pip install --quiet --upgrade 'pip>=25.1'
+          python -m pip install --quiet --editable '.[embedded]' --group docs
+      - name: Build the site, and replace the branch gh-pages with it
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          gh auth setup-git
+          mkdocs gh-deploy --strict --force --no-history

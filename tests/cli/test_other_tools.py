@@ -5,6 +5,8 @@ import os
 
 import pytest
 
+from tests.programs import require_variable
+
 POD = """\
 apiVersion: v1
 kind: Pod
@@ -67,9 +69,7 @@ def check(repository, qoslint):
 
 @pytest.fixture
 def real_tools(monkeypatch):
-    directory = os.environ.get("QOSLINT_TEST_DEPLOYERS")
-    if not directory:
-        pytest.skip("QOSLINT_TEST_DEPLOYERS must name the directory of helm, helmfile and Jsonnet")
+    directory = require_variable("QOSLINT_TEST_DEPLOYERS")
     monkeypatch.setenv("PATH", directory, prepend=os.pathsep)
 
 

@@ -10,12 +10,12 @@ import pytest
 
 from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
 from tests.control_plane.servers import run_control_plane
+from tests.programs import require_variable
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    if not (directory := os.environ.get("QOSLINT_TEST_CONTROL_PLANE")):
-        pytest.skip("set QOSLINT_TEST_CONTROL_PLANE to a directory with etcd and kube-apiserver")
+    directory = require_variable("QOSLINT_TEST_CONTROL_PLANE")
     with run_control_plane(directory, tmp_path_factory.mktemp("control-plane")) as client:
         yield client
 
@@ -23,8 +23,7 @@ def server(tmp_path_factory):
 @pytest.fixture
 def programs(tmp_path_factory, monkeypatch):
     """Put kubectl and helm on the PATH."""
-    if not (renderers := os.environ.get("QOSLINT_TEST_RENDERERS")):
-        pytest.skip("set QOSLINT_TEST_RENDERERS to a directory with kubectl-1.34 and helm-4")
+    renderers = require_variable("QOSLINT_TEST_RENDERERS")
     directory = tmp_path_factory.mktemp("bin")
     for name in ("kubectl-1.34", "helm-4"):
         (directory / name.partition("-")[0]).symlink_to(Path(renderers, name).resolve())

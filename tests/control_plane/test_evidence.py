@@ -2,12 +2,12 @@
 
 import json
 import os
-import shutil
 
 import pytest
 
 from qoslint.source.document import load_yaml
 from tests.control_plane.servers import History, run_control_plane, run_prometheus
+from tests.programs import require_program
 from tests.usage.snapshot.manifests import build_object, deployment, live_pod, memory
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("programs")]
@@ -92,8 +92,7 @@ def kubeconfig(server, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def urls(tmp_path_factory):
-    if not shutil.which("promtool"):
-        pytest.skip("prometheus is not installed")
+    require_program("promtool")
     with (
         run_prometheus(tmp_path_factory.mktemp("prod"), iter_histories("x2k9l", 8)) as prod,
         run_prometheus(tmp_path_factory.mktemp("staging"), iter_histories("b7qzt", 1)) as staging,

@@ -3,7 +3,6 @@
 import json
 import math
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -12,6 +11,7 @@ import pytest
 from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
 from tests.control_plane.servers import History, run_prometheus
+from tests.programs import require_program
 from tests.remote.download.manifests import chart_spec, flux_source, release
 from tests.remote.download.servers import WebServer, pack
 from tests.usage.snapshot.manifests import (
@@ -90,8 +90,7 @@ def log_in(cluster, name, namespace):
 
 @pytest.fixture(scope="module")
 def prometheus(tmp_path_factory):
-    if not shutil.which("promtool"):
-        pytest.skip("prometheus is not installed")
+    require_program("promtool")
 
     def history(pod, peak, cores, days=0, **labels):
         labels = {"cluster": "prod", "namespace": "shop", "pod": pod, "container": "app", **labels}

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.programs import require
 
 ROOT = Path(__file__).parent.parent.parent
 
@@ -243,8 +244,8 @@ def source_copy(tmp_path_factory):
         download_dir,
         "hatchling",
     )
-    if subprocess.run([sys.executable, *download], capture_output=True, check=False).returncode:
-        pytest.skip("no package index is reached, from which qoslint could be installed")
+    result = subprocess.run([sys.executable, *download], capture_output=True, check=False)
+    require(result.returncode == 0, "a package index")
     directory = tmp_path_factory.mktemp("source")
     listing = ("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
     names = subprocess.run(listing, cwd=ROOT, capture_output=True, text=True, check=True).stdout

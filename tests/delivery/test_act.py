@@ -1,6 +1,7 @@
-"""The README's workflow under act, a runner for GitHub Actions, on this host and without GitHub.
+"""The README's workflow and the release build under act, on this host and without GitHub.
 
-The Action is installed and run as it is. Local stand-ins replace the other actions.
+act is a runner for GitHub Actions. The Action is installed and run as it is. Local stand-ins
+replace the other actions.
 """
 
 import json
@@ -8,13 +9,18 @@ import os
 import re
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
-ACT = os.environ.get("QOSLINT_TEST_ACT")
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not ACT, reason="QOSLINT_TEST_ACT is not set")]
+from qoslint import __version__
+from qoslint.source.document import load_yaml
+from tests.conftest import REPOSITORY_NAME
+from tests.programs import require_variable
+
+pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parents[2]
 POD = """
@@ -31,7 +37,8 @@ STAND_INS = {
     "actions/checkout": 'git clone --quiet --depth="$DEPTH" "$ORIGIN" .',
     "actions/cache/restore": "true",
     "actions/cache/save": "true",
-    "actions/upload-artifact": "true",
+    "actions/setup-python": 'python -m venv ../python; echo "$PWD/../python/bin" >> "$GITHUB_PATH"',
+    "actions/upload-artifact": 'test ! -d dist || cp -r dist "$UPLOAD"',
     "github/codeql-action/upload-sarif": 'test "$HAS_CODE_SCANNING" = true; cp "$SARIF" "$UPLOAD"',
 }
 
@@ -54,28 +61,34 @@ def write_stand_ins(directory):
 
 
 @pytest.fixture
-def run_workflow(clone, source_copy, tmp_path):
-    """Return a function that runs the workflow on the HEAD of `clone`."""
+def workflow():
     readme = (ROOT / "README.md").read_text("utf-8")
-    (workflow,) = re.findall(r"```yaml\n(name: qoslint\n.*?)```", readme, re.DOTALL)
+    (text,) = re.findall(r"```yaml\n(name: qoslint\n.*?)```", readme, re.DOTALL)
+    return text
+
+
+@pytest.fixture
+def run_workflow(workflow, clone, source_copy, tmp_path):
+    """Return a function that runs the workflow on the HEAD of `clone`, or of another `origin`."""
+    act = require_variable("QOSLINT_TEST_ACT")
     clone.write({".github/workflows/qoslint.yml": workflow})
     write_stand_ins(tmp_path / "actions")
     used = re.findall(
-        r"uses: ([\w-]+/[\w-]+)\S*@(\S+)", workflow + (ROOT / "action.yml").read_text("utf-8")
+        r'uses"?: "?([\w-]+/[\w-]+)[^\s@]*@([\w.]+)',
+        workflow + (ROOT / "action.yml").read_text("utf-8"),
     )
     replacements = []
     for repository, ref in used:
-        directory = (
-            source_copy if repository == "OWNER/qoslint" else tmp_path / "actions" / repository
-        )
+        is_own = repository == REPOSITORY_NAME
+        directory = source_copy if is_own else tmp_path / "actions" / repository
         replacements.append(f"--local-repository={repository}@{ref}={directory}")
 
-    def run(event_name, event, *, has_code_scanning):
+    def run(event_name, event, *, has_code_scanning=False, origin=clone.directory):
         (tmp_path / "event.json").write_text(json.dumps(event), "utf-8")
-        upload = tmp_path / "upload.sarif"
+        upload = tmp_path / "upload"
         result = subprocess.run(
             [
-                *(ACT, event_name, "--json", f"--eventpath={tmp_path / 'event.json'}"),
+                *(act, event_name, "--json", f"--eventpath={tmp_path / 'event.json'}"),
                 *("--platform=ubuntu-latest=-self-hosted", "--container-daemon-socket=-"),
                 *("--no-cache-server", "--no-skip-checkout", "--secret=GITHUB_TOKEN=unused"),
                 *replacements,
@@ -87,7 +100,7 @@ def run_workflow(clone, source_copy, tmp_path):
                 "XDG_CONFIG_HOME": str(tmp_path / "config"),
                 "ACT_DISABLE_VERSION_CHECK": "1",
                 "PIP_COMPILE": "false",  # It would take most of the time.
-                "ORIGIN": clone.directory.as_uri(),
+                "ORIGIN": origin.as_uri(),
                 "UPLOAD": str(upload),
                 "HAS_CODE_SCANNING": json.dumps(has_code_scanning),
             },
@@ -106,7 +119,8 @@ def run_workflow(clone, source_copy, tmp_path):
             status=result.returncode,
             log="\n".join(entry["msg"] for entry in entries),
             annotations=annotations,
-            sarif=upload.read_text("utf-8") if upload.exists() else "",
+            sarif=upload.read_text("utf-8") if upload.is_file() else "",
+            artifacts=sorted(upload.glob("*")),
         )
 
     return run
@@ -137,3 +151,28 @@ def test_pull_request_passes_without_code_scanning(clone, run_workflow):
         ("warning", "QOS103", "web.yaml"),
         ("warning", "qoslint", None),
     ]
+
+
+def build_release_workflow():
+    """Return release.yml with only its build job."""
+    release = load_yaml((ROOT / ".github/workflows/release.yml").read_text("utf-8"))
+    build = {key: value for key, value in release["jobs"]["build"].items() if key != "needs"}
+    return json.dumps({"on": "push", "jobs": {"build": build}})
+
+
+@pytest.mark.parametrize("workflow", [build_release_workflow()], ids=["release"])
+def test_release_builds_a_wheel_that_checks_the_examples(clone, run_workflow, source_copy):
+    clone.commit({"README.md": "The job clones the source instead.\n"})
+    clone.git("config", "remote.origin.url", f"https://github.com/{REPOSITORY_NAME}")
+    result = run_workflow("push", {"ref": f"refs/tags/v{__version__}"}, origin=source_copy)
+    assert result.status == 0, result.log
+    wheel, archive = result.artifacts
+    assert archive.name == f"qoslint-{__version__}.tar.gz"
+    with zipfile.ZipFile(wheel) as files:
+        metadata = files.read(f"qoslint-{__version__}.dist-info/METADATA").decode()
+    links = re.findall(r"\]\(([^)#]+)", metadata)
+    prefix = re.compile(f"https://github.com/{REPOSITORY_NAME}/(?:blob|raw)/v{__version__}/")
+    own = [prefix.sub("", link) for link in links if prefix.match(link)]
+    assert "docs/images/check.svg" in own
+    assert [link for link in links if not link.startswith("https://")] == []
+    assert [path for path in own if not (ROOT / path).exists()] == []

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.conftest import REPOSITORY_NAME
 
 pytestmark = pytest.mark.slow
 
@@ -415,7 +416,7 @@ def test_readme_workflow_meets_action_requirements():
     (job,) = load_yaml(text)["jobs"].values()
     checkout, action = job["steps"]
     assert checkout["with"] == {"fetch-depth": 2, "persist-credentials": False}
-    assert action == {"uses": "OWNER/qoslint@v0.1.0"}
+    assert action == {"uses": f"{REPOSITORY_NAME}@v0.1.0"}
     assert job["permissions"].keys() == {"contents", "security-events", "actions"}
 
 

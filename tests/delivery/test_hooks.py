@@ -1,6 +1,5 @@
 """The Git hook, installed and run by pre-commit and prek in real commits."""
 
-import os
 import re
 import shutil
 import subprocess
@@ -8,6 +7,9 @@ import sys
 from pathlib import Path
 
 import pytest
+
+from tests.conftest import REPOSITORY_NAME
+from tests.programs import require_program
 
 pytestmark = pytest.mark.slow
 
@@ -45,19 +47,6 @@ def make_pod(name="web", resources=GOOD):
     return POD.replace("NAME", name).replace("RESOURCES", resources)
 
 
-def find_program(name):
-    """Find a program next to Python, in QOSLINT_TOOLS or on PATH, or skip the test."""
-    search_path = (
-        str(Path(sys.executable).parent),
-        os.environ.get("QOSLINT_TOOLS"),
-        os.environ["PATH"],
-    )
-    executable = shutil.which(name, path=os.pathsep.join(filter(None, search_path)))
-    if executable is None:
-        pytest.skip(f"{name} is not installed")
-    return executable
-
-
 def run(*command, directory):
     return subprocess.run(
         command,
@@ -83,7 +72,7 @@ def hook_tool(request, hook_cache, source_copy, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(hook_cache / "cache"))
     monkeypatch.setenv("PIP_COMPILE", "false")  # It would take most of the time.
     monkeypatch.delenv("PYTHONPATH", raising=False)
-    return find_program(request.param)
+    return require_program(request.param)
 
 
 class HookedRepository:
@@ -98,7 +87,7 @@ class HookedRepository:
         revision = run("git", "rev-parse", "HEAD", directory=source).stdout.strip()
         (text,) = re.findall(r"```yaml\n(repos:\n  - repo: https.*?)```", GUIDE, re.DOTALL)
         for old, new in (
-            ("https://github.com/OWNER/qoslint", f"file://{source}"),
+            (f"https://github.com/{REPOSITORY_NAME}", f"file://{source}"),
             ("v0.1.0", revision),
             ("{id: qoslint}", f"{{id: qoslint{arguments}}}"),
         ):

@@ -1,11 +1,8 @@
 """Static validation of the workflows, the action, the hooks and the schemas."""
 
 import json
-import os
 import re
-import shutil
 import subprocess
-import sys
 import tomllib
 from pathlib import Path
 
@@ -16,6 +13,8 @@ from packaging.utils import canonicalize_name
 
 from qoslint.cli.main import cli
 from qoslint.source.document import load_yaml
+from tests.conftest import REPOSITORY_NAME
+from tests.programs import require_program
 
 ROOT = Path(__file__).parent.parent.parent
 WORKFLOWS = sorted(
@@ -30,17 +29,9 @@ SCHEMAS = {
 
 
 def run_tool(name, *arguments):
-    """Run a tool and assert that it succeeds; skip the test if it is not installed."""
-    search_path = (
-        str(Path(sys.executable).parent),
-        os.environ.get("QOSLINT_TOOLS"),
-        os.environ["PATH"],
-    )
-    executable = shutil.which(name, path=os.pathsep.join(filter(None, search_path)))
-    if executable is None:
-        pytest.skip(f"{name} is not installed")
+    """Run a tool and assert that it succeeds."""
     result = subprocess.run(
-        [executable, *arguments], cwd=ROOT, capture_output=True, text=True, check=False
+        [require_program(name), *arguments], cwd=ROOT, capture_output=True, text=True, check=False
     )
     assert result.returncode == 0, result.stdout + result.stderr
 
@@ -78,7 +69,8 @@ def load_steps(file):
 
 @pytest.mark.parametrize("file", WORKFLOWS)
 def test_workflows_use_existing_action_inputs(file):
-    uses = [step for step in load_steps(file) if step.get("uses") in ("./", "OWNER/qoslint@v0.1.0")]
+    names = "./", f"{REPOSITORY_NAME}@v0.1.0"
+    uses = [step for step in load_steps(file) if step.get("uses") in names]
     assert uses or file.endswith(("release.yml", "snapshot.yml"))
     assert [
         name for step in uses for name in step.get("with", {}) if name not in ACTION["inputs"]
@@ -87,7 +79,9 @@ def test_workflows_use_existing_action_inputs(file):
 
 @pytest.mark.parametrize("file", WORKFLOWS)
 def test_actions_are_pinned_and_credentials_not_persisted(file):
-    used = re.findall(r"uses: (?!\./|OWNER/)(\S+)(.*)", (ROOT / file).read_text("utf-8"))
+    used = re.findall(
+        rf"uses: (?!\./|{REPOSITORY_NAME}@)(\S+)(.*)", (ROOT / file).read_text("utf-8")
+    )
     assert used
     for action, comment in used:
         assert re.fullmatch(r"[\w./-]+@[0-9a-f]{40}", action)

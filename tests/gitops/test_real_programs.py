@@ -5,6 +5,7 @@ import os
 import pytest
 
 from tests.gitops import flux_diff
+from tests.programs import require_variable
 
 pytestmark = pytest.mark.slow
 
@@ -143,9 +144,7 @@ HELMFILE = {
 @pytest.fixture(autouse=True)
 def _real_programs(monkeypatch):
     for variable in ("QOSLINT_TEST_DEPLOYERS", "QOSLINT_TEST_FLUX"):
-        if not os.environ.get(variable):
-            pytest.skip(f"{variable} is not set; run `nox -s slow`")
-        monkeypatch.setenv("PATH", os.environ[variable], prepend=os.pathsep)
+        monkeypatch.setenv("PATH", require_variable(variable), prepend=os.pathsep)
 
 
 def test_flux(repository):

@@ -3,16 +3,19 @@
 import json
 import subprocess
 import sys
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
+
+from tests.programs import require
 
 ROOT = Path(__file__).parents[2]
 
 
 @pytest.mark.slow
 def test_schemas_are_current():
-    pytest.importorskip("pydantic")
+    require(find_spec("pydantic"), "pydantic")
     command = [sys.executable, ROOT / "docs/generate_schemas.py", "--check"]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     assert (result.returncode, result.stderr) == (0, "")

@@ -1,7 +1,6 @@
 """Shell completion and the scripts printed by `qoslint completion`."""
 
 import os
-import shutil
 import subprocess
 import sys
 
@@ -9,6 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from tests.programs import require_program
 
 pytestmark = pytest.mark.slow
 
@@ -79,13 +79,10 @@ def test_bash_completes_with_the_script(qoslint, tmp_path):
 
 @pytest.mark.parametrize("shell", ["zsh", "fish"])
 def test_script_has_valid_syntax(qoslint, shell):
-    program = shutil.which(shell)
     script = qoslint("completion", shell).stdout
     assert "_QOSLINT_COMPLETE" in script
-    if program is None:
-        pytest.skip(f"no {shell} on this machine")
     result = subprocess.run(
-        [program, "-n"], input=script, capture_output=True, text=True, check=False
+        [require_program(shell), "-n"], input=script, capture_output=True, text=True, check=False
     )
     assert (result.returncode, result.stderr) == (0, "")
 

@@ -15,6 +15,7 @@ import qoslint
 from qoslint.core.schema import validate_json
 from qoslint.output.formats.registry import render_report
 from tests.corpus import CORPUS
+from tests.programs import require_variable
 
 ROOT = Path(__file__).parents[3]
 SCHEMA = json.loads(
@@ -22,12 +23,6 @@ SCHEMA = json.loads(
 )
 EXAMPLES = sorted(
     directory.name for directory in (ROOT / "examples").iterdir() if directory.is_dir()
-)
-MULTITOOL = os.environ.get("QOSLINT_SARIF_MULTITOOL")
-needs_multitool = pytest.mark.skipif(
-    MULTITOOL is None,
-    reason="QOSLINT_SARIF_MULTITOOL does not name Microsoft's Sarif.Multitool (npm "
-    "@microsoft/sarif-multitool-linux)",
 )
 needs_corpus = pytest.mark.skipif(CORPUS is None, reason="QOSLINT_CORPUS is not set")
 # Multitool recommendations that GitHub does not display: message IDs, provenance, snippets, home
@@ -66,7 +61,8 @@ def run_multitool(texts, directory):
         log_file.write_bytes(text)
     result_file = directory / "verdict.sarif"
     # The exit status is always 0; violations are in the output log.
-    command = [MULTITOOL, "validate", *log_files, "--rule-kind", "Sarif;Ghas", "-o", result_file]
+    multitool = require_variable("QOSLINT_SARIF_MULTITOOL")
+    command = [multitool, "validate", *log_files, "--rule-kind", "Sarif;Ghas", "-o", result_file]
     subprocess.run([*command, "--level", "Error;Warning;Note"], check=True, capture_output=True)
     [run] = json.loads(result_file.read_text("utf-8-sig"))["runs"]
     assert run["invocations"][0]["executionSuccessful"]
@@ -108,21 +104,18 @@ def test_corpus_log_is_valid(corpus_log):
     assert list(find_problems(json.loads(corpus_log))) == []
 
 
-@needs_multitool
 @pytest.mark.slow
 def test_multitool_accepts_full_and_example_logs(report, texts, example_log, tmp_path):
     logs = [render_report("sarif", report, texts).encode(), *map(example_log, EXAMPLES)]
     assert run_multitool(logs, tmp_path) <= IGNORED_RULES
 
 
-@needs_multitool
 @needs_corpus
 @pytest.mark.corpus
 def test_multitool_accepts_corpus_log(corpus_log, tmp_path):
     assert run_multitool([corpus_log], tmp_path) <= IGNORED_RULES
 
 
-@needs_multitool
 @pytest.mark.slow
 def test_multitool_detects_invalid_log(report, texts, tmp_path):
     log = json.loads(render_report("sarif", report, texts))

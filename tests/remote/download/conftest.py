@@ -3,20 +3,19 @@
 import json
 import os
 import re
-import shutil
 from pathlib import Path
 
 import pytest
 
 from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
 from tests.conftest import Repository
+from tests.programs import require_program
 from tests.remote.download.servers import LOGIN, Registry, WebServer, create_certificate
 
 
 @pytest.fixture(scope="session")
 def certificate(tmp_path_factory):
-    if not shutil.which("openssl"):
-        pytest.skip("openssl is not installed")
+    require_program("openssl")
     return create_certificate(tmp_path_factory.mktemp("tls"))
 
 
@@ -45,8 +44,7 @@ other_server = pytest.fixture(_serve, name="other_server")
 
 @pytest.fixture(scope="session")
 def running_registry(tmp_path_factory, certificate):
-    if not shutil.which("docker-registry"):
-        pytest.skip("docker-registry is not installed")
+    require_program("docker-registry")
     registry = Registry(tmp_path_factory.mktemp("registry"), certificate)
     yield registry
     registry.stop()

@@ -1,16 +1,19 @@
 """A headless Chromium that opens reports."""
 
-import shutil
+from importlib.util import find_spec
 
 import pytest
 
 import qoslint
+from tests.programs import require, require_program
 
 
 @pytest.fixture(scope="module")
 def browser():
-    sync_api = pytest.importorskip("playwright.sync_api")
-    program = shutil.which("chromium") or pytest.skip("chromium is not on PATH")
+    require(find_spec("playwright"), "playwright")
+    from playwright import sync_api
+
+    program = require_program("chromium")
     with sync_api.sync_playwright() as playwright:
         yield playwright.chromium.launch(executable_path=program)
 

@@ -1,13 +1,13 @@
 """The report in a real browser."""
 
 import json
-import os
 import re
 from pathlib import Path
 
 import pytest
 
 import qoslint
+from tests.programs import require_variable
 from tests.remote.download.manifests import pod
 
 pytestmark = pytest.mark.slow
@@ -202,7 +202,7 @@ def test_markup_and_bidirectional_marks_appear_as_text(open_report, tmp_path):
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 @pytest.mark.parametrize("fragment", ["workload=1", "view=nodes&daemons=99999"])
 def test_is_accessible_on_a_phone(open_report, scheme, fragment):
-    axe = os.environ.get("QOSLINT_TEST_AXE") or pytest.skip("QOSLINT_TEST_AXE is not set")
+    axe = require_variable("QOSLINT_TEST_AXE")
     page = open_report(EXAMPLES / "shop", fragment)
     page.emulate_media(color_scheme=scheme)
     page.set_viewport_size({"width": 390, "height": 800})

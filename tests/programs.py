@@ -1,0 +1,34 @@
+"""The programs that tests need. A test that lacks one is skipped, but fails in CI."""
+
+import os
+import platform
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+# Read on import, because tests run without the variable. Some programs exist for no other platform.
+_MUST_HAVE_ALL = bool(os.environ.get("CI")) and (sys.platform, platform.machine()) == (
+    "linux",
+    "x86_64",
+)
+
+
+def require(found, name):
+    """Return `found`, or end the test if it is empty."""
+    if not found:
+        stop = pytest.fail if _MUST_HAVE_ALL else pytest.skip
+        stop(f"{name} is missing; `.ci/run` installs all that the tests need")
+    return found
+
+
+def require_program(name):
+    """Return the path of a program that is next to Python or on the PATH."""
+    search_path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))
+    return require(shutil.which(name, path=search_path), name)
+
+
+def require_variable(name):
+    """Return the value of a variable with which `nox -s slow` locates a program."""
+    return require(os.environ.get(name), f"${name}")

@@ -4,6 +4,7 @@ import os
 import platform
 import shutil
 import tempfile
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 import nox
@@ -42,8 +43,18 @@ def types(session: nox.Session) -> None:
 
 @nox.session
 def layers(session: nox.Session) -> None:
-    """Check that imports follow the layers in pyproject.toml."""
+    """Check that imports follow the layers in pyproject.toml, and that no modules form a cycle."""
+    import grimp  # It comes with import-linter, which other sessions do not need.
+
     session.run("lint-imports", "--no-cache", silent=True)
+    # The graph includes imports in functions and under TYPE_CHECKING. The package itself exports
+    # the public API lazily.
+    graph = grimp.build_graph("qoslint", cache_dir=None)
+    imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
+    try:
+        TopologicalSorter(imports | {"qoslint": set()}).prepare()
+    except CycleError as error:
+        session.error(f"import cycle: {' <- '.join(error.args[1])}")
 
 
 @nox.session

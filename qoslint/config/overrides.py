@@ -32,8 +32,8 @@ from qoslint.core.findings import Notice
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.references import RemoteChart, parse_chart_url
-from qoslint.render.options import ChartEnvironment, RemoteRelease, RendererMode
-from qoslint.render.records import HelmParameter
+from qoslint.render.options import ChartEnvironment, RemoteRelease
+from qoslint.render.records import HelmParameter, RendererMode
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.remote import strip_credentials
 

@@ -12,13 +12,20 @@ def join_with_and(parts: Iterable[str]) -> str:
     return f"{', '.join(rest)} and {last}" if rest else last
 
 
-def join_truncated(names: Iterable[str], count: int | None = None, limit: int = _MAX_LISTED) -> str:
-    """Join the first `limit` names: `a, b, c, d and 3 more`. `count` is the total, if known."""
+def join_truncated(
+    names: Iterable[str], count: int | None = None, limit: int = _MAX_LISTED, separator: str = ""
+) -> str:
+    """Join the first `limit` names: `a, b, c, d and 3 more`. `count` is the total, if known.
+
+    A `separator` replaces the commas, and the "and" of a complete list.
+    """
     if count is None:
         names = list(names)
         count = len(names)
     shown = list(islice(names, limit))
     omitted = count - len(shown)
+    if separator:
+        shown = [separator.join(shown)]
     return join_with_and((*shown, f"{omitted} more")) if omitted > 0 else join_with_and(shown)
 
 

@@ -5,19 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from types import MappingProxyType
-from typing import Literal, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from qoslint.core.span import FileLine
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.references import RemoteChart
 from qoslint.remote.store import Mounts
-from qoslint.render.records import ArgoCluster, HelmParameter
+from qoslint.render.records import ArgoCluster, HelmParameter, RendererMode
 from qoslint.render.target import RenderTarget
 from qoslint.source.paths import PathSet
 
 _DEFAULT_KUBERNETES = "1.36"
 
-RendererMode: TypeAlias = Literal["auto", "embedded", "path", "none"]
 """The renderers to use. `auto` tries the PATH, the `embedded` extra, then the cache."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Literal, NamedTuple, TypeAlias
 
 from qoslint.core.findings import Location, Notice
 from qoslint.core.span import FieldPath
@@ -13,6 +13,8 @@ from qoslint.remote.references import normalize_repo_url
 from qoslint.render.errors import RenderError
 from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.remote import RemoteSource
+
+RendererMode: TypeAlias = Literal["auto", "embedded", "path", "none"]
 
 
 class ValuesLayer(NamedTuple):

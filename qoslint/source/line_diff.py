@@ -23,18 +23,33 @@ class ChangedLines(NamedTuple):
     """The lines after which others were deleted; 0 is the start of the text."""
 
 
+class LineChange(NamedTuple):
+    """A replacement of the 0-based lines `[old, old_end)` with `[new, new_end)`."""
+
+    old: int
+    old_end: int
+    new: int
+    new_end: int
+
+
 def find_changed_lines(before: str, after: str) -> ChangedLines:
     """Compare two versions of a text."""
-    old, new = split_lines(before), split_lines(after)
     edited: set[int] = set()
     deleted_after = set()
-    old_index = new_index = 0
-    for end, new_end, size in (*_find_matching_blocks(old, new), (len(old), len(new), 0)):
-        edited.update(range(new_index + 1, new_end + 1))
-        if end > old_index and new_end == new_index:
-            deleted_after.add(new_index)
-        old_index, new_index = end + size, new_end + size
+    for change in iter_line_changes(split_lines(before), split_lines(after)):
+        edited.update(range(change.new + 1, change.new_end + 1))
+        if change.new == change.new_end:
+            deleted_after.add(change.new)
     return ChangedLines(frozenset(edited), frozenset(deleted_after))
+
+
+def iter_line_changes(old: Sequence[str], new: Sequence[str]) -> Iterator[LineChange]:
+    """Yield the ranges in which two lists of lines differ, in order."""
+    old_index = new_index = 0
+    for old_end, new_end, size in (*_find_matching_blocks(old, new), (len(old), len(new), 0)):
+        if old_end > old_index or new_end > new_index:
+            yield LineChange(old_index, old_end, new_index, new_end)
+        old_index, new_index = old_end + size, new_end + size
 
 
 def _find_matching_blocks(old: Sequence[str], new: Sequence[str]) -> Iterator[tuple[int, int, int]]:

@@ -18,7 +18,8 @@ from qoslint.cluster.manifests.workloads import Workload, extract_workloads
 from qoslint.core.findings import Notice
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.scanner import Scanner
-from qoslint.render.options import ChartEnvironment, RendererMode, RenderOptions
+from qoslint.render.options import ChartEnvironment, RenderOptions
+from qoslint.render.records import RendererMode
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.worktree import WorkTree
 from qoslint.targets.shared_renders import SharedRenders

@@ -15,6 +15,7 @@ from typing import TypeAlias
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import Finding, Location, Report, SourceTextLookup
 from qoslint.core.span import LineIndex, Position, Span
+from qoslint.core.text import join_truncated
 
 _HASH_WINDOW = 100
 _HASH_FACTOR = 37
@@ -196,14 +197,7 @@ def _finding_sort_key(finding: Finding) -> tuple[object, ...]:
     )
 
 
-_MAX_LISTED = 5
 _CLUSTER_NOUNS = ("cluster", "clusters")
-
-
-def join_first(texts: Sequence[str], separator: str) -> str:
-    """Join the first five texts and count the rest."""
-    omitted = len(texts) - _MAX_LISTED
-    return separator.join(texts[:_MAX_LISTED]) + (f" and {omitted} more" if omitted > 0 else "")
 
 
 def join_sentences(*sentences: str) -> str:
@@ -217,9 +211,9 @@ def join_sentences(*sentences: str) -> str:
 def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterator[str]:
     """Yield sentences that list the clusters and, if there are several, the objects."""
     if len(objects) > 1:
-        yield f"Objects: {join_first(objects, ', ')}."
+        yield f"Objects: {join_truncated(objects, separator=', ')}."
     if clusters:
-        yield f"In {_CLUSTER_NOUNS[len(clusters) > 1]} {join_first(clusters, ', ')}."
+        yield f"In {_CLUSTER_NOUNS[len(clusters) > 1]} {join_truncated(clusters, separator=', ')}."
 
 
 def format_message_with_help(finding: Finding) -> str:
@@ -244,5 +238,5 @@ def format_message_with_related(finding: Finding) -> str:
         f"{sanitize_text(note.message)} ({format_location(note.location)})"
         for note in finding.related
     ]
-    suffix = [f"Related: {join_first(related, '; ')}."] if related else []
+    suffix = [f"Related: {join_truncated(related, separator='; ')}."] if related else []
     return join_sentences(format_message(finding), *suffix)

@@ -24,7 +24,6 @@ from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
 from qoslint.output.formats.findings import (
     format_location,
-    join_first,
     join_sentences,
     prepare_findings_by_severity,
 )
@@ -201,7 +200,7 @@ def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> st
     named = _find_named_object(finding)
     others = [label for label in finding.objects if label not in (named, finding.location.file)]
     listed = join_truncated(others, limit=1 if is_shortened else len(others))
-    clusters = join_first(finding.clusters, ", ")
+    clusters = join_truncated(finding.clusters, separator=", ")
     if named and others:
         return f"(also {listed}; {clusters})" if clusters else f"(also {listed})"
     return f"{listed} ({clusters})".lstrip() if clusters else listed

@@ -29,12 +29,12 @@ from qoslint.core.findings import (
 )
 from qoslint.core.span import Span
 from qoslint.core.style import Style
+from qoslint.core.text import join_truncated
 from qoslint.output.formats.findings import (
     clip_to_first_line,
     compute_line_hashes,
     describe_affected,
     format_message_with_help,
-    join_first,
     join_sentences,
     make_line_lookup,
     prepare_findings,
@@ -128,14 +128,16 @@ def _format_alert_message(
     messages = [*(join_sentences(message, "").rstrip() for message in leading), last]
     names = list(dict.fromkeys(sanitize_text(name) for item in findings for name in item.objects))
     # Escape after joining: a link could start in one message and end in the next.
-    text = join_sentences(join_first(messages, " "), *describe_affected(names, clusters))
+    text = join_sentences(
+        join_truncated(messages, separator=" "), *describe_affected(names, clusters)
+    )
     sentences = [_escape_links(text)]
     if related:
         links = [
             f"[{_escape_link_text(sanitize_text(item.message))}]({number})"
             for number, item in enumerate(related, start=1)
         ]
-        sentences.append(f"See {join_first(links, ', ')}.")
+        sentences.append(f"See {join_truncated(links, separator=', ')}.")
     return join_sentences(*sentences)
 
 

@@ -21,8 +21,7 @@ from qoslint.render.errors import RendererUnavailableError
 from qoslint.render.helm.capabilities import list_builtin_apis
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues
-from qoslint.render.options import RendererMode
-from qoslint.render.records import HelmRenderer
+from qoslint.render.records import HelmRenderer, RendererMode
 
 
 class HelmRequest(NamedTuple):

@@ -16,7 +16,7 @@ from qoslint.core.process import ProcessLimits, run_process
 from qoslint.core.programs import RejectedProgram, find_on_path, fingerprint_programs
 from qoslint.remote.packages import NO_VERSION_REASON, get_search_path
 from qoslint.render.errors import RendererUnavailableError
-from qoslint.render.options import RendererMode
+from qoslint.render.records import RendererMode
 
 KustomizeProgram: TypeAlias = Literal["kubectl", "kustomize"]
 

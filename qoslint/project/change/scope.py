@@ -214,15 +214,15 @@ def _load_parts(revision: RevisionLoader, changed: set[_PartName]) -> None:
 def _find_extent(revision: RevisionLoader, touched: Footprint) -> Extent:
     """Return how much the rules read in the clusters that a change touches."""
     request, router = revision.request, _build_selector(revision).router
-    if not request.reads(Extent.CLUSTER, ()):
-        # Only its output can tell whether a rule reads the whole cluster because of a part.
-        if parts := [
-            part
-            for part in revision.discovery.plan.skipped
-            if request.reads(Extent.CLUSTER, [part.summary])
-            and may_overlap(touched.clusters, router.find_names(part.route))
-        ]:
-            revision.load_parts(parts)
+    # Only its output can tell whether a rule reads the whole cluster because of a part.
+    parts = [
+        part
+        for part in revision.discovery.plan.skipped
+        if request.reads(Extent.CLUSTER, [part.summary])
+        and may_overlap(touched.clusters, router.find_names(part.route))
+    ]
+    if parts and not request.reads(Extent.CLUSTER, ()):
+        revision.load_parts(parts)
     return _build_selector(revision).reader.extent
 
 

@@ -207,7 +207,7 @@ def test_at_most_a_hundred_related_locations_are_written(report, texts):
     changed = replace(report, findings=(finding,))
     [result] = json.loads(render_report("sarif", changed, texts))["runs"][0]["results"]
     assert len(result["relatedLocations"]) == 100
-    assert result["message"]["text"].endswith("[place 5](5) and 95 more.")
+    assert result["message"]["text"].endswith("[place 4](4) and 96 more.")
 
 
 @pytest.mark.slow

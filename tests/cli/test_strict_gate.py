@@ -92,8 +92,8 @@ def test_new_gap_fails(attempt, base, change):
 
 @pytest.mark.parametrize(
     "reader",
-    [{"helmfile.yaml": HELMFILE % "new/pod.yaml"}],
-    ids=["values"],
+    [{"helmfile.yaml": HELMFILE % "new/pod.yaml"}, {"new/kustomization.yaml": DATA % "pod.yaml"}],
+    ids=["values", "data"],
 )
 def test_workload_that_is_only_read_as_input_fails(attempt, reader):
     status, output = attempt({"new/pod.yaml": NEW_BAD, **reader})

@@ -9,10 +9,12 @@ from typing import NamedTuple
 
 from qoslint.core.findings import OBJECT, Location, Notice
 from qoslint.core.span import FileLine, get_line_span
+from qoslint.gitops.argocd.clusters import has_assumed_value
 from qoslint.remote.store import FetchFailure
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.parsing import KindFilter, UnreadReason
+from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import (
     MissingValue,
     RenderOutput,
@@ -113,13 +115,14 @@ class RenderContext(NamedTuple):
         self, target: RenderTarget, errors: Iterable[RenderError]
     ) -> Iterable[InvalidDocument]:
         for error in errors:
-            local_reason = UnreadReason.UNSUPPORTED if target.caveat else UnreadReason.RENDER_FAILED
+            caveat = "" if _fails_despite_placeholders(target, error) else target.caveat
+            local_reason = UnreadReason.UNSUPPORTED if caveat else UnreadReason.RENDER_FAILED
             reason = self._classify(target, error.remote) if error.remote else local_reason
             message, remote = self._describe(error.message, error.remote)
             source_id, inner = split_mount(error.file)
             if source_id:
                 message += f" (remote file {inner}:{error.line})"
-            message = f"{message}. {target.caveat}" if target.caveat else message
+            message = f"{message}. {caveat}" if caveat else message
             location = self.checkout.find_reference(target, FileLine(error.file, error.line))
             if target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
@@ -171,6 +174,20 @@ class RenderContext(NamedTuple):
         return InvalidDocument(
             source, 0, get_line_span(text, line), full_message, reason=reason, route=target.route
         )
+
+
+def _fails_despite_placeholders(target: RenderTarget, error: RenderError) -> bool:
+    """Return whether a target has unknown parameters or values, which cannot avoid an error."""
+    if error.remote or error.depends_on_values:
+        return False
+    if error.file in (target.file, target.declared_at.file):
+        return False
+    spec = target.spec
+    if isinstance(spec, ChartSpec):
+        is_template = any(item.file == error.file and "${" in item.text for item in spec.layers)
+        return bool(target.fleet_reason or spec.has_unknown_values) and not is_template
+    is_literal = isinstance(spec, Overlay) and not has_assumed_value(str(spec.additions))
+    return bool(target.fleet_reason) and is_literal
 
 
 def _find_values_error(target: UnresolvedTarget) -> RenderError | None:

@@ -63,7 +63,7 @@ class Application(NamedTuple):
     root: FieldPath = ()
     """The path of the Application's fields in `object`."""
     is_exact: bool = True
-    """Whether Argo CD is known to use these fields, which a generator or plugin may not show."""
+    """Whether Argo CD is known to use these fields, apart from the placeholders in them."""
 
     @property
     def name(self) -> str:
@@ -123,6 +123,8 @@ class ApplicationSource(NamedTuple):
     def build_error(self, message: str, *path: str | int, is_certain: bool) -> UnresolvedTarget:
         """Describe a mistake in the field `path`; see `GitOpsObject.build_error`."""
         owner, is_certain = self.application.object, is_certain and self.application.is_exact
+        if is_certain:  # It does not depend on the cluster that a generator assumes.
+            owner = owner._replace(assumption="")
         error = owner.build_error(message, *self.path, *path, is_certain=is_certain)
         return error._replace(name=self.title)
 

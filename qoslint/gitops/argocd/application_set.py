@@ -228,10 +228,12 @@ class Expander:
             obj = obj._replace(fleet_reason=_UNKNOWN_CLUSTERS)
         assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
         is_exact = _has_exact_parameters(obj, context)
+        # The generator is there to select some cluster, but of several, any may not exist.
+        has_one_cluster = [name.startswith(PLACEHOLDER_NAME) for name in context.assumed] == [True]
         return [
-            Application(
-                assumed_owner if item.is_assumed else obj, item.data, _TEMPLATE_PATH, is_exact
-            )
+            Application(assumed_owner, item.data, _TEMPLATE_PATH, is_exact and has_one_cluster)
+            if item.is_assumed
+            else Application(obj, item.data, _TEMPLATE_PATH, is_exact)
             for item in output.applications
         ]
 
@@ -295,7 +297,8 @@ def _drop_refuted(
     """
     kept, refuted = [], []
     for application in applications:
-        if application.object.assumption and _has_missing_path(application, context):
+        is_doubtful = application.object.assumption and not application.is_exact
+        if is_doubtful and _has_missing_path(application, context):
             refuted.append(application)
         else:
             kept.append(application)

@@ -63,6 +63,11 @@ PLACEHOLDER_VALUE = re.compile(r"\$\{(unknown-[-a-z0-9]*)\}")
 _METADATA_REFERENCE = re.compile(r"""metadata\.(labels|annotations)(?:\.|\s+["`])([-\w./]+)""")
 
 
+def has_assumed_value(text: str) -> bool:
+    """Return whether a text may come from a placeholder, even through a template function."""
+    return "unknown" in text.lower()
+
+
 def build_placeholder_cluster(selector: LabelSelector, templates: Iterable[str]) -> ArgoCluster:
     """Return a cluster that matches `selector` and has the metadata that the templates read.
 

@@ -40,7 +40,7 @@ from qoslint.gitops.argocd.application import (
     get_ref_sources,
     iter_sources,
 )
-from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE
+from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, has_assumed_value
 from qoslint.gitops.argocd.options import LOAD_RESTRICTOR_NONE
 from qoslint.gitops.argocd.plugins import translate_plugin
 from qoslint.gitops.argocd.templates import format_go_value
@@ -147,6 +147,8 @@ def _is_certainly_missing(source: ApplicationSource, path: str, context: ArgoCon
     """Return whether Argo CD too finds no `path` in the repository of a source."""
     if source.application.root:  # Generated fields are final, so a leftover tag is no placeholder.
         path = _UNSET_PARAMETER.sub("-", path)
+        if has_assumed_value(path):
+            return False
     return source.has_checked_files(context) and context.repository.is_certainly_missing(path)
 
 

@@ -93,8 +93,7 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
         )
         missing.placeholders = placeholders
         return missing
-    has_read_values = text.startswith(_SCHEMA_ERROR_PREFIX) or bool(_ERROR_CAUSE.match(text))
-    return RenderError(message, file, line, cacheable=cacheable, depends_on_values=has_read_values)
+    return RenderError(message, file, line, cacheable=cacheable, depends_on_values=True)
 
 
 def _find_placeholders(

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -140,6 +141,7 @@ CERTAIN = {
     "no value": (application_set(LIST, strict=False), 10),
     "missing key": (application_set(LIST), 7),
     "syntax despite placeholders": (application_set("clusters: {}", "{{ if }}"), 7),
+    "file despite placeholders": (application_set("clusters: {}", "no.yaml"), 10),
     "ResourceSet": (RESOURCE_SET, 4),
     "valuesFiles": (release(MISSING), 9),
     "variable name": (
@@ -192,6 +194,7 @@ UNCERTAIN = {
         "examples/a.yaml": application(local("no.yaml"), name="example"),
     },
     "assumed cluster": {"a.yaml": application_set("clusters: {}")},
+    "file of an assumed cluster": {"a.yaml": application_set("clusters: {}", "{{.name}}.yaml")},
     "pull request": {"a.yaml": application_set("pullRequest: {github: {}}")},
     "external generator": {"a.yaml": application_set("scmProvider: {}")},
     "emulated function": {"a.yaml": application_set(LIST, "{{ slugify (add 1 1) .name }}")},
@@ -227,6 +230,34 @@ def test_helmfile_fails_where_it_is_said_to(repository, text):
 
     assert run(helmfile("values: [no.yaml]", "missingFileHandler: Warn")).returncode == 0
     assert run(text).returncode == 1
+
+
+FOR_ANY_CLUSTER = application_set("clusters: {}", "values-dev.yaml")
+WITH_SECRET = release("version: 1.0.0", "valuesFrom: [{kind: Secret, name: web}]")
+
+
+@slow
+@pytest.mark.parametrize(
+    ("deployer", "file", "text", "is_certain"),
+    [
+        (FOR_ANY_CLUSTER, "chart/templates/a.yaml", "{{ if }}", True),
+        (FOR_ANY_CLUSTER, "chart/values-dev.yaml", "a: b: c", True),
+        (FOR_ANY_CLUSTER, "chart/templates/a.yaml", '{{ fail "no such cluster" }}', False),
+        (
+            re.sub("chart, helm.*", "app}}", FOR_ANY_CLUSTER),
+            "app/kustomization.yaml",
+            "resources: [no.yaml]",
+            True,
+        ),
+        (WITH_SECRET, "chart/templates/a.yaml", "{{ if }}", True),
+    ],
+    ids=["template", "values", "refusal", "kustomization", "secret values"],
+)
+def test_placeholders_do_not_excuse_a_broken_file(check, history, deployer, file, text, is_certain):
+    overlay = {"app/kustomization.yaml": "resources: [pod.yaml]", "app/pod.yaml": PLAIN_POD}
+    history.commit({**CHART, **overlay, "a.yaml": deployer})
+    expected = [f"QOS901 {file}:1"] if is_certain else []
+    assert check({file: text}) == check({}, "--staged") == expected
 
 
 def test_pinned_application_does_not_excuse_its_siblings(check):

@@ -114,6 +114,11 @@ def custom(api_version, kind, spec):
 BLOCK = "{limits: {memory: 9Gi}}"
 CONTAINERS = f"containers: [{{name: elasticsearch, image: a, resources: {BLOCK}}}]"
 ELASTIC = ("elasticsearch.k8s.elastic.co/v1", "Elasticsearch")
+RUNNER_SET = ("actions.github.com/v1alpha1", "EphemeralRunnerSet")
+ROOK_KEYS = (
+    *("mon", "mgr", "mgr-sidecar", "osd", "osd-ssd", "crashcollector", "exporter", "logcollector"),
+    *("prepareosd", "cleanup", "cmd-reporter"),
+)
 POSTGRES = ("postgresql.cnpg.io/v1", "Cluster")
 
 
@@ -173,7 +178,11 @@ def test_setting_that_may_have_a_reader_is_unchecked(repository):
             "Prometheus",
             f"{{resources: {BLOCK}, {CONTAINERS.replace('elasticsearch', 'prometheus')}}}",
         ),
-        custom("ceph.rook.io/v1", "CephCluster", f"{{resources: {{prepareosd: {BLOCK}}}}}"),
+        *(
+            custom("ceph.rook.io/v1", "CephCluster", f"{{resources: {{{key}: {BLOCK}}}}}")
+            for key in ROOK_KEYS
+        ),
+        custom(*RUNNER_SET, f"{{ephemeralRunnerSpec: {{spec: {{{CONTAINERS}}}}}}}"),
     ],
 )
 def test_setting_that_the_operator_knows_is_accounted_for(repository, text):
@@ -184,6 +193,12 @@ def test_setting_that_the_operator_knows_is_accounted_for(repository, text):
 def test_block_per_component_is_not_taken_for_a_misplaced_block(repository):
     spec = f"{{vaultPodSpec: {{{CONTAINERS}}}, resources: {{vault: {BLOCK}}}}}"
     assert find(repository, custom("vault.banzaicloud.com/v1alpha1", "Vault", spec)) == []
+
+
+def test_misspelled_component_is_unchecked(repository):
+    text = custom("ceph.rook.io/v1", "CephCluster", f"{{resources: {{mons: {BLOCK}}}}}")
+    assert find(repository, text) == []
+    assert repository.check().coverage.gaps == {"setting without a known pod": 1}
 
 
 def test_unknown_workflow_templates_are_one_group(repository):

@@ -5,8 +5,15 @@ version: commit cf5d1c02
 kinds:
   - groups: [argoproj.io]
     kinds: [ArgoCD]
-    # The add-ons are unknown, and current versions no longer create Grafana.
-    resources: [spec.sso.resources, spec.sso.keycloak.resources, spec.imageUpdater.resources, spec.grafana.resources]
+    # The other blocks in config/crd/bases/argoproj.io_argocds.yaml. The add-ons are unknown, and
+    # current versions no longer create Grafana.
+    resources:
+      - spec.argoCDAgent.agent.resources
+      - spec.argoCDAgent.principal.resources
+      - spec.grafana.resources
+      - spec.imageUpdater.resources
+      - spec.sso.keycloak.resources
+      - spec.sso.resources
     let:
       sharding: =spec.controller.sharding
       hasRedis: =spec.redis.enabled != False and not spec.redis.remote

@@ -63,12 +63,6 @@ kinds:
     kinds: [SidecarSet]
     # Injects containers into matching pods.
     resources: ["spec.containers[].resources", "spec.initContainers[].resources"]
-  - groups: [actions.github.com]
-    kinds: [AutoscalingRunnerSet, EphemeralRunnerSet]
-    # The Helm chart adds the containers of a container mode; the controller adds none.
-    pods: [{spec: spec.template.spec}]
-    resources: ["spec.listenerTemplate.spec.containers[].resources"]
-    priorityClass: [spec.listenerTemplate.spec.priorityClassName]
   - groups: [kyverno.io]
     kinds: [ClusterPolicy, Policy]
     # Their patterns and patches only resemble pods.

@@ -1,13 +1,19 @@
 # Rook: pkg/apis/ceph.rook.io/v1/{resources,priorityclasses,placement}.go, and spec.go of each
 # daemon under pkg/operator/ceph. All init containers have the daemon's resources, so those that
-# depend on the storage device are omitted without changing any result.
+# depend on the storage device are omitted without changing any result. The lists under `resources`
+# and `priorityClass` follow deploy/examples/crds.yaml.
 source: https://github.com/rook/rook
 version: commit d0c3b9ce6
 kinds:
   - groups: [ceph.rook.io]
     kinds: [CephCluster]
-    # These size one-time jobs, or OSDs by their node and device class.
-    resources: [spec.resources.*, "spec.storage.nodes[].resources"]
+    # These size one-time jobs, the helper of a floating monitor, or OSDs by their node.
+    resources:
+      - spec.resources.cleanup
+      - spec.resources.cmd-reporter
+      - spec.resources.floating-mon-shutdown
+      - spec.resources.prepareosd
+      - spec.storage.nodes[].resources
     let: &shared
       cluster: =spec
       container: =daemon
@@ -110,5 +116,5 @@ kinds:
   - groups: [ceph.rook.io]
     kinds: [CephNFS, CephRBDMirror, CephFilesystemMirror]
     builtBy: Rook
-    resources: [spec.resources, spec.server.resources]
+    resources: [spec.resources, spec.server.resources, spec.security.sssd.sidecar.resources]
     priorityClass: [spec.priorityClassName, spec.server.priorityClassName]

@@ -64,7 +64,7 @@ kinds:
         replicas: >-
           =None if app.dynamicAllocation.enabled or conf['spark.dynamicAllocation.enabled'] == 'true'
           else first(item.instances, conf['spark.executor.instances'], 1)
-    # The priority of the batch scheduler's PodGroup.
+    # The priority of Volcano's PodGroup: BatchSchedulerConfiguration in api/v1beta2.
     priorityClass:
       - spec.batchSchedulerOptions.priorityClassName
       - spec.template.batchSchedulerOptions.priorityClassName

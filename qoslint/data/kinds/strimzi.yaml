@@ -6,8 +6,10 @@ version: 1.3.0-SNAPSHOT
 kinds:
   - groups: [kafka.strimzi.io]
     kinds: [Kafka]
-    # Current versions no longer create these containers.
+    # Current versions no longer create these containers. Version 0.45.0 still has their fields, in
+    # install/cluster-operator/040-Crd-kafka.yaml.
     resources: [spec.*.tlsSidecar.resources, spec.jmxTrans.resources]
+    priorityClass: [spec.jmxTrans.template.pod.priorityClassName]
     let: &shared
       cluster: =metadata.name
       kafka: =spec.kafka

@@ -4,8 +4,9 @@ version: commit d0d258c8
 kinds:
   - groups: [operator.victoriametrics.com]
     kinds: [VMSingle, VMCluster, VMAgent, VMAlert, VMAlertmanager, VMAuth, VLSingle]
-    # The pods with these containers are partly unknown.
+    # VMBackup and VMAuthLoadBalancerSpec in api/operator/v1beta1, whose pods are partly unknown.
     resources: [spec.vmBackup.resources, spec.vmstorage.vmBackup.resources, spec.requestsLoadBalancer.spec.resources]
+    priorityClass: [spec.requestsLoadBalancer.spec.priorityClassName]
     let:
       # The default [request, limit] of each container.
       sizes:

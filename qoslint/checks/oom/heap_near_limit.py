@@ -10,6 +10,7 @@ from qoslint.cluster.manifests.heaps import (
     iter_used_inputs,
     resolve_program_inputs,
 )
+from qoslint.cluster.manifests.objects import iter_authored_containers
 from qoslint.config.amounts import AmountError, parse_amount
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
 from qoslint.core.heap_flags import HeapLimit
@@ -25,15 +26,17 @@ from qoslint.plugin import (
 )
 from qoslint.plugin.workloads import AdmittedWorkload
 
+_INPUT_FIELDS = ("command", "args", "env", "envFrom")
 _PROGRAM_FIELDS = ("image", "command", "args")
 
 
 def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
     """Report each heap that can exceed its memory limit, or reach `percent` of it."""
-    pod = workload.pod
+    authored = workload.evaluated.workload
     # A Helm test runs for just a moment, and shares ConfigMaps for their other entries.
-    if "test" in workload.evaluated.workload.tags:
+    if "test" in authored.tags or not _has_program_inputs(authored.pod_spec):
         return
+    pod = workload.pod
     for container in pod.containers:
         limit = container.limit(MEMORY)
         found = _find_heap(workload, container) if limit.nanos else None
@@ -68,6 +71,11 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
             related=related,
             help=advice,
         )
+
+
+def _has_program_inputs(pod_spec: Fields) -> bool:
+    containers = iter_authored_containers(pod_spec)
+    return any(field in container for _, container in containers for field in _INPUT_FIELDS)
 
 
 def _find_heap(

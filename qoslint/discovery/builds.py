@@ -408,4 +408,4 @@ def _is_broken(result: RenderResult) -> bool:
     """Return whether a render failed, in whole or in part, other than for a remote source."""
     if result.errors or any(error.remote is None for error in result.output.omitted):
         return True
-    return any(item.reason is None for parsed in result.parsed_files for item in parsed.invalid)
+    return any(parsed.has_syntax_error for parsed in result.parsed_files)

@@ -86,9 +86,7 @@ def describe_contents(parsed_files: Sequence[ParsedFile], kind_filter: KindFilte
         parsed_files[0].reason if len(parsed_files) == 1 else None,
         has_documents=any(parsed.documents for parsed in parsed_files),
         has_deployers=any(map(has_deploying_object, parsed_files)),
-        has_syntax_error=any(
-            item.reason is None for parsed in parsed_files for item in parsed.invalid
-        ),
+        has_syntax_error=any(parsed.has_syntax_error for parsed in parsed_files),
     )
 
 

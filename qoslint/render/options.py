@@ -17,8 +17,6 @@ from qoslint.source.paths import PathSet
 
 _DEFAULT_KUBERNETES = "1.36"
 
-"""The renderers to use. `auto` tries the PATH, the `embedded` extra, then the cache."""
-
 
 class ChartEnvironment(NamedTuple):
     """An environment that a chart is rendered for."""

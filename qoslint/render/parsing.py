@@ -143,6 +143,11 @@ class ParsedFile(NamedTuple):
         """Whether everything in the file that could matter was read."""
         return self.reason is None or self.reason in _HARMLESS_REASONS
 
+    @property
+    def has_syntax_error(self) -> bool:
+        """Whether a document does not parse, and nothing such as template syntax explains that."""
+        return any(item.reason is None for item in self.invalid)
+
 
 # Lists and OpenShift templates contain other objects.
 _WRAPPER_KIND_SUFFIXES = ("List", "Template")

@@ -15,6 +15,7 @@ from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.remote import RemoteSource
 
 RendererMode: TypeAlias = Literal["auto", "embedded", "path", "none"]
+"""The renderers to use. `auto` tries the PATH, the `embedded` extra, then the cache."""
 
 
 class ValuesLayer(NamedTuple):

@@ -213,7 +213,7 @@ class PodView:
         If the kubelets of the cluster differ, this is the earliest group on any of them.
         """
         effective = self.effective
-        if self.qos is None or effective.gaps or effective.injection.unknown:
+        if self.qos is None or effective.has_unknown_containers:
             return None
         versions = [kubelet.features for kubelet in self.kubelets] or [effective.features]
         groups = {compute_eviction_group(self._pod, features) for features in versions}

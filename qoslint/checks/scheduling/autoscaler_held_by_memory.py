@@ -44,7 +44,7 @@ def _check_target(
     pod, features = effective.pod, effective.features
     blocks = target.list_counted_blocks(pod, features)
     requests = [get_amount(block.resources.requests, measured.resource) for block in blocks]
-    if not blocks or (effective.injection.unknown and not target.container):
+    if not blocks or (effective.has_unknown_containers and not target.container):
         return
     largest = blocks[requests.index(max(requests))].container
     if largest and measured.container not in (None, largest.name):

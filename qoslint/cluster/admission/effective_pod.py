@@ -133,7 +133,7 @@ class EffectivePod:
     @property
     def _is_exact(self) -> bool:
         """Whether the primary outcome says everything. This is the usual case, and a fast path."""
-        return len(self.outcomes) == 1 and not self.gaps and not self.injection.unknown
+        return len(self.outcomes) == 1 and not self.has_unknown_containers
 
     def _is_admission_uncertain(self, admitted: bool | None) -> bool:
         """Return whether an unknown mutation could change the admission result."""

@@ -9,6 +9,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_resource_name
+from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.cluster import Cluster, list_priority_class_names
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.assembly.scopes import is_scope_object
@@ -16,6 +17,7 @@ from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.api_types import (
     ApiType,
     describe_unserved_type,
+    find_first_version,
     find_intended_type,
     has_unserved_type,
     is_prerelease,
@@ -40,6 +42,7 @@ from qoslint.core.findings import OBJECT, FieldPart, FieldRef, ObjectId, Problem
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.k8s.api.admission_outcome import AdmissionStage
+from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.source.document import Document
@@ -133,21 +136,44 @@ def iter_unserved_objects(inventory: Inventory) -> Iterator[DeclaredObject]:
     if its kind would affect pods. The clusters validate their own scope objects.
     """
     for obj in inventory.non_workloads:
-        if not has_unserved_type(obj) or is_scope_object(obj) or _may_depend_on_helm(obj):
+        if not has_unserved_type(obj) or is_scope_object(obj):
+            continue
+        if is_prerelease(obj) and _is_chart_output(obj):
             continue
         intended = find_intended_type(ApiType(obj.api_version, obj.kind))
         affects_pods = intended is not None and intended.kind in CONTEXT_KINDS
-        is_applied = obj.is_rendered or inventory.graph.is_deployed(obj.route)
-        if is_applied or (affects_pods and not obj.is_unused):
-            message, path = describe_unserved_type(obj), locate_unserved_type(obj)
-            error = ScopeObjectError(obj.kind, 0, AdmissionStage.DECODE, message, path)
-            yield DeclaredObject(obj, errors=(error,))
+        if _is_applied(obj, inventory) or (affects_pods and not obj.is_unused):
+            yield _reject_type(obj, describe_unserved_type(obj))
 
 
-def _may_depend_on_helm(obj: KubeObject) -> bool:
-    """Without a cluster, Helm's `.Capabilities` claim the removed versions too."""
+def iter_too_new_objects(
+    inventory: Inventory, router: ClusterRouter
+) -> Iterator[tuple[DeclaredObject, str]]:
+    """Yield (object, cluster name) for each type that is newer than a cluster's stated version."""
+    for obj in inventory.non_workloads:
+        added = find_first_version(obj)
+        if added is None or not _is_applied(obj, inventory) or _is_chart_output(obj):
+            continue
+        for name in sorted(router.find_names(obj.route)):
+            spec = router.find_spec(name)
+            if spec and spec.is_version_stated and KubernetesVersion.parse(spec.kubernetes) < added:
+                message = f"{describe_unserved_type(obj)} before Kubernetes {added}"
+                yield _reject_type(obj, message), name
+
+
+def _reject_type(obj: KubeObject, message: str) -> DeclaredObject:
+    error = ScopeObjectError(obj.kind, 0, AdmissionStage.DECODE, message, locate_unserved_type(obj))
+    return DeclaredObject(obj, errors=(error,))
+
+
+def _is_applied(obj: KubeObject, inventory: Inventory) -> bool:
+    return obj.is_rendered or inventory.graph.is_deployed(obj.route)
+
+
+def _is_chart_output(obj: KubeObject) -> bool:
+    """Without a cluster, Helm's `.Capabilities` claim all removed and recent versions too."""
     rendered = obj.document.source.rendered
-    if rendered is None or not is_prerelease(obj):
+    if rendered is None:
         return False
     has_chart = any(file.endswith(("Chart.yaml", ".tgz")) for file in rendered.inputs)
     return has_chart or "templates/" in obj.origin_file

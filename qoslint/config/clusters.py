@@ -163,6 +163,7 @@ def _parse_common_fields(
     mutators = {**file.data.get("mutators", {}), **entry.get("mutators", {})}
     spec = ClusterSpec(
         kubernetes=str(version),
+        is_version_stated=bool(own_snapshot or _find_inherited_field(file, field, "kubernetes")),
         feature_gates=_parse_feature_gates(file, field, version),
         destination=entry.get("destination", ""),
         autopilot=entry.get("autopilot", False),

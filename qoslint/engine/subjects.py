@@ -12,6 +12,7 @@ from qoslint.analysis.declared_objects import (
     DeclaredObject,
     build_declared_object,
     iter_declared_values,
+    iter_too_new_objects,
     iter_unserved_objects,
 )
 from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
@@ -148,10 +149,19 @@ def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:
     for declared, cluster in iter_declared_values(run.values, run.config.clusters, clusters):
         affected = AffectedObject(_label_object(declared.object), cluster)
         yield CheckSubject(declared, (affected,), may_be_unused=declared.is_unread_values)
-    releases = chain(*(run.inventory.by_kind.get(kind, ()) for kind in VALUES_FIELDS))
-    for declared in chain(map(DeclaredObject, releases), iter_unserved_objects(run.inventory)):
+    for declared, cluster in _iter_podless_objects(run):
         if run.is_selected(declared.object.id):
-            yield CheckSubject(declared, (AffectedObject(_label_object(declared.object), ""),))
+            yield CheckSubject(declared, (AffectedObject(_label_object(declared.object), cluster),))
+
+
+def _iter_podless_objects(run: CheckInput) -> Iterator[tuple[DeclaredObject, str]]:
+    """Yield the releases and the objects of rejected types, each with a cluster name or ""."""
+    for kind in VALUES_FIELDS:
+        for release in run.inventory.by_kind.get(kind, ()):
+            yield DeclaredObject(release), ""
+    for declared in iter_unserved_objects(run.inventory):
+        yield declared, ""
+    yield from iter_too_new_objects(run.inventory, run.router)
 
 
 def _collect_cluster_objects(clusters: Iterable[EvaluatedCluster]) -> Iterator[CheckSubject]:

@@ -47,6 +47,7 @@ class ClusterRouter:
         detected_variants: Mapping[str, frozenset[str]],
     ) -> None:
         """Index the configured clusters. `detected_variants` are those of each chart's values."""
+        self._specs = specs
         self._graph = graph
         self._detected_variants = detected_variants
         self.declared = {
@@ -69,6 +70,12 @@ class ClusterRouter:
         """Return the names under which the objects of a route are reported."""
         names = self.find_configured(route) | {*map(self.name_cluster, self.find_detected(route))}
         return names or frozenset([self.name_variant(self._graph.variants.find(route))])
+
+    def find_spec(self, name: str) -> ClusterSpec | None:
+        """Return the settings of a cluster or variant, or None if it is not checked."""
+        *_, last = self._specs
+        named = (spec for spec in self._specs if spec.name == name)
+        return next(named, None if last.declared else last)
 
     def is_standalone(self, route: Route) -> bool:
         """Return whether a route ends in no cluster."""

@@ -48,6 +48,8 @@ class ClusterSpec(NamedTuple):
     paths: tuple[str, ...] = (".",)
     context: tuple[str, ...] = ()
     kubernetes: str = "1.36"
+    is_version_stated: bool = False
+    """Whether `kubernetes` comes from the configuration, an option or the cluster's snapshot."""
     feature_gates: Mapping[str, bool] = MappingProxyType({})
     complete: bool = True
     namespace: str = "default"

@@ -1,4 +1,4 @@
-"""The kinds and versions that no supported API server has.
+"""The kinds and versions that the API server does not have.
 
 The group of a CRD contains a dot and is not built in, so the other groups are closed lists. Other
 tools use `apiVersion` and `kind` too, so an object must also be recognizable as Kubernetes':
@@ -8,6 +8,8 @@ tools use `apiVersion` and `kind` too, so an object must also be recognizable as
     policy/v1beta1     Other          rejected; the group has no such kind
     v1                 Config         left alone: no built-in kind is similar
     resource.k8s.io/v1beta1           left alone: a cluster can enable it
+
+A type that only newer servers have is rejected too, but only where a cluster's version is stated.
 """
 
 from __future__ import annotations
@@ -22,6 +24,7 @@ from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_mapping, iter_strings
 from qoslint.core.package_data import find_data_dir
+from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.source.document import load_yaml
 
 _OLDEST_RELEASE = "1.0"
@@ -49,8 +52,8 @@ class ApiType(NamedTuple):
 
 
 class _Catalog(NamedTuple):
-    served: frozenset[ApiType]
-    """The generally available types of any supported version."""
+    served: Mapping[ApiType, KubernetesVersion]
+    """The generally available types of any supported version, each with the first that has it."""
     settled: Mapping[str, ApiType]
     """The newest type of each kind that is served in no other versions, by lowercase kind."""
 
@@ -58,14 +61,20 @@ class _Catalog(NamedTuple):
 @cache
 def _load_catalog() -> _Catalog:
     releases = load_yaml((find_data_dir("apis") / "kubernetes.yaml").read_text("utf-8"))
-    served, settled = set(), {}
+    served, settled = {}, {}
     for release, groups in as_mapping(releases).items():
         for api_version, kinds in as_mapping(groups).items():
             for kind in iter_strings(kinds):
-                served.add(ApiType(api_version, kind))
+                served[ApiType(api_version, kind)] = KubernetesVersion.parse(release)
                 if release == _OLDEST_RELEASE:
                     settled[kind.lower()] = ApiType(api_version, kind)
-    return _Catalog(frozenset(served), settled)
+    return _Catalog(served, settled)
+
+
+def find_first_version(obj: KubeObject) -> KubernetesVersion | None:
+    """Return the Kubernetes version that added the type of an object, unless it is long stable."""
+    version = _load_catalog().served.get(ApiType(obj.api_version, obj.kind))
+    return None if version is None or str(version) == _OLDEST_RELEASE else version
 
 
 def is_builtin_kind(group: str, kind: str) -> bool:

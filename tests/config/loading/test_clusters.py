@@ -43,6 +43,7 @@ def test_parses_cluster_fields(repository):
         paths=("clusters/prod",),
         context=("exported",),
         kubernetes="1.35",
+        is_version_stated=True,
         feature_gates={"PodLevelResources": False},
         complete=False,
         namespace="shop",

@@ -63,6 +63,33 @@ def test_kind_that_affects_no_pod_is_rejected_only_if_deployed(repository):
     assert "`apiVersion: networking.k8s.io/v1`" in finding.help
 
 
+@pytest.mark.parametrize(
+    ("config", "clusters"),
+    [
+        ("{}", ()),  # The default version is older, but says nothing about the cluster.
+        ("kubernetes: '1.37'", ()),
+        ("kubernetes: '1.36'", ("in-cluster",)),
+        ("clusters: [{name: in-cluster, kubernetes: '1.36'}]", ("in-cluster",)),
+        (
+            "clusters: [{name: old, paths: [.], kubernetes: '1.36'}, "
+            "{name: new, paths: [.], kubernetes: '1.37'}, {name: unknown, paths: [.]}]",
+            ("old",),
+        ),
+    ],
+)
+def test_newer_type_is_rejected_only_by_a_stated_version(repository, config, clusters):
+    files = {
+        ".qoslint.yaml": config,
+        "root.yaml": APPLICATION,
+        "apps/rule.yaml": write("resource.k8s.io/v1", "DeviceTaintRule", NAMED),
+    }
+    findings = find_errors(repository, files)
+    assert len(findings) == len(clusters)
+    for finding in findings:
+        assert "before Kubernetes 1.37" in finding.message
+        assert finding.clusters in ((), clusters)
+
+
 def test_other_documents_are_not_rejected(repository):
     documents = [
         write("v1", "Config", "clusters: []\nmetadata: {name: web}\n"),

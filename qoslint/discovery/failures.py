@@ -27,7 +27,7 @@ from qoslint.remote.references import is_fetchable
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
 from qoslint.render.parsing import ParsedFile, UnreadReason
-from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.render.records import ChartSpec, Overlay, list_values_files
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.document import InvalidDocument
 from qoslint.source.paths import is_under_any
@@ -209,16 +209,11 @@ def _report_unresolved(
 
 def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tuple[str, ...]:
     """Return a target's values files and, if it is broken, the others that it keeps undeployed."""
-    files = _list_values_files(target.layers)
+    files = list_values_files(target.layers)
     if not target.is_certain:
         return files
     chart = () if target.directory is None else checkout.list_chart_files(target.directory)
     return (*files, *target.found_paths, *chart)
-
-
-def _list_values_files(layers: Iterable[ValuesLayer]) -> tuple[str, ...]:
-    """Return the layers that are whole files, and not values inside another object."""
-    return tuple(layer.file for layer in layers if layer.document is None)
 
 
 def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[str, UnreadReason]:
@@ -240,7 +235,7 @@ def _classify_failures(result: RenderResult, policy: _FailurePolicy) -> RenderRe
     if result.errors:
         inputs += list_target_inputs(target, policy.checkout)
         if isinstance(target.spec, ChartSpec):
-            inputs += _list_values_files(target.spec.layers)
+            inputs += list_values_files(target.spec.layers)
     failures = (
         replace(item, inputs=tuple(inputs), is_optional=policy.is_optional(result, item))
         for item in result.failures
@@ -256,6 +251,7 @@ def _confirm_errors(
     `pinned` has the ids of the targets that deploy another revision.
     """
     graph = batch.graph
+    # The source id of an output is the id of its target, followed by ": NAME" if it has several.
     pinned_outputs = tuple(f"{target_id}: " for target_id in pinned)
     for item in batch.unresolved:
         may_differ = item.route.file in failed.patchers or graph.is_example(item.route)

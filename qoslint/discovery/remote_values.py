@@ -9,7 +9,7 @@ from qoslint.core.findings import Location
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
-from qoslint.render.records import ValuesLayer
+from qoslint.render.records import ValuesLayer, list_values_files
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import Document, LocationQuery, RenderInfo, Source
 
@@ -41,11 +41,10 @@ def build_values_documents(unresolved: Iterable[UnresolvedTarget]) -> Iterator[D
         except RenderError:
             continue
         if values:
-            files = (layer.file for layer in target.layers if layer.document is None)
             render_info = RenderInfo(
                 target.name,
                 ValuesSourceMap(target.layers),
-                (*target.files, *files),
+                (*target.files, *list_values_files(target.layers)),
                 variant=target.variant,
                 destination=target.destination,
                 declared_by=target.declared_by,

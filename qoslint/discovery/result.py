@@ -17,6 +17,7 @@ from qoslint.discovery.other_tools import ToolFile
 from qoslint.discovery.plan import Part, Plan, TargetStatus
 from qoslint.gitops.objects import is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
+from qoslint.render.records import list_values_files
 from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
@@ -250,13 +251,12 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
     reason = UnreadReason((failure and failure.reason) or target.failure_kind)
     if failure and failure.is_optional and reason not in _REMOTE_REASONS:
         reason = UnreadReason.STANDALONE
-    values_files = tuple(layer.file for layer in target.layers if layer.document is None)
     directories = () if target.directory is None else (target.directory,)
     return TargetStatus(
         name=target.name,
         route=target.route,
         files=target.files,
-        inputs=failure.inputs if failure else values_files,
+        inputs=failure.inputs if failure else list_values_files(target.layers),
         declared_by=target.declared_by,
         reason=reason,
         failure=target.message,

@@ -244,10 +244,8 @@ class Scanner:
             if isinstance(item, ManifestFile) or item.reason is SkipReason.NOT_YAML
         }
         included.pop(STDIN, None)
-        tree, layout = self._tree, self._layout
-        return FileAccounts(tree, layout, batch, self._filter, list_template_data).find_gaps(
-            included
-        )
+        accounts = FileAccounts(self._tree, self._layout, batch, self._filter, list_template_data)
+        return accounts.find_gaps(included)
 
     def _iter_parts(
         self, files: Mapping[str, ParsedFile], rendered: Container[str], values: Iterable[str]

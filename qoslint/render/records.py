@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from types import MappingProxyType
 from typing import Literal, NamedTuple, TypeAlias
@@ -38,6 +38,11 @@ class ValuesLayer(NamedTuple):
     def is_file(self) -> bool:
         """Whether it is a whole values file."""
         return not (self.path or self.document or self.is_generated)
+
+
+def list_values_files(layers: Iterable[ValuesLayer]) -> tuple[str, ...]:
+    """Return the files of the layers, other than of values inside another object."""
+    return tuple(layer.file for layer in layers if layer.document is None)
 
 
 class HelmParameter(NamedTuple):

@@ -67,9 +67,7 @@ class CheckKind:
     def iter_subjects(self, run: CheckInput) -> Iterator[CheckSubject]:
         """Yield the subjects of a run that have what the kind needs."""
         for subject in self.collect(run):
-            # The workloads of one subject have the same pod.
-            evaluated = subject.affected_objects[0].evaluated if self.needs else None
-            if self.needs is None or (evaluated and evaluated.is_known(self.needs)):
+            if self.needs is None or subject.is_known(self.needs):
                 yield subject
 
 

@@ -18,7 +18,7 @@ from qoslint.analysis.declared_objects import (
 from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
 from qoslint.analysis.misplaced_fields import VALUES_FIELDS
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, Fact
 from qoslint.cluster.admission.node_evaluation import evaluate_node_configurations
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.cluster import Cluster
@@ -64,6 +64,11 @@ class CheckSubject(NamedTuple):
     """For a subject with many objects, the test of which ones to report problems for."""
     build_view: Callable[[Any], object] | None = None
     """Wraps `value` for the checks. A view holds derived data, so it lives only while they run."""
+
+    def is_known(self, fact: Fact) -> bool:
+        """Return whether a fact is known about the pod that the subject's workloads share."""
+        evaluated = self.affected_objects[0].evaluated
+        return evaluated is not None and evaluated.is_known(fact)
 
 
 class ChangeInput(NamedTuple):

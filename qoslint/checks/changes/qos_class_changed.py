@@ -21,16 +21,18 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
         return  # Rejected and unknown pods are reported separately.
     violated = _is_expectation_newly_violated(change)
     weaker = _get_min_strength(change.after) < _get_min_strength(change.before)
-    severity = Severity.ERROR if violated else None if weaker else Severity.NOTE
+    severity, advice = None, ""
+    if violated:
+        severity = Severity.ERROR
+    elif not weaker:
+        severity, advice = Severity.NOTE, "No action is needed: the new QoS class is no weaker."
     expectation_clause = ", violating its expected QoS class" if violated else ""
     yield Problem(
         change.primary_ref,
         f"{OBJECT} changes from {difference.before} to {difference.after}{expectation_clause}: "
         f"{describe_change_causes(change)}.",
         severity=severity,
-        help="No action is needed: the new QoS class is no weaker."
-        if severity is Severity.NOTE
-        else "",
+        help=advice,
     )
 
 

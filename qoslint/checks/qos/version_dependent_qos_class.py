@@ -22,11 +22,10 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
     gates = "" if features == resolve_features(version) else " with this cluster's feature gates"
     difference = f" but {join_with_and(map(str, others))}" if others else ""
     is_near = any(other.is_near(version) for other in others)
+    advice = f"Move `resources` into {pod.main_container.label}, beside `image`."
     yield Problem(
         pod.ref("resources", part=FieldPart.KEY),
         f"{OBJECT} is {pod.qos} on Kubernetes {version}{gates} ({handling}){difference}.",
         severity=None if is_near or is_dropped else Severity.NOTE,
-        help=f"Move `resources` into {pod.main_container.label}, beside `image`."
-        if is_dropped
-        else "",
+        help=advice if is_dropped else "",
     )

@@ -68,17 +68,22 @@ def _check_target(
 
     # The ratio at which the controller removes a pod.
     ratio = max(min(1 - 1 / maximum, 0.99 - down), 0.01)
+    # The bytes per pod that the target must stand for.
     needed = used / ratio if request else measured.resource.round_up(math.ceil(used / ratio))
     limits = [get_amount(block.resources.limits, measured.resource) for block in blocks]
     # The autoscaler must be able to add a pod before the others risk an OOM kill.
     least_limit = math.ceil(needed * (1 + up) * 100 / OOM_RISK_PERCENT)
-    shortage = least_limit - sum(limits) if all(limits) else 0
+    shortage = max(least_limit - sum(limits), 0) if all(limits) else 0
+    if request:
+        advice = _suggest_utilization_fixes(measured, target.percent, request, needed, shortage)
+    else:
+        advice = _suggest_average_fixes(measured, needed, shortage)
     yield Problem(
         measured.ref("requests") if request else measured.evaluated.workload.field_ref(),
         f"Memory holds the {scaler.object.kind} of {OBJECT} at its maximum of {maximum} pods: "
         f"{evidence} {level}, above the target of {goal}.",
         (RelatedField(scaler.object.field_ref(target.path), "memory target"),),
-        help=_suggest_fixes(measured, target, request, needed, shortage),
+        help=advice,
     )
 
 
@@ -116,33 +121,32 @@ def _sum_minimums(usages: Iterable[MeasuredUsage], target: UtilizationTarget, po
     return sum(lowest.get(name, 0) for name in running) or lowest.get(None, 0)
 
 
-def _suggest_fixes(
-    measured: MeasuredRequest, target: UtilizationTarget, request: int, needed: float, shortage: int
+def _suggest_average_fixes(measured: MeasuredRequest, needed: float, shortage: int) -> str:
+    """Return the advice for an `averageValue` target. `needed` and `shortage` are bytes per pod."""
+    fixes = f"the target to {_format_rounded(measured, needed)}"
+    if shortage:
+        fields = "request and limit" if measured.request == measured.limit else "limit"
+        limit = _format_rounded(measured, measured.limit + shortage)
+        fixes += f" and the memory {fields} of {_name_owner(measured)} to {limit}"
+    return f"To let it scale down, raise {fixes}, or drop the memory metric."
+
+
+def _suggest_utilization_fixes(
+    measured: MeasuredRequest, percent: int, request: int, needed: float, shortage: int
 ) -> str:
-    """`needed` is the bytes per pod that the target must stand for.
-
-    `shortage` is by how many bytes the limits must then grow, if it is positive.
-    """
-
-    def format_amount(amount: float) -> str:
-        return measured.format_amount(measured.resource.round_up(math.ceil(amount)))
-
-    owner = f"of {measured.container!r}" if measured.container else "of the pod"
-    limit = measured.limit + max(shortage, 0)
-    if not request:
-        fixes = f"the target to {format_amount(needed)}"
-        if shortage > 0:
-            fields = "request and limit" if measured.request == measured.limit else "limit"
-            fixes += f" and the memory {fields} {owner} to {format_amount(limit)}"
-        return f"To let it scale down, raise {fixes}, or drop the memory metric."
-    total = needed * 100 / target.percent
-    own = total - request + measured.request if measured.container else total
-    fixes = f"request {owner} to {format_amount(own)}"
-    if 0 < measured.limit < own and (own >= limit or measured.request == measured.limit):
-        fixes = f"request and limit {owner} to {format_amount(own)}"
-    elif shortage > 0 and measured.request != measured.limit:
-        fixes += f" and its limit to {format_amount(limit)}"
-    if shortage > 0:
+    """Return the advice for a target of `percent` of `request`. Amounts are bytes per pod."""
+    total = needed * 100 / percent
+    new_request = total - request + measured.request if measured.container else total
+    new_limit = measured.limit + shortage
+    is_limit_equal = measured.request == measured.limit
+    change = f"of {_name_owner(measured)} to {_format_rounded(measured, new_request)}"
+    if 0 < measured.limit < new_request and (new_request >= new_limit or is_limit_equal):
+        fixes = f"request and limit {change}"
+    elif shortage and not is_limit_equal:
+        fixes = f"request {change} and its limit to {_format_rounded(measured, new_limit)}"
+    else:
+        fixes = f"request {change}"
+    if shortage:
         return (
             f"To let it scale down, raise the memory {fixes}, or drop the memory metric. Do not "
             "just raise the target: the pods could reach their limit before it scales up."
@@ -151,3 +155,11 @@ def _suggest_fixes(
         f"To let it scale down, raise the memory {fixes}, raise the target to "
         f"{math.ceil(needed * 100 / request)}%, or drop the memory metric."
     )
+
+
+def _name_owner(measured: MeasuredRequest) -> str:
+    return repr(measured.container) if measured.container else "the pod"
+
+
+def _format_rounded(measured: MeasuredRequest, amount: float) -> str:
+    return measured.format_amount(measured.resource.round_up(math.ceil(amount)))

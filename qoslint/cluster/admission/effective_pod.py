@@ -223,6 +223,7 @@ class EvaluatedWorkload:
             return True
         if fact is Fact.CLASS or not effective.has_unknown_containers:
             return False
+        # The amounts are known if nothing is unknown but further containers.
         names = {container.name for _, container in effective.pod.containers_with_paths()}
         for gap in effective.gaps:
             if gap.extent is not GapExtent.SIDECARS or not names.isdisjoint(gap.containers):

@@ -136,25 +136,29 @@ class SizeBounds:
     def find_breaches(self, after: ClusterSizes) -> dict[WorkloadKey, str]:
         """Return a clause for each workload whose new amounts are out of bounds."""
         breaches = {}
-        for key, evaluated in self.sizes.workloads.items():
-            new_blocks = after.get_resources(key)
-            subject, edited = f"{evaluated.label} in {evaluated.cluster}", after.workloads.get(key)
-            for name, old in self.sizes.get_resources(key).items():
-                new = new_blocks.get(name, Resources())
-                if breach := next(self._iter_breaches(evaluated, name, old, new), ""):
-                    breaches[key] = f"it would also {breach.replace(OBJECT, subject)}"
-                elif edited and _is_lowered(old, new) and _has_other_inputs(evaluated, edited):
-                    # A heap or cache size that follows the request is a limit too.
-                    breaches[key] = f"it would also change the arguments or variables of {subject}"
-            if key not in breaches and (protection := self._explain_protection(evaluated)):
-                # The object can change although its pod is unknown, and the pod through another.
-                is_resized = self.sizes.get_resources(key) != new_blocks
-                if (
-                    is_resized
-                    or (edited or evaluated).workload.object.data != evaluated.workload.object.data
-                ):
-                    breaches[key] = f"it would also change {subject}, which {protection}"
+        for key in self.sizes.workloads:
+            if breach := self._explain_breach(key, after):
+                breaches[key] = f"it would also {breach}"
         return breaches
+
+    def _explain_breach(self, key: WorkloadKey, after: ClusterSizes) -> str:
+        evaluated = self.sizes.workloads[key]
+        edited = after.workloads.get(key, evaluated)
+        subject = f"{evaluated.label} in {evaluated.cluster}"
+        old_blocks, new_blocks = self.sizes.get_resources(key), after.get_resources(key)
+        for name, old in old_blocks.items():
+            new = new_blocks.get(name, Resources())
+            if breach := next(self._iter_breaches(evaluated, name, old, new), ""):
+                return breach.replace(OBJECT, subject)
+            # A heap or cache size that follows the request is a limit too.
+            if _is_lowered(old, new) and _has_other_inputs(evaluated, edited):
+                return f"change the arguments or variables of {subject}"
+        if protection := self._explain_protection(evaluated):
+            # The object can change although its pod is unknown, and the pod through another.
+            is_edited = edited.workload.object.data != evaluated.workload.object.data
+            if is_edited or old_blocks != new_blocks:
+                return f"change {subject}, which {protection}"
+        return ""
 
     def iter_other_changes(self, after: ProjectSizes) -> Iterator[OtherChange]:
         """Yield the changes that `find_breaches` cannot see. Checksums in metadata are omitted."""

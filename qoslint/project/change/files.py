@@ -55,7 +55,10 @@ class ChangedFiles:
         return _has_change(self._diff_file(file, _remove_blanks), span, margin=1)
 
     def is_near_edit_or_indent(self, file: str, span: Span) -> bool:
-        """Like `is_near_edit`, but blanks count: indenting can put a suppression into effect."""
+        """Return whether the change edits or reindents the span, or deletes a line next to it.
+
+        Indenting can put a suppression into effect.
+        """
         return _has_change(self._diff_file(file, str), span, margin=1)
 
     def translate_name(self, name: str, file: str) -> str:
@@ -137,7 +140,7 @@ def _has_change(changes: ChangedLines | None, span: Span, margin: int) -> bool:
 
 
 def _remove_blanks(text: str) -> str:
-    """An indent that alters the meaning gives another finding, which is new without this test."""
+    """Ignore indentation. If it changes the meaning, the finding differs and is new anyway."""
     return _BLANKS.sub("", text)
 
 

@@ -176,7 +176,7 @@ def _drop_change_rules(report: Report, run: RuleRun) -> Report:
 def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tuple[Finding, ...]:
     """Drop the warnings and notes about a field for which a rule about changes has an error.
 
-    So is the failure of a target that lacks a path, if that rule tells what became of the path.
+    Also drop the failure of a target that lacks a path, if that rule says what became of the path.
     """
     failing = {
         (key.object, key.field)

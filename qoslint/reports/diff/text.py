@@ -71,9 +71,8 @@ def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
     show_cluster = _has_several_clusters(document)
     groups: dict[tuple[int, ...], list[_Copies]] = defaultdict(list)
     for copies in _group_copies(document["workloads"], document["causes"]):
-        groups[tuple(sorted({number for item in copies for number in item["causes"]}))].append(
-            copies
-        )
+        cause_numbers = {number for item in copies for number in item["causes"]}
+        groups[tuple(sorted(cause_numbers))].append(copies)
     for numbers, workloads in groups.items():
         yield ""
         causes = [document["causes"][number] for number in numbers]
@@ -176,9 +175,10 @@ def _rank_importance(workload: WorkloadChangeJson) -> tuple[bool, ...]:
 def _format_totals(document: DiffDocument) -> str:
     workloads, unchanged = document["workloads"], document["unchanged"]
     uncompared = format_count(len(document["notCompared"]), "changed source")
-    if document["notCompared"] and not workloads and not document["nodes"]:
-        return f"{uncompared} not compared; {format_count(unchanged, 'checked workload')} unchanged"
     if not workloads and not document["nodes"]:
+        if document["notCompared"]:
+            checked = format_count(unchanged, "checked workload")
+            return f"{uncompared} not compared; {checked} unchanged"
         return (
             "No QoS, admission, resource or eviction changes in "
             f"{format_count(unchanged, 'workload')}"

@@ -68,7 +68,9 @@ def _report_cause(
 
 
 def _is_improvement(change: WorkloadChange) -> bool:
-    """Return whether the workload's own template now gives it a stronger QoS class."""
+    """Return whether a new object admits the pod, or its template gives it a stronger class."""
+    if (admission := change.find_difference("admitted")) and admission.after:
+        return all(cause.change_type is InputChangeType.ADDED for cause in change.causes)
     before, after = (side.qos if side else None for side in (change.before, change.after))
     if before is None or after is None or after.strength <= before.strength:
         return False

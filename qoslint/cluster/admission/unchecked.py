@@ -40,7 +40,7 @@ _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
         "Pass --fetch, put helm and kustomize on the PATH, or install qoslint[embedded].",
         "QOS901",
     ),
-    UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the cause reported as QOS901.", "QOS901"),
+    UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the reported cause.", "QOS901"),
     UnreadReason.STANDALONE: (
         "does not render on its own",
         "Run `qoslint check {file}` to see why.",

@@ -71,11 +71,7 @@ class RepairedInput:
             item for item in _iter_broken(compared.base) if _name_failure(item) not in remaining
         ]
         self.names = tuple(dict.fromkeys(map(_name_failure, failures)))
-        self._error_files = {item.source.path for item in failures}
-        # Kustomize often does not say which kustomization is wrong.
-        for file in chain.from_iterable(item.inputs for item in failures):
-            if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES:
-                self._error_files.add(file)
+        self._error_files = set(chain.from_iterable(map(_iter_error_files, failures)))
 
     def hid(self, group: Sequence[Violation]) -> bool:
         """Return whether a finding is in unedited input that the base could not reach."""
@@ -113,6 +109,17 @@ def _iter_broken(state: ProjectState) -> Iterator[InvalidDocument]:
     for item in state.discovery.invalid:
         if item.missing_paths or item.reason in (None, UnreadReason.RENDER_FAILED):
             yield item
+
+
+def _iter_error_files(failure: InvalidDocument) -> Iterator[str]:
+    """Yield the files that a repair is expected to edit: the declaration, and the one in error."""
+    yield failure.source.path
+    if failure.source.rendered:
+        yield from failure.source.rendered.inputs
+    # Kustomize often does not say which kustomization is wrong.
+    for file in failure.inputs:
+        if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES:
+            yield file
 
 
 def _name_failure(failure: InvalidDocument) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Collection, Hashable, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 
@@ -130,7 +130,17 @@ def promote_new_failures(
 ) -> ProjectState:
     """Return `head` with errors for the targets and files that the change breaks."""
     broken = set(_iter_new_failures(base, head, files))
-    invalid = [_require(item) if item in broken else item for item in head.discovery.invalid]
+    leftovers = _select_leftovers(broken, base, head)
+    broken -= leftovers
+    invalid = []
+    for item in head.discovery.invalid:
+        if item in leftovers:
+            advice = "GitOps does not deploy it. Delete its remaining files."
+            invalid.append(
+                replace(item, reason=UnreadReason.UNSUPPORTED, is_optional=False, help=advice)
+            )
+        else:
+            invalid.append(_require(item) if item in broken else item)
     invalid += _iter_new_missing_values(base, head, files)
     failed = set(map(_identify_target, broken))
     statuses = tuple(
@@ -162,6 +172,26 @@ def _iter_new_failures(
             cause = files.translate_name(_describe_cause(item), file)
             if (files.find_origin(file), cause) not in known:
                 yield item
+
+
+def _select_leftovers(
+    failures: Collection[InvalidDocument], base: ProjectState, head: ProjectState
+) -> set[InvalidDocument]:
+    """Return the failures in applications that GitOps leaves out, and the change partly deletes."""
+    before, after = base.discovery.plan, head.discovery.plan
+    ignored = {
+        item for item in failures if item.is_optional and after.graph.is_ignored(get_route(item))
+    }
+    remains: set[str] = set()
+    for target in before.targets if ignored else ():
+        if any(head.read_text(file) is None for file in target.inputs):
+            remains.update(target.inputs)
+    # The render of a failure has only the file with the error as its input.
+    return {
+        item
+        for item in ignored
+        if item.source.rendered and not remains.isdisjoint(item.source.rendered.inputs)
+    }
 
 
 def _identify_target(failure: InvalidDocument) -> tuple[str, Route]:

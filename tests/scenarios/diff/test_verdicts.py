@@ -277,6 +277,11 @@ def test_stronger_class_is_not_answered_with_advice_to_undo_it(history):
     assert "help: Restore the previous" in history.run("check", "--since=HEAD~1").stdout
 
 
+def test_adding_a_missing_class_is_no_warning(judge):
+    base = {CONFIG: "clusters: [{name: prod, paths: [.]}]", "a.yaml": with_class("high")}
+    assert judge(base, {"class.yaml": CLASS})[:3] == (0, [], [])
+
+
 class TestRepairedRoot:
     PODS: ClassVar = {"apps/a.yaml": rename(BARE_POD, "a"), "apps/b.yaml": rename(BARE_POD, "b")}
     ROOT = "resources: [a.yaml, b.yaml]\n"
@@ -301,6 +306,21 @@ class TestRepairedRoot:
         }
         verdict = judge(self.PODS | root, {"root/templates/broken.yaml": ""})
         assert verdict[:3] == (0, [], [])
+
+    @pytest.mark.parametrize(
+        ("file", "broken", "repaired"),
+        [
+            ("web/templates/_names.tpl", "{{ end }}", ""),
+            ("web/values.yaml", "a: [", "a: []"),
+            ("app.yaml", deploy("web", "web, helm: {valueFiles: [a.yaml]}"), deploy("web", "web")),
+        ],
+        ids=["template", "values", "Application"],
+    )
+    def test_old_warnings_of_a_chart(self, judge, file, broken, repaired):
+        base = {**CHART, "web/templates/pod.yaml": BARE_POD, "app.yaml": deploy("web", "web")}
+        verdict = judge({**base, file: broken}, {file: repaired})
+        assert verdict[:3] == (0, [], [])
+        assert verdict.notices[0].startswith("Repairing")
 
     def test_old_errors_stay_errors(self, judge):
         assert judge({**self.BASE, "apps/b.yaml": INVALID_POD}, self.REPAIR).errors == ["QOS201"]
@@ -381,6 +401,32 @@ class TestDeletedApplication:
     def test_base_that_is_left_undeployed_warns(self, judge):
         shared = {name: text for name, text in self.SHARED.items() if "dev" not in name}
         assert "QOS008" in judge(shared | self.PROD, dict.fromkeys(self.PROD)).warnings
+
+    @pytest.mark.parametrize(
+        ("resources", "expected"),
+        [
+            ("[other.yaml]", (0, [], ["QOS901"])),
+            ("[other.yaml, web/sync.yaml]", (1, ["QOS901"], [])),
+        ],
+        ids=["undeployed", "still deployed"],
+    )
+    @pytest.mark.parametrize("files", ["pod.yaml", "pod.yaml, map.yaml"])
+    def test_broken_remains_fail_only_if_they_are_deployed(self, judge, resources, expected, files):
+        sync = FLUX_SYNC.partition("---")[0].replace("name: apps,", "name: web,")
+        base = {
+            "clusters/prod/sync.yaml": FLUX_SYNC,
+            "apps/kustomization.yaml": "resources: [other.yaml, web/sync.yaml]\n",
+            "apps/other.yaml": rename(POD, "other"),
+            "apps/web/sync.yaml": sync.replace("path: apps", "path: apps/web/app"),
+            "apps/web/app/kustomization.yaml": f"resources: [{files}]\n",
+            "apps/web/app/map.yaml": VALUES_MAP,
+            "apps/web/app/pod.yaml": POD,
+        }
+        change = {
+            "apps/kustomization.yaml": f"resources: {resources}\n",
+            "apps/web/app/pod.yaml": None,
+        }
+        assert judge(base, change)[:3] == expected
 
     def test_context_that_others_use_warns(self, judge):
         base = {**self.SHARED, **self.PROD, "other/pod.yaml": rename(POD, "other")}

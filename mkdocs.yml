@@ -32,6 +32,7 @@ nav:
       - guides/report.md
       - guides/configuration.md
       - guides/ci.md
+      - guides/editors.md
   - Sources:
       - guides/helm.md
       - guides/kustomize.md
@@ -50,6 +51,9 @@ nav:
       - reference/rules.md
       - reference/cli.md
       - reference/configuration.md
+      - reference/findings.md
+      - reference/selection.md
+      - reference/cluster-rules.md
       - reference/gitops-fields.md
       - reference/api.md
       - reference/plugin-api.md

@@ -50,13 +50,43 @@ def test_configuration_is_valid(page, block):
     assert list(validate_json(load_yaml(block), "config")) == []
 
 
+def for_each_excerpt(language):
+    """Parametrize a test with the code blocks whose title is a path in examples/."""
+    pattern = rf'(?ms)^```{language} title="(examples/.*?)"\n(.*?)^```'
+    return pytest.mark.parametrize(
+        ("path", "block"),
+        [
+            pytest.param(ROOT / path, block, id=path)
+            for page in PAGES
+            for path, block in re.findall(pattern, page.read_text("utf-8"))
+        ],
+    )
+
+
+@for_each_excerpt("text")
+def test_tree_lists_files_of_the_example(path, block):
+    parents = [path]
+    for indent, name in re.findall(r"(?m)^( *)(\S+)", block):
+        depth = len(indent) // 2
+        parents[depth + 1 :] = [parents[depth] / name]
+        assert parents[-1].exists()
+
+
+@for_each_excerpt("yaml")
+def test_excerpt_is_in_the_example(path, block):
+    def remove_indents(text):
+        return re.sub(r"(?m)^ +", "", text)
+
+    assert remove_indents(block) in remove_indents(path.read_text("utf-8"))
+
+
 @pytest.mark.slow
 @for_each_block("console")
 def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
     shutil.copytree(ROOT / "examples", tmp_path / "examples", ignore=lambda *_: ["plugin"])
     monkeypatch.chdir(tmp_path)
     subprocess.run(
-        f"git init -q && git add -A && {GIT} commit -q -m examples", shell=True, check=True
+        f"git init -q -b main && git add -A && {GIT} commit -q -m examples", shell=True, check=True
     )
     transcript = ""
     for command in re.findall(r"(?m)^\$ (.*)", block):
@@ -67,10 +97,12 @@ def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
             case ["qoslint", *arguments]:
                 transcript += CliRunner().invoke(cli, arguments, catch_exceptions=False).output
             case _:
-                subprocess.run(command, shell=True, check=True)
+                transcript += subprocess.check_output(command, shell=True, text=True)
     transcript = re.sub(r"(?<=HEAD \()\w+", "a63d6f0a7688", transcript)  # The hash varies.
     if os.environ.get("QOSLINT_UPDATE_GOLDENS"):
-        page.write_text(page.read_text("utf-8").replace(block, transcript), "utf-8")
+        # With the fences, because one session can be the beginning of another.
+        old, new = (f"```console\n{text}```" for text in (block, transcript))
+        page.write_text(page.read_text("utf-8").replace(old, new), "utf-8")
     else:
         assert block == transcript
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
@@ -78,19 +79,24 @@ class SizeSource(NamedTuple):
 class InjectedContainer(NamedTuple):
     """A container that is injected if `when` is empty or any of its conditions matches.
 
-    With `drops_defaults`, a single size annotation discards all default sizes. With `paired`, an
-    annotated request is also the limit and vice versa, and zero removes a value.
+    `schemas/injector.schema.json` describes the profile that it is parsed from.
     """
 
     name: str
     type: ContainerType
     first: bool
+    """Whether it goes before the pod's own containers of its list, instead of after them."""
     merges: bool
+    """Whether a container of the same name in the manifest overrides the injected one."""
     when: tuple[InjectionCondition, ...]
     resources: Resources
+    """The default requests and limits."""
     annotations: tuple[tuple[str, ResourceField], ...]
+    """The pod annotations that override a default, each with the field that it sets."""
     drops_defaults: bool
+    """Whether one of those annotations discards all defaults, and not only that of its field."""
     paired: bool
+    """Whether an annotated request is also the limit and vice versa. Zero then removes a value."""
     size_sources: tuple[SizeSource, ...]
 
     def find_annotation(self, field: ResourceField) -> str | None:
@@ -136,7 +142,7 @@ def _load_builtin_injectors() -> tuple[Injector, ...]:
     return tuple(map(_read_file, sorted(find_data_dir("injectors").glob("*.yaml"))))
 
 
-def _read_file(file: Json) -> Injector:
+def _read_file(file: Path) -> Injector:
     profile: Json = load_yaml(file.read_text("utf-8"))
     return parse_injector(profile)
 

@@ -43,11 +43,11 @@ class ChangedFiles:
         self._list_old_documents = cache(self._split_old_texts)
 
     def is_edited(self, file: str) -> bool:
-        """Return whether a file of the head is new, or has another text than before any move."""
+        """Return whether the change adds the file or edits its text. A move alone is no edit."""
         return self._read_head(file) != self._read_base(self.find_origin(file))
 
     def has_edited_line(self, file: str, span: Span) -> bool:
-        """Return whether a line of the span is new or modified, or one was deleted inside it."""
+        """Return whether the change adds, modifies or deletes a line inside the span."""
         return _has_change(self._diff_file(file, _remove_blanks), span, margin=0)
 
     def is_near_edit(self, file: str, span: Span) -> bool:
@@ -57,12 +57,15 @@ class ChangedFiles:
     def is_near_edit_or_indent(self, file: str, span: Span) -> bool:
         """Return whether the change edits or reindents the span, or deletes a line next to it.
 
-        Indenting can put a suppression into effect.
+        Indentation counts here, because indenting a comment can put a suppression into effect.
         """
         return _has_change(self._diff_file(file, str), span, margin=1)
 
     def translate_name(self, name: str, file: str) -> str:
-        """Return a name that may contain the path of `file`, as it was before the file moved."""
+        """Return the name with the path of `file`, or of a parent, replaced by its old path.
+
+        If `web/a.yaml` moved to `apps/a.yaml`, the target name `apps` gives `web`.
+        """
         origin = self.find_origin(file)
         for new, old in zip(
             (file, *iter_parents(file)), (origin, *iter_parents(origin)), strict=False
@@ -72,7 +75,10 @@ class ChangedFiles:
         return name
 
     def _compute_diff(self, file: str, normalize: Callable[[str], str]) -> ChangedLines | None:
-        """Return None for an unreadable file. A YAML document may come from another file."""
+        """Return the edited lines of a file, or None if the file is unreadable.
+
+        A YAML document that the change only moves, even from another file, has no edited lines.
+        """
         new, old = self._read_head(file), self._read_base(self.find_origin(file))
         if new is None:
             return None
@@ -84,7 +90,11 @@ class ChangedFiles:
         return changes._replace(edited=changes.edited - moved)
 
     def _find_origin(self, file: str) -> str:
-        """For a new file, return the most similar changed one if that had half of its lines."""
+        """Return the path that a file had at the base, or the same path if it did not move.
+
+        A new file counts as moved from the most similar file that the change edits or deletes,
+        if that old file had at least half of the new file's lines.
+        """
         text = self._read_head(file)
         if text is None or self._read_base(file) is not None:
             return file
@@ -140,7 +150,10 @@ def _has_change(changes: ChangedLines | None, span: Span, margin: int) -> bool:
 
 
 def _remove_blanks(text: str) -> str:
-    """Ignore indentation. If it changes the meaning, the finding differs and is new anyway."""
+    """Remove all spaces and tabs, so that reindenting a line does not count as an edit.
+
+    If the indentation alters the meaning, the finding differs from the base's and is new anyway.
+    """
     return _BLANKS.sub("", text)
 
 

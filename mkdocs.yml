@@ -54,6 +54,8 @@ nav:
       - reference/findings.md
       - reference/selection.md
       - reference/cluster-rules.md
+      - reference/rendering.md
+      - reference/policy-support.md
       - reference/gitops-fields.md
       - reference/api.md
       - reference/plugin-api.md

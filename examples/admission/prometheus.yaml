@@ -1,3 +1,8 @@
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: monitoring
+---
 apiVersion: monitoring.coreos.com/v1
 kind: Prometheus
 metadata:

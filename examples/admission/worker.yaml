@@ -1,3 +1,8 @@
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: batch
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:

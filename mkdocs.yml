@@ -56,6 +56,10 @@ nav:
       - reference/cluster-rules.md
       - reference/rendering.md
       - reference/policy-support.md
+      - reference/gitops-rules.md
+      - reference/kinds.md
+      - reference/snapshots.md
+      - reference/sizing.md
       - reference/gitops-fields.md
       - reference/api.md
       - reference/plugin-api.md

@@ -60,6 +60,7 @@ nav:
       - reference/kinds.md
       - reference/snapshots.md
       - reference/sizing.md
+      - reference/fetching.md
       - reference/gitops-fields.md
       - reference/api.md
       - reference/plugin-api.md

@@ -53,15 +53,16 @@ nav:
       - reference/configuration.md
       - reference/findings.md
       - reference/selection.md
-      - reference/cluster-rules.md
-      - reference/rendering.md
-      - reference/policy-support.md
-      - reference/gitops-rules.md
-      - reference/kinds.md
+      - reference/gate.md
       - reference/snapshots.md
       - reference/sizing.md
-      - reference/fetching.md
+      - reference/rendering.md
+      - reference/gitops-rules.md
       - reference/gitops-fields.md
+      - reference/fetching.md
+      - reference/cluster-rules.md
+      - reference/kinds.md
+      - reference/policy-support.md
       - reference/api.md
       - reference/plugin-api.md
   - Project:

@@ -160,7 +160,7 @@ def _test_source_archive(session: nox.Session, python: Path, resolution: str) ->
                 "--editable=.[embedded]",
             )
             session.run(venv / "bin/python", "-m", "pytest", "-q", *session.posargs)
-            session.run(venv / "bin/python", "-m", "mkdocs", "build", "--strict", "--quiet")
+            session.run(venv / "bin/python", "-m", "mkdocs", "build", "--strict")
 
 
 @nox.session

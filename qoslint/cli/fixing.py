@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.cli.check_options import CheckOptions
 from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
-from qoslint.cli.streams import print_stderr
+from qoslint.cli.streams import print_stderr, wrap_for_stderr
 from qoslint.config.loader import Config
 from qoslint.core.findings import NoticeKind, Report
 from qoslint.core.text import format_count
@@ -41,7 +41,7 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
             for item in result.fixed
         )
     if result.resized:
-        lines += describe_resizes(result.resized)
+        lines += describe_resizes(result.resized, wrap_for_stderr)
     if not options.dry_run:
         lines.append(_count_fixes(result))
     for line in lines:

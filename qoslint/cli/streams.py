@@ -18,14 +18,25 @@ def print_stderr(line: str) -> None:
     A terminal gets it wrapped at spaces, unless it is indented. Write errors are ignored.
     """
     text = escape_hidden(line)
-    if sys.stderr is not None and sys.stderr.isatty() and not text.startswith(" "):
-        width = shutil.get_terminal_size().columns
-        text = UNBREAKABLE.sub(lambda word: word[0].replace(" ", "\0"), text)
-        text = textwrap.fill(
-            text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
-        ).replace("\0", " ")
+    if not text.startswith(" "):
+        text = "\n".join(wrap_for_stderr(text))
     with contextlib.suppress(OSError):
         click.echo(escape_ci_commands(text), err=True)
+
+
+def wrap_for_stderr(text: str) -> list[str]:
+    """Break a line of prose at spaces, with a hanging indent, if stderr is a terminal."""
+    if sys.stderr is None or not sys.stderr.isatty():
+        return [text]
+    indent = " " * (len(text) - len(text.lstrip(" ")) + 2)
+    lines = textwrap.wrap(
+        UNBREAKABLE.sub(lambda word: word[0].replace(" ", "\0"), text),
+        shutil.get_terminal_size().columns,
+        subsequent_indent=indent,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+    return [line.replace("\0", " ") for line in lines]
 
 
 def discard_unwritable_output() -> None:

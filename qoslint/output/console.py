@@ -55,6 +55,8 @@ class Column:
     shrink: int = 0
     has_names: bool = False
     """Whether to cut the cells in the middle and keep them distinct, instead of at the end."""
+    min_width: int = _MIN_WIDTH
+    """The width below which it is shortened only as a last resort."""
 
 
 @dataclass(frozen=True)
@@ -179,7 +181,7 @@ def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int)
     for _ in range(sum(widths) + len(_GAP) * (len(widths) - 1) - available):
         index = max(
             range(len(widths)),
-            key=lambda i: (columns[i].shrink if widths[i] > _MIN_WIDTH else 0, widths[i]),
+            key=lambda i: (columns[i].shrink if widths[i] > columns[i].min_width else 0, widths[i]),
         )
         widths[index] = max(widths[index] - 1, 1)
 

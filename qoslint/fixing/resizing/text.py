@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
 
@@ -20,8 +20,11 @@ _UNKNOWN = "?"
 _GIBIBYTE = 2**30
 
 
-def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
-    """Yield a table for each cluster, and then the refusals by reason."""
+def describe_resizes(summary: ResizeSummary, wrap: Callable[[str], list[str]]) -> Iterator[str]:
+    """Yield a table for each cluster, and then the refusals by reason.
+
+    `wrap` breaks the indented lines that are prose. Tables and YAML stay as they are.
+    """
     for cluster, totals in summary.totals.items():
         changes = [item for item in summary.changes if item.evaluated.cluster == cluster]
         yield f"Resized in {cluster} (request/limit):"
@@ -34,9 +37,9 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
     if summary.others:
         yield "The edited lines also change:"
         for label, others in groupby(summary.others, attrgetter("label")):
-            yield f"  {label}: {join_with_and(sorted({item.field for item in others}))}"
+            yield from wrap(f"  {label}: {join_with_and(sorted({item.field for item in others}))}")
         yield ""
-    yield from _describe_refusals(summary)
+    yield from _describe_refusals(summary, wrap)
     snippets = set()
     for proposal, snippet in summary.snippets.items():
         evaluated, container = proposal.measured.evaluated, proposal.measured.container
@@ -47,7 +50,7 @@ def describe_resizes(summary: ResizeSummary) -> Iterator[str]:
         yield ""
 
 
-def _describe_refusals(summary: ResizeSummary) -> Iterator[str]:
+def _describe_refusals(summary: ResizeSummary, wrap: Callable[[str], list[str]]) -> Iterator[str]:
     by_reason: dict[str, list[str]] = {}
     for item, reason in summary.refusals.items():
         by_reason.setdefault(reason, []).append(_describe_request(item))
@@ -55,7 +58,8 @@ def _describe_refusals(summary: ResizeSummary) -> Iterator[str]:
         by_reason.setdefault(reason, []).append(f"{evaluated.label} in {evaluated.cluster}")
     for reason, lines in sorted(by_reason.items()):
         yield f"Held back, because {reason}:"
-        yield from (f"  {line}" for line in sorted(lines))
+        for line in sorted(lines):
+            yield from wrap(f"  {line}")
         yield ""
 
 

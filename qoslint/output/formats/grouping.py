@@ -5,7 +5,7 @@ Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the e
     warning QOS103 Each of these workloads is BestEffort: no container requests CPU or memory.
       apps/certs.yaml:8:5  Application argocd/certs: resources, webhook.resources
       apps/web.yaml:19:9  Deployment shop/web
-      help: Give each container a memory request close to its actual usage.
+      help: Give each container a memory request close to its usage, ...
 
 Findings that differ only in their object share a title, and those in one file of a Helm release
 share an entry. Other findings of the rule keep their own message. Errors are listed only if many
@@ -62,7 +62,7 @@ class FindingGroup:
 def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding | FindingGroup]:
     """Return the findings, most severe first, with a short list in place of repeats.
 
-    `fold_notes` reduces the notes of a long report to a title and the names of their objects.
+    `fold_notes` reduces the notes of a long report to a title, locations and object names.
     """
     errors = []
     by_rule: dict[tuple[Severity, str], list[Finding]] = defaultdict(list)
@@ -217,7 +217,7 @@ def _summarize_chart_defaults(findings: Sequence[Finding]) -> FindingGroup:
 
 
 def _fold_late_notes(items: Sequence[Finding | FindingGroup]) -> list[Finding | FindingGroup]:
-    """Shorten a note to a line or two if many items precede it, or one of its rule does."""
+    """Shorten a note if many items precede it, or one of its rule does."""
     result: list[Finding | FindingGroup] = []
     rules = set()
     for item in items:
@@ -231,12 +231,11 @@ def _fold_note(item: Finding | FindingGroup) -> FindingGroup:
     if isinstance(item, Finding):
         title = f"{format_location(item.location)}: {item.message}"
         return FindingGroup(item.rule, item.severity, title)
-    if not item.entries:
-        return item
-    objects = tuple(dict.fromkeys(name for entry in item.entries for name in entry.objects))
-    text = sanitize_text(join_truncated(objects, limit=_MIN_ENTRIES))
-    entry = GroupEntry(item.entries[0].location, text, objects)
-    return FindingGroup(item.rule, item.severity, item.title, (entry,))
+    entries = []
+    for entry in item.entries:
+        names = sanitize_text(join_truncated(entry.objects, limit=1))
+        entries.append(replace(entry, text=names))
+    return replace(item, entries=tuple(entries), help="")
 
 
 def _shorten_lists(items: Sequence[Finding | FindingGroup]) -> Iterator[Finding | FindingGroup]:

@@ -87,13 +87,13 @@ def _describe_group(group: UncheckedGroup, reported: set[str], has_room: bool) -
     text = f"{format_count(len(group.names), group.kind)} ({group.cause})"
     if has_room:
         names = sorted(dict.fromkeys(group.names), key=lambda name: name not in reported)
-        text += f": {_join_fitting(names)}"
+        text += f": {_join_fitting(names, len(group.names))}"
     return sanitize_text(text)
 
 
-def _join_fitting(names: Sequence[str]) -> str:
+def _join_fitting(names: Sequence[str], total: int) -> str:
     shown = list(take_fitting_lines(_MAX_NAMES_LENGTH, names[:_MAX_LISTED])) or names[:1]
-    omitted = len(names) - len(shown)
+    omitted = total - len(shown)
     return ", ".join(shown) + (f" and {omitted} more" if omitted else "")
 
 

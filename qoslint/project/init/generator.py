@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Iterator, Sequence
 
 from qoslint.cluster.assembly.cluster import Cluster, assemble_clusters
@@ -15,6 +14,7 @@ from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs
 from qoslint.core.errors import ConfigError
 from qoslint.discovery.scanner import Scanner
+from qoslint.discovery.variants import split_variant
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
 from qoslint.source.worktree import WorkTree
@@ -29,6 +29,7 @@ def generate_config(defaults: Config, directory: str = ".") -> str:
     """Generate a `.qoslint.yaml` for a directory, relative to the root of `defaults`.
 
     It refers to the detected clusters by name, so that they keep following the repository.
+    Those without pods or unchecked targets are left out.
     """
     tree, kinds = WorkTree(defaults.root), defaults.plugins.kinds
     kind_filter = build_kind_filter(kinds, defaults.clusters)
@@ -44,14 +45,18 @@ def generate_config(defaults: Config, directory: str = ".") -> str:
         and len(cluster.name) <= _MAX_NAME_LENGTH
     ]
     hints = [_rebase_hint(hint, directory) for hint in find_hints(tree, discovery, inventory)]
-    text = "\n".join(map(str, _iter_lines(clusters, hints)))
+    unchecked = [target.route for target in inventory.targets if target.reason]
+    used = [item for item in clusters if item.workloads or any(map(item.contains, unchecked))]
+    if used:
+        hints = [hint for hint in hints if _concerns_any(hint, used, clusters)]
+    text = "\n".join(map(str, _iter_lines(used, hints)))
     try:
         file = parse_config_text(text, defaults.root, CONFIG_FILE_NAME, directory)
         load_config(ProjectInputs(defaults.root, (directory,), file), defaults.plugins)
     except ConfigError:
         # A detected node profile may be invalid, or have the name of another one.
         versions = [hint for hint in hints if hint.key == "kubernetes"]
-        text = "\n".join(map(str, _iter_lines(clusters, versions)))
+        text = "\n".join(map(str, _iter_lines(used, versions)))
     return f"{text}\n"
 
 
@@ -103,8 +108,14 @@ def _find_owners(hint: Hint, clusters: Sequence[Cluster]) -> list[Cluster]:
     return owners if len(owners) < len(clusters) else []
 
 
-def _split_words(name: str) -> set[str]:
-    return set(re.split(r"[-_./]", name))
+def _concerns_any(hint: Hint, used: Sequence[Cluster], clusters: Sequence[Cluster]) -> bool:
+    """Return False for a hint that belongs only to clusters that are left out."""
+    owners = _find_owners(hint, clusters)
+    return not owners or any(owner in used for owner in owners)
+
+
+def _split_words(name: str) -> frozenset[str]:
+    return split_variant(name.replace("/", "-"))
 
 
 def _build_version_line(hints: Sequence[Hint], indent: str) -> AnnotatedLine:

@@ -15,9 +15,9 @@ from qoslint.output.console import Block, Cell, Column, Role, Table, render, sty
 from qoslint.reports.pods.document import QOS_VALUES, PodRow, PodsDocument
 
 _ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}
-_OPTIONAL_COLUMNS = ("REASON", "FILE", "PRIORITYCLASS", "REPLICAS")
-"""The columns of the wide table to hide, in this order, until it fits the terminal."""
-_MIN_REASON_WIDTH = 14
+_OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "TARGET", "PRIO", "OOM")
+"""The columns to hide, in this order, until the table fits the terminal."""
+_REASON = Column("REASON", shrink=3, min_width=len("no requests or limits"))
 
 
 def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> str:
@@ -31,7 +31,7 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     if len(identities) < len(pods):
         rows = _prepend_column("TARGET", [pod["target"] for pod in pods], rows)
     if any(pod["memoryPeak"] for pod in pods):
-        rows = [_add_memory_usage(row, pod, wide=wide) for row, pod in zip(rows, pods, strict=True)]
+        rows = [_add_memory_usage(row, pod) for row, pod in zip(rows, pods, strict=True)]
     header = "VARIANT" if all(pod["standalone"] for pod in pods) else "CLUSTER"
     has_clusters = len({pod["cluster"] for pod in pods}) > 1
     headings: dict[int, Cell] = {}
@@ -39,13 +39,14 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
         headings = _build_cluster_headings(pods, header.capitalize())
     elif not style.is_terminal and (wide or has_clusters):
         rows = _prepend_column(header, [pod["cluster"] for pod in pods], rows)
-    hidden = _choose_hidden_columns(rows, style.width, wide=wide) if style.is_terminal else []
+    hidden = _choose_hidden_columns(pods, rows, style.width) if style.is_terminal else []
     blocks: list[Block] = [replace(_build_table(rows, hidden), headings=headings)]
     if style.verbosity >= 0:
         counts = Counter(pod["qos"] for pod in pods)
         totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
         blocks += ["", f"{format_count(len(pods), 'pod')}: {totals}"]
-        if any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods):
+        unscored = any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods)
+        if unscored and "OOM" not in hidden:
             hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
             blocks.append(styled(hint, "faint"))
         if hidden:
@@ -63,15 +64,24 @@ def _build_cluster_headings(pods: list[PodRow], noun: str) -> dict[int, Cell]:
     return headings
 
 
-def _choose_hidden_columns(rows: list[dict[Column, Cell]], width: int, *, wide: bool) -> list[str]:
-    """Return the headers of the columns to leave out, so that the names stay readable."""
-    if not wide:
-        has_reason = any(column.header == "REASON" for column in rows[0])
-        room = width - _build_table(rows, ["REASON"]).measure_width()
-        return ["REASON"] if has_reason and room < _MIN_REASON_WIDTH else []
+def _choose_hidden_columns(
+    pods: list[PodRow], rows: list[dict[Column, Cell]], width: int
+) -> list[str]:
+    """Return the headers of the columns to leave out, so that names and reasons stay readable."""
+    # These say nothing that QOS does not, so they go first.
+    is_empty = {
+        "OOM": all(pod["minOomScoreAdj"] is None for pod in pods if pod["qos"] == "Burstable"),
+        "PRIO": not any(pod["priority"] for pod in pods),
+    }
+    headers = {column.header for column in rows[0]}
+    optional = [header for header in _OPTIONAL_COLUMNS if header in headers]
+    optional.sort(key=lambda header: not is_empty.get(header))
+
+    longest_reason = max(len(pod["reason"]) for pod in pods)
+    excess = max(longest_reason - _REASON.min_width, 0)
     hidden: list[str] = []
-    for header in _OPTIONAL_COLUMNS:
-        if _build_table(rows, hidden).measure_width() <= width:
+    for header in optional:
+        if _build_table(rows, hidden).measure_width() - excess <= width:
             break
         hidden.append(header)
     return hidden
@@ -107,15 +117,14 @@ def _build_cells(pod: PodRow, *, wide: bool) -> dict[Column, Cell]:
             Column("PRIORITYCLASS"): _format_optional(pod["priorityClassName"]),
             Column("FILE"): pod["file"],
         }
-    return {**cells, Column("REASON", shrink=3): pod["reason"]}
+    return {**cells, _REASON: pod["reason"]}
 
 
-def _add_memory_usage(cells: dict[Column, Cell], pod: PodRow, *, wide: bool) -> dict[Column, Cell]:
-    """Put the peak, request and limit in place of the request or, for lack of room, the reason."""
+def _add_memory_usage(cells: dict[Column, Cell], pod: PodRow) -> dict[Column, Cell]:
+    """Put the peak, request and limit before the reason, in place of the request."""
     amounts = map(_format_optional, (pod["memoryPeak"], pod["memoryRequest"], pod["memoryLimit"]))
-    usage = Column("MEM:PEAK/REQ/LIMIT"), "/".join(amounts)
-    replaced = "MEMORY" if wide else "REASON"
-    return dict(usage if column.header == replaced else (column, cells[column]) for column in cells)
+    kept = {column: cells[column] for column in cells if column.header not in ("MEMORY", "REASON")}
+    return {**kept, Column("MEM:PEAK/REQ/LIMIT"): "/".join(amounts), _REASON: pod["reason"]}
 
 
 def _format_optional(value: object) -> str:

@@ -134,6 +134,9 @@ def _describe_pod(pod: PodExplanation, verbose: bool) -> Iterator[Block]:
         if pod["rank"]:
             yield from describe_rank(pod["rank"], verbose)
         yield from describe_remedies(pod, protection, verbose)
+        resize = protection["resize"]
+        if resize and not pod["usage"] and any(not edit["after"] for edit in resize["changes"]):
+            yield "For a <value>, run `qoslint snapshot` or pass `--usage FILE`."
     if verbose:
         yield from _describe_derivation(pod)
 

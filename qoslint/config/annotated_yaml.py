@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.schema import Json
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.splices import format_scalar
+
+_MAX_WIDTH = 80
 
 
 class AnnotatedLine(NamedTuple):
@@ -40,6 +42,25 @@ def format_flow_value(value: Json) -> str:
         return format_scalar(value)
     except UnsafeEditError:
         return json.dumps(value).replace("\x7f", "\\x7f")
+
+
+def iter_block_lines(fields: Mapping[str, Json], indent: str = "") -> Iterator[str]:
+    """Yield a mapping as YAML, in which each value that fits on its line is in flow style."""
+    for key, value in fields.items():
+        head = f"{indent}{format_flow_value(key)}:"
+        line = f"{head} {format_flow_value(value)}"
+        if len(line) <= _MAX_WIDTH or not value or not isinstance(value, Mapping | list):
+            yield line
+        elif isinstance(value, Mapping):
+            yield from (head, *iter_block_lines(value, f"{indent}  "))
+        else:
+            yield head
+            for item in value:
+                if item and isinstance(item, Mapping):
+                    first, *rest = iter_block_lines(item, f"{indent}    ")
+                    yield from (f"{indent}  - {first.lstrip()}", *rest)
+                else:
+                    yield f"{indent}  - {format_flow_value(item)}"
 
 
 def is_yaml_safe(*texts: str) -> bool:

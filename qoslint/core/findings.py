@@ -258,6 +258,8 @@ class NoticeKind(StrEnum):
     """The kind of a notice, which decides whether `check` prints it without `-v`."""
 
     INFO = "info"
+    HINT = "hint"
+    """A way to shorten the report. It is printed even if other notices have no room."""
     UNCHECKED = "unchecked"
     """A gap that `Coverage` does not count. Printed in every human-readable format."""
     ASSUMPTION = "assumption"
@@ -314,6 +316,8 @@ class UncheckedGroup:
     """The code of the rule that reports each item, if any."""
     is_routine: bool = False
     """Whether nothing is wrong with the items, which only need a download or a permission."""
+    setting: Mapping[str, object] = dataclasses.field(default_factory=dict, hash=False)
+    """What the remedy asks to add to the configuration, if it is too long to quote there."""
 
 
 @dataclass(frozen=True, slots=True)

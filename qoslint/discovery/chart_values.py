@@ -13,7 +13,6 @@ they are only a base. Without values-prod.yaml, they may be what production runs
 
 from __future__ import annotations
 
-import json
 import posixpath
 import re
 from collections import defaultdict
@@ -48,7 +47,7 @@ class StandaloneCharts:
         recorder: Recorder,
     ) -> None:
         """Store the installable charts, given as the content of Chart.yaml by directory."""
-        self._matcher = ChartMatcher(charts, checkout, recorder)
+        self.matcher = ChartMatcher(charts, checkout, recorder)
         self._recorder = recorder
         self._checkout = checkout
         self._options = options
@@ -95,12 +94,12 @@ class StandaloneCharts:
             for result in alternatives:
                 yield result if _has_invalid_values(result) else downgrade_failures(result)
 
-    def suggest_pairings(self) -> dict[str, str]:
+    def suggest_pairings(self) -> dict[str, Fields]:
         """Return a `charts` setting for each values file that more than one chart may read."""
-        pairings: dict[str, str] = {}
+        pairings: dict[str, Fields] = {}
         for chart, files in self._files.items():
             if unpaired := [file.path for file in files if not file.is_certain]:
-                pairings |= dict.fromkeys(unpaired, self._format_setting(chart))
+                pairings |= dict.fromkeys(unpaired, self._build_setting(chart))
         return pairings
 
     def iter_paired_values(self) -> Iterator[str]:
@@ -128,9 +127,9 @@ class StandaloneCharts:
             taken.update(paths, chart_files)
 
         for path in unused_files:
-            if path in taken or by_chart.keys().isdisjoint(self._matcher.list_candidates(path)):
+            if path in taken or by_chart.keys().isdisjoint(self.matcher.list_candidates(path)):
                 continue
-            file = self._matcher.match(path)
+            file = self.matcher.match(path)
             if file and file.chart in by_chart:
                 by_chart[file.chart].append(file)
         return by_chart
@@ -184,8 +183,8 @@ class StandaloneCharts:
         name = f"{chart.name} ({files[-1].removeprefix(f'{chart.directory}/')})"
         return chart._replace(name=name, spec=spec, variant=variant)
 
-    def _format_setting(self, chart: str) -> str:
-        """Write a chart's entry. It replaces detection, so it lists the certain files too."""
+    def _build_setting(self, chart: str) -> Fields:
+        """Build a chart's entry. It replaces detection, so it lists the certain files too."""
         environments: dict[str, list[str]] = defaultdict(list)
         for file in self._files[chart]:
             environments[file.variant].append(f"/{file.path}")
@@ -198,7 +197,7 @@ class StandaloneCharts:
                 name: {"values": [*shared, *paths]} for name, paths in environments.items()
             },
         }
-        return f"charts: {json.dumps([entry])}"
+        return {"charts": [entry]}
 
 
 def _is_usable(result: RenderResult) -> bool:

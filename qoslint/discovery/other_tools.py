@@ -44,8 +44,8 @@ _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 _POLICY_KIND = re.compile(r"""kind["']?: *["']?(?:LimitRange|ResourceQuota)""")
 _POLICY_NAME = re.compile("limit_?range|resource_?quota", re.IGNORECASE)
 _MAX_WILDCARD_PATHS = 100
-_MAX_PRINTED_RELEASES = 5
-_REMOTE_CHART = "url: REPOSITORY/CHART, version: VERSION"
+_MAX_PRINTED_RELEASES = 20
+_REMOTE_CHART = {"url": "REPOSITORY/CHART", "version": "VERSION"}
 
 
 class ToolFile(NamedTuple):
@@ -61,6 +61,8 @@ class ToolFile(NamedTuple):
     """The directories of the kustomizations that it deploys, but that are only checked as bases."""
     has_policy: bool = False
     """Whether it defines a LimitRange or quota, which may apply to any pod of the project."""
+    setting: Fields = MappingProxyType({})
+    """The configuration that the remedy refers to."""
 
 
 class _Tool(NamedTuple):
@@ -217,10 +219,12 @@ def _examine_file(
     has_overrides = bool(releases and tool.search_release("overrides", text))
     has_other_values = has_overrides or not all(_find_renders(item, checked) for item in releases)
     bases = _find_kustomize_bases(tool, file, text, checked)
+    setting: Fields = {}
     if has_workloads or bases:
         remedy = _format_remedy(tool.remedy, file, project)
     elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
-        remedy = _format_charts_remedy(file, releases, checked)
+        setting = _build_charts_setting(file, releases, checked)
+        remedy = f"Fill in the `charts` that `qoslint check -v` prints{_format_last_step(file)}"
     else:
         return None
     named = list(_iter_named_charts(file, text, checked.targets))
@@ -228,7 +232,7 @@ def _examine_file(
     guessed = standalone if has_workloads or has_other_values else frozenset()
     routes = frozenset(target.route for target in named)
     has_policy = has_workloads and _POLICY_NAME.search(text) is not None
-    return ToolFile(tool.name, remedy, routes, guessed, bases, has_policy)
+    return ToolFile(tool.name, remedy, routes, guessed, bases, has_policy, setting)
 
 
 def _iter_releases(tool: _Tool, file: str, text: str) -> Iterator[_Release]:
@@ -304,39 +308,41 @@ def _iter_named_charts(
             yield chart
 
 
-def _format_charts_remedy(file: str, releases: Sequence[_Release], checked: CheckedInput) -> str:
+def _build_charts_setting(file: str, releases: Sequence[_Release], checked: CheckedInput) -> Fields:
     """Offer an entry for each release, because excluding the file hides them all."""
-    entries, copies = [], Counter[str | None]()
+    entries: list[object] = []
+    copies = Counter[str | None]()
     for release in releases[:_MAX_PRINTED_RELEASES]:
         directory = _find_chart_directory(file, release, checked)
-        chart = _REMOTE_CHART if directory is None else f"path: {directory or '.'}"
+        chart = _REMOTE_CHART if directory is None else {"path": directory or "."}
         copies[directory] += 1
         name = "ENV" if directory is None or copies[directory] == 1 else f"ENV{copies[directory]}"
-        settings = _format_environment(release, checked)
-        entries.append(f"{{{chart}, environments: {{{name}: {{{settings}}}}}}}")
-    if len(releases) > len(entries):
-        entries.append("...")
-    subject = "its values" if len(releases) == 1 else f"the values of its {len(releases)} releases"
-    setting = f"charts: [{', '.join(entries)}]"
-    return f"Copy {subject} into `{setting}`{_format_last_step(file)}"
+        entries.append({**chart, "environments": {name: _build_environment(release, checked)}})
+    if omitted := len(releases) - len(entries):
+        entries.append(f"{omitted} MORE")
+    return {"charts": entries}
 
 
-def _format_environment(release: _Release, checked: CheckedInput) -> str:
+def _build_environment(release: _Release, checked: CheckedInput) -> Fields:
     """Put an invalid placeholder for each expression, so that it cannot be overlooked."""
     values = [f"/{path}" for path in release.values if path in checked.manifests]
     if len(values) < len(release.values):
         values.append("FILE")
-    settings = f"values: [{', '.join(values)}], set: {{}}"
-    if release.namespace is None:
-        return settings
-    return f"namespace: {release.namespace or 'NAMESPACE'}, {settings}"
+    namespace = {} if release.namespace is None else {"namespace": release.namespace or "NAMESPACE"}
+    return {**namespace, "values": values, "set": {}}
 
 
 def _find_chart_directory(file: str, release: _Release, checked: CheckedInput) -> str | None:
     if release.chart in checked.renders:
         return release.chart
-    named = _iter_named_charts(file, release.text, checked.targets)
-    return next((target.directory for target in named), None)
+    # Any word, such as a namespace, can be the name of a chart that the release does not install.
+    pattern = posixpath.basename(release.chart or "*")
+    for target in _iter_named_charts(file, release.text, checked.targets):
+        assert isinstance(target.spec, ChartSpec)
+        has_values = not set(release.values).isdisjoint(_list_values_files(target.spec))
+        if has_values or fnmatchcase(posixpath.basename(target.directory), pattern):
+            return target.directory
+    return None
 
 
 def _format_remedy(remedy: Fields, file: str, project: str) -> str:

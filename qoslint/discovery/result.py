@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind, ObjectId
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
@@ -88,7 +89,7 @@ class RenderBatch(NamedTuple):
     data_references: frozenset[tuple[str, str]] = frozenset()
     paired_values: frozenset[str] = frozenset()
     """The values files of standalone charts, including those of charts that never render."""
-    pairings: Mapping[str, str] = MappingProxyType({})
+    pairings: Mapping[str, Fields] = MappingProxyType({})
     """See `Discovery.pairings`."""
 
 
@@ -121,8 +122,10 @@ class Discovery(NamedTuple):
     """The files that failed targets would have read."""
     has_targets: bool = False
     """Whether the project has any target, selected or not."""
-    pairings: Mapping[str, str] = MappingProxyType({})
+    pairings: Mapping[str, Fields] = MappingProxyType({})
     """For each values file whose chart is unclear, the setting that pairs it with the likeliest."""
+    enclosing_charts: Mapping[str, str] = MappingProxyType({})
+    """For each file that no target reads, the chart around it, if that reads its settings."""
 
     def add_notices(self, notices: Iterable[Notice]) -> Discovery:
         """Return the result with further assumptions."""

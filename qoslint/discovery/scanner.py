@@ -226,7 +226,11 @@ class Scanner:
             charts=charts & walked,
             kustomizations=kustomizations & walked,
         )
+        unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
         return discovery._replace(
+            enclosing_charts=self._work_list.find_enclosing_charts(unread)
+            if self._work_list
+            else {},
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,

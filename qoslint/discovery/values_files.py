@@ -15,15 +15,17 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.graph import is_sample
-from qoslint.discovery.layout import CHART_TESTS
+from qoslint.discovery.layout import CHART_TESTS, find_enclosing_chart
 from qoslint.discovery.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.render.helm.charts import parse_dependencies
+from qoslint.render.parsing import has_setting
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import iter_parents
@@ -96,6 +98,25 @@ class ChartMatcher:
             return ()
         return [home] if home in self._charts else self._charts_under[home]
 
+    def find_enclosing_charts(self, paths: Iterable[str]) -> dict[str, str]:
+        """Return the chart around each file, if it reads a key that holds the file's settings."""
+        found = {}
+        for path in paths:
+            chart = find_enclosing_chart(path, self._charts)
+            if chart is None:
+                continue
+            key = "reads settings", chart, path, self._charts_key
+            if self._recorder.get_row(key, partial(self._reads_settings, chart, path)):
+                found[path] = chart
+        return found
+
+    def _reads_settings(self, chart: str, path: str) -> bool:
+        _, *parts = _KEY_LINE.split(self._checkout.read_text(path) or "")
+        blocks = zip(parts[::2], parts[1::2], strict=True)
+        keys = {key for key, block in blocks if has_setting(f"{key}:{block}")}
+        # Without such a block, as in flow style, any key counts.
+        return bool((keys or self._read_keys(path)) & self._list_known_keys(chart) - {"global"})
+
     def _find_home(self, path: str) -> str | None:
         """Return the nearest parent directory that is a chart or contains one."""
         for directory in iter_parents(path):
@@ -136,7 +157,11 @@ class ChartMatcher:
             fitting = [best]
         if not (fitting and is_conventional) and not self._has_pod_settings(path):
             return None
-        return ValuesFile(path, variant, best, len(fitting) == 1 and is_conventional)
+        is_certain = len(fitting) == 1 and is_conventional
+        # Most charts know `ingress` or `image`, so such keys are no reason to suggest one.
+        if not is_certain and self._has_pod_settings(path) and not self._reads_settings(best, path):
+            return None
+        return ValuesFile(path, variant, best, is_certain)
 
     def _is_top_level_sizing(self, path: str, relative: str) -> bool:
         is_candidate = "/" not in relative and _SUFFIX.search(relative) is not None

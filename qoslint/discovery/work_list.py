@@ -385,6 +385,10 @@ class WorkList:
         parts = self._iter_parts(batch.results, outlines, statuses)
         return batch._replace(statuses=statuses, parts=tuple(parts))
 
+    def find_enclosing_charts(self, files: Iterable[str]) -> dict[str, str]:
+        """Return the chart around each file, if it could read the file's settings as values."""
+        return self._standalone.matcher.find_enclosing_charts(files)
+
     def list_template_data(self, chart: str) -> Sequence[str]:
         """Return the files that the templates of the chart in a directory may read."""
 

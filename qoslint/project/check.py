@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from typing import NamedTuple
@@ -38,6 +38,7 @@ from qoslint.engine.suppression.filtering import (
 from qoslint.project.guessed_values import lower_guessed_rejections
 from qoslint.project.selection_types import Selection, get_route
 from qoslint.project.state import ProjectState
+from qoslint.project.undeployed_values import suggest_exclusion
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.locations import locate_refs
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
@@ -68,7 +69,9 @@ class RuleRun(NamedTuple):
 
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
-    return build_report(run_rules(state, state.request.rules), state)
+    result = build_report(run_rules(state, state.request.rules), state)
+    hints = suggest_exclusion(result.report.findings, state.discovery.plan.targets)
+    return replace(result, report=replace(result.report, notices=(*hints, *result.report.notices)))
 
 
 def run_rules(

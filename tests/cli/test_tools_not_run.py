@@ -6,6 +6,7 @@ import shlex
 
 import pytest
 
+from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
 from qoslint.discovery.other_tools import CheckedInput, find_tool_files
@@ -169,7 +170,7 @@ def test_only_named_targets_are_guessed(find, text, variants):
 )
 def test_namespace_is_a_gap_if_the_project_has_a_policy(find, file, text, namespace):
     gap = find({file: text, **LIMIT_RANGE})[file]
-    assert f"namespace: {namespace}," in gap.remedy
+    assert gap.setting["charts"][0]["environments"]["ENV"]["namespace"] == namespace
     assert not gap.guessed
 
 
@@ -177,11 +178,16 @@ def test_namespace_is_a_gap_if_the_project_has_a_policy(find, file, text, namesp
     ("text", "mark"),
     [
         (TERRAFORM % 'values = [file("../a.yaml"), local.more]', "values: [/a.yaml, FILE]"),
-        (TERRAFORM % SET * 6, "}}}, ...]`"),
+        (TERRAFORM % SET * 22, "2 MORE"),
+        (HELM_RELEASE % ("db", 'namespace = "charts/web"'), "url: REPOSITORY/CHART"),
     ],
 )
 def test_remedy_marks_what_it_cannot_fill_in(find, text, mark):
-    assert mark in find({"infra/main.tf": text, "a.yaml": ""})["infra/main.tf"].remedy
+    gap = find({"infra/main.tf": text, "a.yaml": ""})["infra/main.tf"]
+    lines = list(iter_block_lines(gap.setting))
+    assert mark in "\n".join(lines)
+    assert load_yaml("\n".join(lines)) == gap.setting
+    assert max(map(len, lines)) <= 80
 
 
 def test_skaffold_runs_in_the_directory_of_its_file(find):
@@ -268,8 +274,8 @@ def test_file_is_listed_when_only_what_it_affects_is_selected(check, repository,
 @pytest.mark.slow
 def test_remedy_checks_the_real_values(check):
     _, _, [group] = check(VALID | TOOL)
-    setting, option = re.findall("`(.*?)`", group["remedy"])
-    config = setting.replace("set: {}", "set: {app.memory: 2Gi}")
+    option = re.findall("`(.*?)`", group["remedy"])[-1]
+    config = group["setting"].replace("set: {}", "set: {app.memory: 2Gi}")
     assert check({".qoslint.yaml": config})[:2] == (1, ["error"])
     assert check({}, *shlex.split(option)) == (1, ["error"], [])
 
@@ -287,10 +293,11 @@ helm:
 
 
 @pytest.mark.slow
-def test_remedy_covers_each_release_with_its_values_and_namespace(check, repository):
+def test_remedy_covers_each_release_with_its_values_and_namespace(repository, qoslint):
     files = {"ci/skaffold.yaml": SKAFFOLD % TWO_RELEASES, "ci/large.yaml": VALUES % "2Gi"}
-    _, _, [group] = check(VALID | LIMIT_RANGE | files)
-    setting, _ = re.findall("`(.*?)`", group["remedy"])
+    repository.write(VALID | LIMIT_RANGE | files)
+    printed = qoslint("check", "-v").stdout
+    [setting] = re.findall(r"(?ms)^# The setting for ci/skaffold.yaml.*?\n\n", printed)
     report = repository.write({".qoslint.yaml": setting}).check()
     assert {"QOS201", "QOS203"} <= {item.rule for item in report.findings}
     assert report.coverage.pods == {"rejected": 2}

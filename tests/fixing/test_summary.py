@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from qoslint.cli.streams import wrap_for_stderr
 from tests.fixing.test_guards import autoscaler, env
 from tests.usage.snapshot.manifests import HISTORY, KILL, PEAK, deployment, memory, snapshot
 
@@ -31,6 +32,13 @@ def test_request_without_a_finding_is_listed(resize, text, usage, reason):
     assert not changed
     assert reason in heading
     assert lines.startswith("  Deployment shop/web")
+
+
+def test_indented_prose_wraps_on_a_terminal(monkeypatch):
+    monkeypatch.setenv("COLUMNS", "30")
+    monkeypatch.setattr("sys.stderr.isatty", lambda: True)
+    line = "  Deployment shop/web [app]: memory in prod"
+    assert wrap_for_stderr(line) == ["  Deployment shop/web [app]:", "    memory in prod"]
 
 
 def test_usage_of_two_workloads_with_one_name_is_listed(resize):

@@ -17,7 +17,6 @@ from qoslint.cluster.manifests.stray_settings import find_stray_settings
 from qoslint.core.findings import UncheckedGroup
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_and
-from qoslint.discovery.layout import find_enclosing_chart
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
@@ -67,7 +66,7 @@ _FILE_REMEDIES: Mapping[str, str] = {
         "If it has Helm values, run `qoslint check {chart} -f {file}`{hint} "
         "and list it under `charts`"
     ),
-    UnreadReason.UNPAIRED: "Pair it with its chart in .qoslint.yaml, as in `{setting}`",
+    UnreadReason.UNPAIRED: "Pair it with its chart, as `qoslint check -v` suggests",
     UnreadReason.ONLY_DATA: "If it is applied too, run `qoslint check - < {file}`",
 }
 
@@ -99,17 +98,17 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
         if files and not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
             advice = _format_file_advice(cause, files[0], discovery)
             remedy = _offer_exclusion(advice, _find_path_to_exclude(cause, files[0]))
-            yield UncheckedGroup("file", cause, files, remedy)
+            setting = discovery.pairings.get(files[0], {})
+            yield UncheckedGroup("file", cause, files, remedy, setting=setting)
 
 
 def _format_file_advice(cause: str, file: str, discovery: Discovery) -> str:
     charts = discovery.plan.layout.charts
-    chart = find_enclosing_chart(file, charts)
+    chart = discovery.enclosing_charts.get(file)
     return _FILE_REMEDIES.get(cause, "Fix it").format(
         file=shlex.quote(file),
         chart=_REMOTE_CHART if chart is None else shlex.quote(chart or "."),
         hint=" (a chart's directory works too)" if charts and chart is None else "",
-        setting=discovery.pairings.get(file),
     )
 
 
@@ -118,7 +117,8 @@ def _group_tool_files(files: set[str], discovery: Discovery) -> Iterator[Uncheck
     if gaps:
         tools = join_with_and(list(dict.fromkeys(gap.tool for gap in gaps.values())))
         cause = f"qoslint does not run {tools.replace(' and ', ' or ')}"
-        yield UncheckedGroup("file", cause, tuple(gaps), next(iter(gaps.values())).remedy)
+        first = next(iter(gaps.values()))
+        yield UncheckedGroup("file", cause, tuple(gaps), first.remedy, setting=first.setting)
 
 
 def _find_path_to_exclude(cause: str, file: str) -> str:

@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Annotated, Final, Literal, TypedDict, cast
 
+from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import escape_hidden
 from qoslint.core.findings import (
     Coverage,
@@ -103,10 +104,12 @@ class _PodJson(TypedDict):
 
 
 class _UncheckedJson(TypedDict):
-    kind: Annotated[str, Choices("target", "file", "object", "pod")]
+    kind: Annotated[str, Choices("target", "file", "object", "setting", "pod")]
     cause: str
     names: list[str]
     remedy: str
+    setting: str
+    """The YAML that the remedy asks to add to the configuration; empty if there is none."""
 
 
 class _CoverageJson(TypedDict):
@@ -279,7 +282,13 @@ def _serialize_coverage(coverage: Coverage) -> _CoverageJson:
         "unrendered": _sort_by_key(coverage.unrendered),
         "unassignedFiles": list(coverage.unassigned_files),
         "unchecked": [
-            {"kind": item.kind, "cause": item.cause, "names": [*item.names], "remedy": item.remedy}
+            {
+                "kind": item.kind,
+                "cause": item.cause,
+                "names": [*item.names],
+                "remedy": item.remedy,
+                "setting": "\n".join(iter_block_lines(item.setting)),
+            }
             for item in coverage.unchecked
         ],
         "workloads": coverage.workloads,

@@ -24,7 +24,12 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.grouping import FindingGroup, group_findings
-from qoslint.output.formats.summary import format_details, format_summary, omit_summarized_findings
+from qoslint.output.formats.summary import (
+    format_details,
+    format_settings,
+    format_summary,
+    omit_summarized_findings,
+)
 from qoslint.output.formats.text import build_excerpt
 
 _MAX_TABLE_LENGTH = 45_000
@@ -55,7 +60,8 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
     yield ""
     # Markdown is not interpreted inside <pre>.
     yield "<pre>"
-    yield from take_fitting_lines(_MAX_SUMMARY_LENGTH, map(html.escape, format_details(report)))
+    details = (*format_details(report), *format_settings(report))
+    yield from take_fitting_lines(_MAX_SUMMARY_LENGTH, map(html.escape, details))
     yield "</pre>"
     yield ""
     yield "</details>"

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import sanitize_text, take_fitting_lines
 from qoslint.core.findings import (
     Coverage,
@@ -149,7 +150,8 @@ def _get_notice_limit(report: Report) -> int:
 
 def _format_notices(report: Report, style: Style) -> Iterator[Cell]:
     if style.verbosity == 0:  # with -v, `format_details` lists them all
-        for notice in _select_notices(report, NoticeKind.INFO)[: _get_notice_limit(report)]:
+        others = _select_notices(report, NoticeKind.INFO)[: _get_notice_limit(report)]
+        for notice in (*_select_notices(report, NoticeKind.HINT), *others):
             yield join(styled("note:", "note"), f" {format_notice(notice)}")
 
 
@@ -251,6 +253,14 @@ def format_details(report: Report) -> Iterator[str]:
         if len(names := dict.fromkeys(group.names)) > _MAX_LISTED:
             yield f"Unchecked {group.kind}s ({group.cause}):"
             yield from (f"  - {sanitize_text(name)}" for name in names)
+
+
+def format_settings(report: Report) -> Iterator[str]:
+    """Yield the YAML that remedies refer to. Its lines must not be wrapped."""
+    for group in report.coverage.unchecked:
+        if group.setting:
+            yield sanitize_text(f"# The setting for {group.names[0]}, to add to .qoslint.yaml:")
+            yield from iter_block_lines(group.setting)
 
 
 def _format_counts(counts: Mapping[str, int]) -> str:

@@ -27,6 +27,7 @@ from qoslint.output.formats.grouping import FindingGroup, describe_other_objects
 from qoslint.output.formats.summary import (
     SEVERITY_ROLES,
     format_details,
+    format_settings,
     format_summary,
     omit_summarized_findings,
 )
@@ -144,6 +145,8 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
         if report.pods:
             yield from (_build_pod_table(report.pods), "")
         yield from (*format_details(report), "")
+        if settings := [join(line, wrap=False) for line in format_settings(report)]:
+            yield from (*settings, "")
     yield from format_summary(report, style)
 
 

@@ -129,5 +129,22 @@ def test_directory_gets_its_own_config_and_each_cluster_its_nodes(qoslint, root)
     assert [pod["cluster"] for pod in pods] == ["prod", "prod-eu"]
 
 
+def test_clusters_without_pods_are_left_out_with_their_nodes(qoslint, root):
+    namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"
+    files = {
+        "namespaces/development.yaml": namespace,
+        "namespaces/production.yaml": namespace,
+        "nodes/development-pool.yaml": "{name: small, capacity: {memory: 8Gi}}",
+        "envs/prod/api.yaml": APP,
+        "envs/qa/kustomization.yaml": "resources: [https://example.com/deploy.yaml]",
+    }
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+    text = qoslint("init").stdout
+    assert {cluster["name"] for cluster in load_yaml(text)["clusters"]} == {"default", "prod", "qa"}
+    assert "development" not in text
+
+
 def test_file_argument_is_an_error(qoslint, root):
     assert qoslint("init", "api.yaml").stderr == "qoslint: 'api.yaml' is not a directory\n"

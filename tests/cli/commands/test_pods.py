@@ -88,13 +88,14 @@ def test_reason_and_score(qoslint, repository, resources, spec, reason, score):
     assert (pod["reason"], pod["maxOomScoreAdj"]) == (reason, score)
 
 
-@pytest.mark.parametrize(("width", "last"), [(70, "MEMORY"), (120, "FILE"), (300, "REASON")])
-def test_wide_table_fits_the_terminal(qoslint, width, last):
+@pytest.mark.parametrize(("width", "has_file"), [(70, False), (300, True)])
+def test_wide_table_fits_the_terminal(qoslint, width, has_file):
     document = json.loads(qoslint("pods", "-ojson").stdout)
     text = render_pods(document, Style(width=width, is_terminal=True), wide=True)
     assert max(map(len, text.splitlines())) <= width
-    assert text.splitlines()[0].endswith(last)
-    assert ("No room for" in text) == (last != "REASON")
+    assert text.splitlines()[0].endswith("REASON")
+    assert ("FILE" in text.splitlines()[0]) == has_file
+    assert ("No room for" in text) != has_file
 
 
 def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository):
@@ -106,7 +107,10 @@ def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository)
     assert max(map(len, lines)) <= 80
     names = [line.split()[1] for line in lines if "…" in line]
     assert [name.rpartition("-")[2] for name in names] == ["grafana", "operator"]
-    assert {"Cluster prod", "Cluster test", "No room for REASON: pipe to `less -S`."} <= set(lines)
+    assert {"Cluster prod", "Cluster test"} <= set(lines)
+    assert lines[0].split() == ["NAMESPACE", "WORKLOAD", "QOS", "REASON"]
+    assert all(line.endswith("requests = limits") for line in lines if "stack" in line)
+    assert lines[-1].startswith("No room for")
 
 
 @pytest.mark.parametrize("command", ["pods b", "explain lab/web b"])

@@ -119,10 +119,50 @@ def test_ambiguous_values_come_with_the_setting_that_pairs_them(repository):
     repository.write(chart() | chart("deploy/api") | {"deploy/values-prod.yaml": LIMIT % "2Gi"})
     assert list_pods(repository) == {"default web 1Gi", "default api 1Gi"}
     [group] = repository.check().coverage.unchecked
-    [setting] = re.findall("`(charts: .*?)`", group.remedy)
-    repository.write({".qoslint.yaml": setting})
+    repository.write({".qoslint.yaml": json.dumps(group.setting)})
     assert list_pods(repository) == {"default web 1Gi", "prod api 2Gi"}
     assert not repository.check().coverage.unchecked
+
+
+@pytest.mark.parametrize("file", ["monitoring/values.yaml", "deploy/web/other/agent.yaml"])
+@pytest.mark.parametrize(("key", "is_read"), [("worker", True), ("grafana", False)])
+def test_remedy_names_a_chart_only_if_it_reads_the_settings(repository, file, key, is_read):
+    values = f"ingress: {{}}\n{key}:\n  {LIMIT % '2Gi'}"
+    repository.write({**chart(values="ingress: {}\nworker: {}"), file: values})
+    [group] = repository.check().coverage.unchecked
+    assert (bool(group.setting) or "check deploy/web -f" in group.remedy) == is_read
+
+
+def write_unsized_variants(repository, directory, names):
+    pod = POD.replace(".Chart.Name", ".Values.name")
+    files = {**chart(values="name: web"), "deploy/web/templates/pod.yaml": pod % "web"}
+    for name in names:
+        files[f"{directory}/{name}.yaml"] = f"name: {name}\nresources: {{limits: null}}"
+    return repository.write(files)
+
+
+def test_values_that_cause_most_warnings_come_with_their_exclusion(repository, qoslint):
+    write_unsized_variants(repository, "tests/values", ["tls", "ha", "ldap"])
+    [option] = re.findall("3 of 3 warnings .* `(.*)`", qoslint("check").stdout)
+    assert option == "--exclude /tests/values/"
+    assert "No findings" in qoslint("check", *option.split()).stdout
+
+
+@pytest.mark.parametrize(
+    ("directory", "last"), [("deploy/values", "prod"), ("deploy", "values-ldap")]
+)
+def test_no_exclusion_of_production_or_a_chart_is_suggested(repository, directory, last):
+    names = ["values-a", "values-b", "values-c", last]
+    report = write_unsized_variants(repository, directory, names).check()
+    assert len(report.findings) == len(names)
+    assert "--exclude" not in join_notices(report)
+
+
+def test_helm_tests_are_not_ranked(repository, qoslint):
+    hook = "{name: probe, annotations: {helm.sh/hook: test}}"
+    test = POD.replace("{name: {{ .Chart.Name }}}", hook) % "web"
+    repository.write({**chart(), "deploy/web/templates/test.yaml": test})
+    assert re.findall(r"(?m)^\d+=? +(\S+)", qoslint("rank").stdout) == ["default/web"]
 
 
 SCHEMA = json.dumps({"properties": {"image": {"required": ["tag"]}}})

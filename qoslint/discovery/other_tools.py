@@ -43,6 +43,7 @@ _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
 _POLICY_KIND = re.compile(r"""kind["']?: *["']?(?:LimitRange|ResourceQuota)""")
 _POLICY_NAME = re.compile("limit_?range|resource_?quota", re.IGNORECASE)
+_CHARTS_ADVICE = "Copy the `charts` setting from `qoslint check -v`, fill it in"
 _MAX_WILDCARD_PATHS = 100
 _MAX_PRINTED_RELEASES = 20
 _REMOTE_CHART = {"url": "REPOSITORY/CHART", "version": "VERSION"}
@@ -224,7 +225,7 @@ def _examine_file(
         remedy = _format_remedy(tool.remedy, file, project)
     elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
         setting = _build_charts_setting(file, releases, checked)
-        remedy = f"Fill in the `charts` that `qoslint check -v` prints{_format_last_step(file)}"
+        remedy = _CHARTS_ADVICE + _format_last_step(file)
     else:
         return None
     named = list(_iter_named_charts(file, text, checked.targets))

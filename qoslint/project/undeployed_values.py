@@ -1,8 +1,8 @@
 """The hint to exclude a directory of Helm values that causes most warnings.
 
     charts/web/Chart.yaml
-    tests/values/tls.yaml        rendered as the variant tls: 4 warnings
-    tests/values/ingress.yaml    rendered as the variant ingress: 4 warnings
+    e2e/values/tls.yaml        rendered as the variant tls: 4 warnings
+    e2e/values/ingress.yaml    rendered as the variant ingress: 4 warnings
 
 Only the user knows whether such files are environments that a script deploys, or test fixtures.
 """

@@ -92,6 +92,18 @@ def test_verbose_output_lists_every_pod(report, texts):
     assert "p29" not in render_report("text", report, texts)
 
 
+def test_folded_notes_keep_their_own_locations(report, texts):
+    def report_pod(name, severity):
+        location = Location(f"{name}.yaml", Span(Position(1, 1), Position(1, 2)))
+        return Finding("QOS103", severity, f"Pod {name} is small.", location, (f"Pod {name}",))
+
+    notes = (report_pod(name, Severity.NOTE) for name in "bc")
+    lines = render_lines(
+        replace(report, findings=(report_pod("a", Severity.WARNING), *notes)), texts
+    )
+    assert {"  b.yaml:1:1  Pod b", "  c.yaml:1:1  Pod c"} <= set(lines)
+
+
 def test_source_text_is_read_once(report):
     text = "x: y\n" * 20_000
     spans = [Span(Position(n, 1), Position(n, 2)) for n in range(1, 1001)]

@@ -141,11 +141,11 @@ def write_unsized_variants(repository, directory, names):
     return repository.write(files)
 
 
-def test_values_that_cause_most_warnings_come_with_their_exclusion(repository, qoslint):
-    write_unsized_variants(repository, "tests/values", ["tls", "ha", "ldap"])
-    [option] = re.findall("3 of 3 warnings .* `(.*)`", qoslint("check").stdout)
-    assert option == "--exclude /tests/values/"
-    assert "No findings" in qoslint("check", *option.split()).stdout
+def test_values_that_cause_most_warnings_come_with_their_exclusion(repository, history):
+    write_unsized_variants(repository, "e2e/values", ["tls", "ha", "ldap"])
+    [option] = re.findall("3 of 3 warnings .* `(.*)`", history.run("check").stdout)
+    assert option == "--exclude /e2e/values/"
+    assert "No findings" in history.run("check", *option.split()).stdout
 
 
 @pytest.mark.parametrize(
@@ -158,11 +158,11 @@ def test_no_exclusion_of_production_or_a_chart_is_suggested(repository, director
     assert "--exclude" not in join_notices(report)
 
 
-def test_helm_tests_are_not_ranked(repository, qoslint):
+def test_helm_tests_are_not_ranked(repository, history):
     hook = "{name: probe, annotations: {helm.sh/hook: test}}"
     test = POD.replace("{name: {{ .Chart.Name }}}", hook) % "web"
     repository.write({**chart(), "deploy/web/templates/test.yaml": test})
-    assert re.findall(r"(?m)^\d+=? +(\S+)", qoslint("rank").stdout) == ["default/web"]
+    assert re.findall(r"(?m)^\d+=? +(\S+)", history.run("rank").stdout) == ["default/web"]
 
 
 SCHEMA = json.dumps({"properties": {"image": {"required": ["tag"]}}})

@@ -47,12 +47,16 @@ def suggest_exclusion(
 
 def _index_values_directories(targets: Sequence[TargetStatus]) -> dict[str, set[str]]:
     """Return the directories whose exclusion removes each variant, and nothing that is in use."""
-    by_target, in_use = {}, set()
+    by_target = {}
+    in_use: set[str] = set()
     for target in targets:
         files = [layer.file for layer in target.values_layers]
         is_guess = target.definition is not None and target.definition.is_standalone_chart
         if is_guess and files and not is_production(target.route.variant):
-            by_target[target.name], files = set(iter_parents(files[-1])), []
-        for file in (*target.files, *files):
+            by_target[target.name] = set(iter_parents(files[-1]))
+            needed = target.files
+        else:
+            needed = (*target.files, *files)
+        for file in needed:
             in_use.update(iter_parents(file))
     return {name: parents - in_use for name, parents in by_target.items()}

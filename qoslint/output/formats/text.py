@@ -145,8 +145,8 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
         if report.pods:
             yield from (_build_pod_table(report.pods), "")
         yield from (*format_details(report), "")
-        if settings := [join(line, wrap=False) for line in format_settings(report)]:
-            yield from (*settings, "")
+        if settings := list(format_settings(report)):
+            yield from (join(line, wrap=False) for line in (*settings, ""))
     yield from format_summary(report, style)
 
 

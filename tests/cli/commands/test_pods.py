@@ -109,7 +109,7 @@ def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository)
     assert [name.rpartition("-")[2] for name in names] == ["grafana", "operator"]
     assert {"Cluster prod", "Cluster test"} <= set(lines)
     assert lines[0].split() == ["NAMESPACE", "WORKLOAD", "QOS", "REASON"]
-    assert all("requests = limits" in line for line in lines if "deploy/kube" in line)
+    assert any(line.endswith("no requests or limits") for line in lines)
     assert lines[-1].startswith("No room for")
 
 

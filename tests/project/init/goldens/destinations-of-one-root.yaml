@@ -5,7 +5,5 @@ kubernetes: "1.36" # assumed; see `kubectl version`
 clusters:
   - name: eu # destination of Application argocd/web-eu
     complete: false
-  - name: in-cluster # Argo CD entry point argo/root.yaml
-    complete: false
   - name: us # destination of Application argocd/web-us
     complete: false

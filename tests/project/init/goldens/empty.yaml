@@ -1,7 +1,2 @@
 kubernetes: "1.36" # assumed; see `kubectl version`
 # nodes: [eks/m6i.2xlarge] # needed for OOM scores and eviction ranks
-
-# With `complete: true`, a PriorityClass that is not in Git is an error.
-clusters:
-  - name: default # no cluster is stated
-    complete: false

@@ -150,7 +150,8 @@ def _report_unused_configs(state: ProjectState) -> Iterator[Notice]:
     for file in state.discovery.skipped.get(UnreadReason.CONFIG, ()):
         directory = PathSet.from_paths([posixpath.dirname(file)])
         # It concerns the files beside it, even if it is not selected itself.
-        if file != used and directory.contains_any(_list_inputs(state)):
+        is_schema = file.endswith(".json")
+        if file != used and not is_schema and directory.contains_any(_list_inputs(state)):
             remedy = (
                 "rename it to .qoslint.yaml" if file.endswith(".yml") else "check its directory"
             )

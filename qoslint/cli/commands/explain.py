@@ -115,6 +115,7 @@ def command(
                 )
             )
         except UnknownWorkloadError as error:
+            output.print_caveats((), project.state.coverage)  # It may be in an unchecked target.
             rules = (page.name for page in load_pages(project.config.plugins.rule_packs))
             # A similar workload name takes precedence over a similar rule name.
             hint = "" if str(error).endswith("?") else format_suggestion(name, rules)

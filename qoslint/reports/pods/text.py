@@ -74,8 +74,8 @@ def _choose_hidden_columns(
         "PRIO": not any(pod["priority"] for pod in pods),
     }
     headers = {column.header for column in rows[0]}
-    optional = [header for header in _OPTIONAL_COLUMNS if header in headers]
-    optional.sort(key=lambda header: not is_empty.get(header))
+    order = dict.fromkeys((*filter(is_empty.get, is_empty), *_OPTIONAL_COLUMNS))
+    optional = [header for header in order if header in headers]
 
     longest_reason = max(len(pod["reason"]) for pod in pods)
     excess = max(longest_reason - _REASON.min_width, 0)

@@ -268,3 +268,10 @@ def test_rule_page_lists_options_with_defaults(qoslint):
     assert "memory-limits (required, equal, ratio): The policy to enforce." in text
     assert "for the ratio policy. Default: 2." in text
     assert "rules.options" not in qoslint("explain", "QOS103").stdout
+
+
+def test_unknown_workload_may_be_in_an_unchecked_target(qoslint, repository):
+    repository.write({"db/kustomization.yaml": "resources: [https://example.com/db.yaml]"})
+    result = qoslint("explain", "postgres")
+    assert result.returncode == 2
+    assert "not checked: db (remote source)" in result.stderr

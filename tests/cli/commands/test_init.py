@@ -38,7 +38,9 @@ def test_write_creates_usable_config(qoslint, root):
     assert (result.returncode, result.stdout) == (0, "")
     assert result.stderr.startswith(f"qoslint: wrote {root / '.qoslint.yaml'}\n")
     assert (root / ".qoslint.yaml").read_text("utf-8").endswith(printed)
-    assert qoslint("check", ".", "--require-complete").returncode == 0
+    checked = qoslint("check", ".", "--require-complete", "-v")
+    assert checked.returncode == 0
+    assert "is ignored" not in checked.stdout
 
 
 def test_written_schema_validates_without_other_files(qoslint, root):

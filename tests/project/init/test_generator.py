@@ -275,5 +275,5 @@ def test_every_repository_has_a_golden():
 def test_config_is_valid_when_uncommented(name):
     lines = (HERE / "goldens" / f"{name}.yaml").read_text("utf-8").splitlines()
     uncommented = load_yaml("\n".join(re.sub(r"^( *)# (?=\w+:)", r"\1", line) for line in lines))
-    assert all(cluster["name"] for cluster in uncommented["clusters"])
+    assert all(cluster["name"] for cluster in uncommented.get("clusters", ()))
     assert not [*schema.validate_json(uncommented, "config")]

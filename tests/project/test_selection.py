@@ -274,7 +274,7 @@ def test_deleting_an_input_of_an_application_is_an_error(repository, check, dele
     }
     repository.write(THIS_REPOSITORY | files | chart(pod("web"))).commit()
     (repository.root / deleted).unlink()
-    assert "warning QOS901" in check().stdout
+    assert "error QOS901" in check().stdout
     result = check("--since=HEAD")
     assert "error QOS010 Application argocd/web still needs chart" in result.stdout
     assert "Not checked: Application argocd/web" in result.stdout

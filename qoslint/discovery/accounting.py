@@ -184,6 +184,7 @@ def _is_manifest(text: str, kind_filter: KindFilter) -> bool:
     for document in parse_file_text("data", text, kind_filter).documents:
         fields = as_mapping(document.data)
         if "apiVersion" in fields and ("spec" in fields or "items" in fields):
+            # `Service` is relevant only for Knative, whose Services have containers.
             is_relevant = get_kind(fields) in kind_filter.relevant - {"Service"}
             if is_relevant or _CONTAINERS.search(document.text) or has_setting(document.text):
                 return True

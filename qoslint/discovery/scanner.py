@@ -227,10 +227,9 @@ class Scanner:
             kustomizations=kustomizations & walked,
         )
         unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
+        enclosing = self._work_list.find_enclosing_charts(unread) if self._work_list else {}
         return discovery._replace(
-            enclosing_charts=self._work_list.find_enclosing_charts(unread)
-            if self._work_list
-            else {},
+            enclosing_charts=enclosing,
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,

@@ -149,7 +149,7 @@ def get_exclusion_reason(
 
 
 def explain_cannot_host(kubelet: Kubelet, member: NodePod) -> str | None:
-    """Return why the pod cannot run even on the profile's largest node when empty, or None."""
+    """Return why the pod cannot stay even on the profile's largest node when empty, or None."""
     if "test" in member.evaluated.workload.tags:
         return "it is a Helm test, which runs only for a moment"
     if reason := get_exclusion_reason(kubelet, member.evaluated, member.evaluation):

@@ -122,7 +122,8 @@ class ApplicationSource(NamedTuple):
 
     def build_error(self, message: str, *path: str | int, is_certain: bool) -> UnresolvedTarget:
         """Describe a mistake in the field `path`; see `GitOpsObject.build_error`."""
-        owner, is_certain = self.application.object, is_certain and self.application.is_exact
+        owner = self.application.object
+        is_certain = is_certain and self.application.is_exact
         if is_certain:  # It does not depend on the cluster that a generator assumes.
             owner = owner._replace(assumption="")
         error = owner.build_error(message, *self.path, *path, is_certain=is_certain)

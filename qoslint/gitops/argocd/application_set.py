@@ -229,13 +229,14 @@ class Expander:
         assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
         is_exact = _has_exact_parameters(obj, context)
         # The generator is there to select some cluster, but of several, any may not exist.
-        has_one_cluster = [name.startswith(PLACEHOLDER_NAME) for name in context.assumed] == [True]
-        return [
-            Application(assumed_owner, item.data, _TEMPLATE_PATH, is_exact and has_one_cluster)
-            if item.is_assumed
-            else Application(obj, item.data, _TEMPLATE_PATH, is_exact)
-            for item in output.applications
-        ]
+        assumed = list(context.assumed)
+        has_one_cluster = len(assumed) == 1 and assumed[0].startswith(PLACEHOLDER_NAME)
+        applications = []
+        for item in output.applications:
+            owner = assumed_owner if item.is_assumed else obj
+            exists = has_one_cluster or not item.is_assumed
+            applications.append(Application(owner, item.data, _TEMPLATE_PATH, is_exact and exists))
+        return applications
 
     def _generate(self, generator: Fields, context: GeneratorContext) -> GeneratorOutput:
         start = self._characters

@@ -118,13 +118,15 @@ def _run_clusters_generator(options: Fields, context: GeneratorContext) -> list[
     clusters = _select_clusters(parse_selector(options.get("selector")), context)
     # Only the Secret of a cluster has all its labels and annotations.
     lacks_secret = IN_CLUSTER in clusters or bool(context.argo.repository.argo_clusters)
-    if lacks_secret and any(
-        ".metadata" in text or "metadata." in text for text in iter_scalars(context.spec)
-    ):
+    if lacks_secret and any(map(_reads_metadata, iter_scalars(context.spec))):
         context.guessed.add("clusters")
     parameter_sets = [_build_cluster_parameters(cluster, context) for cluster in clusters]
     parameter_sets = _add_values(parameter_sets, options, context)
     return [{"clusters": parameter_sets}] if is_true(options, "flatList") else parameter_sets
+
+
+def _reads_metadata(template: str) -> bool:
+    return ".metadata" in template or "metadata." in template
 
 
 def _select_clusters(selector: LabelSelector, context: GeneratorContext) -> list[ArgoCluster]:

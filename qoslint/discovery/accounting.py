@@ -54,6 +54,7 @@ _UNCLAIMED_REASONS = (
 )
 """The reasons for which a file is neither checked nor reported."""
 _EXAMPLE_NAME = re.compile(r"(?<![^._-])(?:example|sample)s?(?![^._-])")
+_PATCH_OPERATION = re.compile(r"""[-\[][ {"]*+(?:op|path)"?:""")
 _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
 
 
@@ -88,8 +89,10 @@ class FileAccounts:
     def _name_reason(self, file: str) -> UnreadReason:
         if file in self.layout.kustomization_files:
             return UnreadReason.KUSTOMIZATION
-        is_patch = file in self.layout.references.patches
-        return UnreadReason.PATCH if is_patch else UnreadReason.NO_TARGET
+        if file in self.layout.references.patches:
+            return UnreadReason.PATCH
+        is_patch = self.tree.search_texts("JSON patch", [file], _is_json_patch)
+        return UnreadReason.JSON_PATCH if is_patch else UnreadReason.NO_TARGET
 
     def _split_inputs(self) -> tuple[set[str], set[str]]:
         """Return the inputs that count as checked, and those whose objects are only data."""
@@ -177,6 +180,12 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
         return tree.read(file).decode(errors="replace")
     except UnreadableFileError:
         return ""
+
+
+def _is_json_patch(text: str) -> bool:
+    """Return whether a text starts like a list of operations, which Helm values cannot be."""
+    lines = (line for line in text.splitlines() if line.strip("- ") and not line.startswith("#"))
+    return _PATCH_OPERATION.match(next(lines, "")) is not None
 
 
 def _is_manifest(text: str, kind_filter: KindFilter) -> bool:

@@ -25,7 +25,7 @@ from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_varian
 from qoslint.discovery.variants import DEFAULT_VARIANT, is_production
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
-from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.recorder import Recorder
 from qoslint.targets.checkout import Checkout
@@ -53,6 +53,17 @@ class StandaloneCharts:
         self._options = options
         self._files: Mapping[str, Sequence[ValuesFile]] = {}
         """The values files of the last `render` call, by chart."""
+        self._blank_defaults: set[str] = set()
+        """The Chart.yaml of each chart whose defaults leave a blank in a path to deploy."""
+
+    def add_unresolved(self, targets: Iterable[UnresolvedTarget]) -> None:
+        """Note the charts of Applications whose defaults name paths such as `envs//web`.
+
+        They stay noted, because the next round no longer has the Applications of those defaults.
+        """
+        for target in targets:
+            if target.has_blank_path and not target.variant:
+                self._blank_defaults.add(target.route.file)
 
     def render(
         self,
@@ -85,8 +96,10 @@ class StandaloneCharts:
         self, default: RenderResult, alternatives: Sequence[RenderResult]
     ) -> Iterator[RenderResult]:
         """Yield the renders of one root that are worth checking or reporting."""
+        clusters = self._options.path_clusters
         working = [result for result in alternatives if not result.errors]
-        if not working or not _is_base(default, alternatives, self._options.path_clusters):
+        is_blank = default.target.file in self._blank_defaults
+        if not (working and (is_blank or _is_base(default, alternatives, clusters))):
             yield default
         # If every render fails, the failure with the defaults stands for all.
         if working or not default.errors:

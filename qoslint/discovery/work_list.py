@@ -516,6 +516,7 @@ class WorkList:
             if root.is_configured or root.file in sole_origins or not is_covered:
                 standalone.append(root)
 
+        self._standalone.add_unresolved(unresolved)
         used_files = covered_files.union(_iter_values_files(resolutions))
         unused_values = _iter_possible_values(self._plain, used_files)
         return [*self._standalone.render(standalone, unused_values, self._render_roots)]

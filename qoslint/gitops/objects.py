@@ -7,7 +7,7 @@ from typing import Generic, NamedTuple, NoReturn, Protocol, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.findings import FieldPart, Notice
-from qoslint.core.span import FieldPath, FileLine
+from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import TemplateError
@@ -225,7 +225,7 @@ class GitOpsObject(NamedTuple):
     ) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
         error = self.build_error(message, *path, is_certain=is_certain)
-        return error._replace(missing_paths=(missing,))
+        return error.with_missing_path(missing, str(get_at_path(self.data, path)))
 
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""

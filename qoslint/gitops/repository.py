@@ -25,7 +25,7 @@ from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ArgoCluster, DocumentOrigin
-from qoslint.render.target import UnresolvedTarget
+from qoslint.render.target import UnresolvedTarget, has_blank_word
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import iter_parents, join_under_root
@@ -232,8 +232,12 @@ register_types(ReferencedPath)
 
 
 def redact_paths(paths: Iterable[ReferencedPath]) -> list[ReferencedPath]:
-    """Return the distinct paths without credentials, so that they can be stored."""
-    return [ReferencedPath(redact_url(url), path) for url, path in dict.fromkeys(paths)]
+    """Return the distinct paths without credentials, so that they can be stored.
+
+    A path such as `envs//web` is left out: its absence says nothing about which repository it is.
+    """
+    meant = (item for item in dict.fromkeys(paths) if not has_blank_word(item.path))
+    return [ReferencedPath(redact_url(url), path) for url, path in meant]
 
 
 class SourceRoots(NamedTuple):

@@ -40,6 +40,8 @@ class UnreadReason(StrEnum):
     CHART = "Helm chart metadata"
     VALUES = "Helm values"
     NO_TARGET = "pod settings that no target reads"
+    FRAGMENT = "document with pod settings but no kind"
+    JSON_PATCH = "JSON patch that nothing applies"
     UNPAIRED = "values whose chart is unclear"
     ONLY_DATA = "manifest that is read only as data or values"
     KUSTOMIZATION = "kustomization that is not built"
@@ -202,8 +204,14 @@ def parse_source(
     if invalid and (parsed or unparsed or _MANIFEST_HINT.search(text)):
         return ParsedFile(parsed, invalid, unparsed, invalid[0].reason or UnreadReason.INVALID)
     if parsed or unparsed:
-        return ParsedFile(parsed, unparsed=unparsed)
+        reason = UnreadReason.FRAGMENT if any(map(_is_fragment, items)) else None
+        return ParsedFile(parsed, unparsed=unparsed, reason=reason)
     return ParsedFile(reason=UnreadReason.NO_KIND)
+
+
+def _is_fragment(item: AnyDocument) -> bool:
+    """Return whether a document has settings but is no object, as after a stray `---`."""
+    return isinstance(item, Document) and not _is_object(item.data) and has_setting(item.text)
 
 
 def _is_hidden_by_encryption(document: Document, kinds: Container[str]) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from enum import StrEnum
@@ -27,6 +28,13 @@ from qoslint.source.document import (
 
 if TYPE_CHECKING:
     from qoslint.render.helm.sourcemap.probes import RenderedRelease
+
+_BLANK_WORD = re.compile(r"(?<!:)//|-(?:[./]|$)|/-|(?:^|[./])\.ya?ml$")
+
+
+def has_blank_word(path: str) -> bool:
+    """Return whether a path looks completed with an empty value: `envs//web`, `values-.yaml`."""
+    return _BLANK_WORD.search(path) is not None
 
 
 class DirectorySpec(NamedTuple):
@@ -210,6 +218,8 @@ class UnresolvedTarget(NamedTuple):
     """RENDER_FAILED if the deployer is certain to fail too; otherwise what qoslint lacks."""
     missing_paths: tuple[str, ...] = ()
     """The values files or chart directory that it needs, and that the repository lacks."""
+    has_blank_path: bool = False
+    """Whether an empty value seems to stand in a missing path, as in `values-.yaml`."""
     found_paths: tuple[str, ...] = ()
     """The other values files that it needs."""
     is_pinned: bool = False
@@ -235,6 +245,10 @@ class UnresolvedTarget(NamedTuple):
     def is_certain(self) -> bool:
         """Whether the deployer would fail too."""
         return self.failure_kind is UnreadReason.RENDER_FAILED
+
+    def with_missing_path(self, missing: str, written: str) -> UnresolvedTarget:
+        """Record a path that the repository lacks, and that the object has as `written`."""
+        return self._replace(missing_paths=(missing,), has_blank_path=has_blank_word(written))
 
 
 class RenderedText(NamedTuple):
@@ -318,5 +332,8 @@ class RenderResult(NamedTuple):
 
     @property
     def notices(self) -> tuple[Notice, ...]:
-        """The assumptions that the render made."""
-        return tuple(replace(item, kind=NoticeKind.ASSUMPTION) for item in self.output.assumptions)
+        """The assumptions that the render made, and the gaps that it left."""
+        return tuple(
+            replace(item, kind=NoticeKind.ASSUMPTION) if item.kind is NoticeKind.INFO else item
+            for item in self.output.assumptions
+        )

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath, get_at_path
-from qoslint.render.kustomize.kustomization import PATCH_FIELDS
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS, strip_affixes
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
@@ -58,12 +58,6 @@ def iter_patch_fields(
             is_own = kind == identity.kind and (name in names if name else is_only_user(patch.file))
             if is_own and (field := _find_in_patch(query, patch, files)):
                 yield field
-
-
-def strip_affixes(name: str, kustomization: object) -> str:
-    """Return the name that an object has for the patches of a kustomization."""
-    prefix, suffix = get_str(kustomization, "namePrefix"), get_str(kustomization, "nameSuffix")
-    return name.removeprefix(prefix).removesuffix(suffix)
 
 
 def format_pointer(path: FieldPath) -> str:

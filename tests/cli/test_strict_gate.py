@@ -144,3 +144,31 @@ def test_directory_that_is_skipped_by_default(attempt, base, status):
         {"tests/new.yaml": NEW_BAD}, {"tests/old.yaml": GOOD.replace("extra", "old"), **base}
     )
     assert result[0] == status, result
+
+
+POLICY_TEST = "{apiVersion: cli.kyverno.io/v1alpha1, kind: Test, resources: [pod.yaml]}"
+PATCHING = """\
+configMapGenerator: [{name: data}]
+patches: [{path: pod.yaml, target: {labelSelector: app=other}}]
+"""
+
+
+@pytest.mark.parametrize(
+    ("reader", "is_deployed", "status"),
+    [
+        ({"new/kustomization.yaml": PATCHING}, False, 0),
+        ({"new/kyverno-test.yaml": POLICY_TEST}, False, 0),
+        ({"new/kyverno-test.yaml": POLICY_TEST}, True, 1),
+    ],
+    ids=["patch", "test input", "deployed test input"],
+)
+def test_new_patch_or_test_input_is_no_manifest(attempt, reader, is_deployed, status):
+    base = {"new/old.yaml": GOOD.replace("extra", "old"), "app.yaml": APPLICATION % "new"}
+    result = attempt({"new/pod.yaml": NEW_BAD, **reader}, base if is_deployed else {})
+    assert result[0] == status, result
+
+
+def test_new_patch_whose_target_does_not_exist_fails(attempt):
+    patching = PATCHING.replace("labelSelector: app=other", "kind: Job")
+    status, output = attempt({"new/pod.yaml": NEW_BAD, "new/kustomization.yaml": patching})
+    assert (status, "selects no object" in output) == (1, True), output

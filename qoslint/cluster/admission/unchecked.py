@@ -57,7 +57,9 @@ _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
 _FILE_REMEDIES: Mapping[str, str] = {
     SkipReason.TEMPLATE: "Pipe its output to `qoslint check -`",
     SkipReason.SOPS: "Run `sops -d {file} | qoslint check -`",
-    UnreadReason.UNREFERENCED: "Add it to `resources`",
+    UnreadReason.UNREFERENCED: "Add it to `resources`, or to `patches` if it is a patch",
+    UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
+    UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",
     UnreadReason.KUSTOMIZATION: "Include it in a kustomization that builds",
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",

@@ -97,7 +97,8 @@ def has_unserved_type(obj: KubeObject, *, has_pod_template: bool = False) -> boo
 
     A pod template shows that a document is meant for Kubernetes, whatever its `apiVersion` is.
     """
-    if not obj.name or obj.document.source.is_template:
+    # A placeholder elsewhere cannot repair a literal type, but a script may add a missing one.
+    if not obj.name or (obj.document.source.is_template and not obj.api_version):
         return False
     written = ApiType(obj.api_version, obj.kind)
     if not _is_unserved(written, has_pod_template=has_pod_template):

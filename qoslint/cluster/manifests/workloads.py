@@ -34,7 +34,7 @@ from qoslint.cluster.manifests.placeholders import find_pod_placeholders, has_pl
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks, is_custom_resource
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.findings import FieldPart, FieldRef
-from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.source.encoding import is_sops_encrypted
 
 UNSERVED_TYPE = "unserved type"
@@ -311,8 +311,13 @@ def _may_create_pods(obj: KubeObject, kind: WorkloadKind | None) -> bool:
     if kind is not None:
         return bool(kind.built_by) or _has_expectation(obj)
     return is_custom_resource(obj) and (
-        _has_expectation(obj) or any(find_resource_blocks(obj, None))
+        _has_expectation(obj) or any(find_resource_blocks(obj, None)) or _has_priority_class(obj)
     )
+
+
+def _has_priority_class(obj: KubeObject) -> bool:
+    fields = walk_fields(obj.data.get("spec")) if "priorityClassName" in obj.document.text else ()
+    return any(path[-1] == "priorityClassName" and as_str(value) for path, value in fields)
 
 
 def _build_unknown_workload(

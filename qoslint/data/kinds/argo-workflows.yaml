@@ -17,13 +17,14 @@ kinds:
         =(lookup('ClusterWorkflowTemplate.argoproj.io', ref.name, True) if ref.clusterScope
         else lookup('WorkflowTemplate.argoproj.io', ref.name)).spec
       workflow: =merge(referenced, own)
+      withPods: =[t for t in workflow.templates if t.container or t.script or t.containerSet or t.resource or t.data]
       base: =merge(defaults.templateDefaults, workflow.templateDefaults)
       template: =merge(base, item)
       main: =template.script if item.script else template.container
       patches: =[workflow.podSpecPatch or defaults.podSpecPatch, template.podSpecPatch]
     roles:
       - name: =item.name
-        for: =[t for t in workflow.templates if t.container or t.script or t.containerSet or t.resource or t.data]
+        for: =withPods
         metadata: =merge(defaults.podMetadata, workflow.podMetadata, template.metadata)
         spec:
           $merge:
@@ -65,3 +66,10 @@ kinds:
       - if: =ref and not referenced
         spec: {}
         partial: the referenced workflow template was not found
+      - if: =workflow.podSpecPatch and not withPods and not (ref and not referenced)
+        spec: {}
+        partial: podSpecPatch changes only the pods of templates that are defined elsewhere
+      - name: =item.name
+        for: =[t for t in workflow.templates if t.podSpecPatch and (t.dag or t.steps)]
+        spec: {}
+        partial: the podSpecPatch of a DAG or steps template reaches no pod; move it to the templates that it calls

@@ -85,6 +85,7 @@ kinds:
   - groups: [serving.kserve.io]
     kinds: [ServingRuntime, ClusterServingRuntime]
     # spec.containers are merged into a predictor; spec is not a PodSpec.
+    builtBy: KServe
     resources: ["spec.containers[].resources"]
   - groups: [serving.kserve.io]
     kinds: [LLMInferenceService, LLMInferenceServiceConfig]

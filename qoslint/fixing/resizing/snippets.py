@@ -15,6 +15,7 @@ from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.resizing.bounds import ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.verification import NO_EFFECT
+from qoslint.render.kustomize.kustomization import strip_affixes
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
@@ -27,7 +28,7 @@ from qoslint.source.paths import join_path
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 from qoslint.targets.field_sources import get_document_target
-from qoslint.targets.patches import format_pointer, strip_affixes
+from qoslint.targets.patches import format_pointer
 from qoslint.usage.guards import is_generated
 
 

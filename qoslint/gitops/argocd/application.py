@@ -138,7 +138,7 @@ class ApplicationSource(NamedTuple):
     ) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
         error = self.build_error(message, *path, is_certain=is_certain)
-        return error._replace(missing_paths=(missing,))
+        return error.with_missing_path(missing, str(get_at_path(self.data, path)))
 
     def check_revision(self, context: ArgoContext) -> Iterator[UnresolvedTarget]:
         """Yield an unresolved target if the source is this repository at another revision."""

@@ -44,6 +44,12 @@ def _get_name(item: object) -> object:
     return item.get("name") if isinstance(item, dict) else None
 
 
+def strip_affixes(name: str, kustomization: object) -> str:
+    """Return the name that an object has for the patches of a kustomization."""
+    prefix, suffix = get_str(kustomization, "namePrefix"), get_str(kustomization, "nameSuffix")
+    return name.removeprefix(prefix).removesuffix(suffix)
+
+
 DEFAULT_CHART_HOME = "charts"
 
 

@@ -293,7 +293,7 @@ def test_cluster_without_files_is_empty(repository, assemble_one):
 
 
 def test_inventory_lists_non_workloads(repository, deployment, limit_range):
-    runtime = "{apiVersion: serving.kserve.io/v1, kind: ServingRuntime, spec: {containers: []}}"
-    repository.write("a.yaml", deployment(), limit_range(), runtime)
+    default = "{apiVersion: kubeflow.org/v1alpha1, kind: PodDefault, spec: {sidecars: []}}"
+    repository.write("a.yaml", deployment(), limit_range(), default)
     inventory = Inventory(repository.discover(), build_kind_registry(load_builtin_kinds()))
-    assert [obj.kind for obj in inventory.non_workloads] == ["LimitRange", "ServingRuntime"]
+    assert [obj.kind for obj in inventory.non_workloads] == ["LimitRange", "PodDefault"]

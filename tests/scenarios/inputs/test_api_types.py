@@ -56,6 +56,13 @@ def test_unserved_type_is_rejected(repository, api_version, kind, body, line, ad
     assert finding.help.startswith(advice)
 
 
+@pytest.mark.parametrize(("file", "image"), [("web.yaml", "<url>"), ("web.yaml.j2", "{{ url }}")])
+def test_literal_type_is_rejected_despite_placeholders(repository, file, image):
+    body = TEMPLATE.replace("image: app", f'image: "{image}"')
+    [finding] = find_errors(repository, {file: write("extensions/v1beta1", "DaemonSet", body)})
+    assert finding.help.startswith("Set `apiVersion: apps/v1`")
+
+
 def test_kind_that_affects_no_pod_is_rejected_only_if_deployed(repository):
     ingress = write("extensions/v1beta1", "Ingress", NAMED)
     assert find_errors(repository, {"apps/web.yaml": ingress}) == []
@@ -126,7 +133,7 @@ def test_other_documents_are_not_rejected(repository):
         ("patch.yaml", write("extensions/v1beta1", "Deployment", NAMED)),
         ("web.yaml", write("${API}", "Deployment", TEMPLATE)),
         ("web.yaml.j2", write("{{ api }}", "Deployment", TEMPLATE)),
-        ("web.yaml.j2", write("v1", "Deployment", TEMPLATE.replace("app,", "{{ name }},"))),
+        ("web.yaml.j2", write("", "Deployment", TEMPLATE.replace("app,", "{{ name }},"))),
     ],
 )
 def test_values_patches_and_templates_are_not_rejected(repository, file, text):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.core.findings import NoticeKind
 from qoslint.render.parsing import UnreadReason, has_setting
 from tests.project import sources
 
@@ -154,3 +155,64 @@ def test_change_reports_only_its_own_unread_files(history):
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
     history.commit({"agent.yaml": SIZED.replace("1Gi", "2Gi")})
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
+
+
+RAISE = "- {op: add, path: /spec/template/spec/containers/0/resources/limits/cpu, value: 1}\n"
+
+
+def test_json_patch_is_not_taken_for_values(repository):
+    gaps = list_gaps(repository, {"web.yaml": WEB, "raise.yaml": f"# More CPU\n---\n{RAISE}"})
+    assert gaps == {"raise.yaml": UnreadReason.JSON_PATCH}
+
+
+@pytest.mark.parametrize(("rest", "is_listed"), [(SIZED, True), ("owner: shop", False)])
+def test_document_without_a_kind_is_listed_if_it_has_settings(repository, rest, is_listed):
+    gaps = list_gaps(repository, {"web.yaml": f"{WEB}\n---\n{rest}"})
+    assert gaps == ({"web.yaml": UnreadReason.FRAGMENT} if is_listed else {})
+    assert sum(repository.check().coverage.pods.values()) == 1
+
+
+@pytest.mark.parametrize(
+    ("api_version", "kind", "spec", "is_listed"),
+    [
+        ("example.com/v1", "Cache", "{pods: {priorityClassName: high}}", True),
+        ("example.com/v1", "Cache", "{pods: {priorityClassName: ''}}", False),
+        ("serving.kserve.io/v1alpha1", "ServingRuntime", "{containers: [{name: a}]}", True),
+    ],
+)
+def test_custom_resource_with_pods_is_listed(repository, api_version, kind, spec, is_listed):
+    text = f"{{apiVersion: {api_version}, kind: {kind}, metadata: {{name: a}}, spec: {spec}}}"
+    template = f"{{apiVersion: template.openshift.io/v1, kind: Template, objects: [{text}]}}"
+    expected = {f"{kind} default/a": "no operator model"} if is_listed else {}
+    assert list_gaps(repository, {"a.yaml": text}) == expected
+    assert list_gaps(repository, {"a.yaml": template}) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("target", "patch", "is_listed"),
+    [
+        ("{kind: Deployment, name: wbe}", RAISE, True),
+        ("{kind: StatefulSet}", RAISE, True),
+        ("{group: batch, name: web}", RAISE, True),
+        ("{kind: StatefulSet}", "- {op: add, path: /spec/replicas, value: 2}", False),
+        ("{group: apps, kind: Deployment, name: web}", RAISE, False),
+        ("{name: shop-web}", RAISE, False),
+        ("{kind: Deployment, name: 'w.*'}", RAISE, False),
+    ],
+)
+def test_patch_that_selects_no_object_is_listed(repository, target, patch, is_listed):
+    files = {
+        "base/web.yaml": sources.deployment("web", "256Mi").replace("requests:", "limits:"),
+        "base/kustomization.yaml": "{resources: [web.yaml], namePrefix: shop-}",
+        "prod/patch.yaml": patch,
+        "prod/kustomization.yaml": "resources: [../base]\nnameSuffix: -prod\n"
+        f"patches: [{{path: patch.yaml, target: {target}}}]",
+    }
+    repository.write(files)
+    for _ in ("cold", "warm"):
+        report = repository.check()
+        assert not report.coverage.unchecked
+        gaps = [item for item in report.notices if item.kind is NoticeKind.UNCHECKED]
+        expected = [("prod/kustomization.yaml", 3)] if is_listed else []
+        assert [(item.file, item.line) for item in gaps] == expected

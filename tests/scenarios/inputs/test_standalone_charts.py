@@ -104,6 +104,29 @@ def test_defaults_of_an_app_of_apps_are_an_environment(repository):
     assert list_pods(repository.write(chart() | files)) == {"live web 4Gi", "staging web 2Gi"}
 
 
+@pytest.mark.parametrize(("env", "has_gap"), [("''", False), ("live", True)])
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("path: deploy/web", "path: envs/{{ .Values.env }}/web"),
+        ("helm: {", "helm: {valueFiles: ['values-{{ .Values.env }}.yaml'], "),
+    ],
+)
+def test_defaults_that_leave_a_blank_in_a_path_are_a_base(repository, old, new, env, has_gap):
+    files = {
+        "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
+        "apps/templates/web.yaml": APPLICATION.replace(old, new),
+        "apps/values.yaml": f"{{cluster: live, memory: 4Gi, env: {env}}}",
+        "apps/values-staging.yaml": "{cluster: staging, memory: 2Gi, env: staging}",
+        **chart("envs/staging/web" if "path" in old else "deploy/web"),
+        "deploy/web/values-staging.yaml": "{}",
+    }
+    repository.write(files)
+    for _ in ("cold", "warm"):
+        assert bool(repository.check().coverage.unchecked) == has_gap
+    assert has_gap or list_pods(repository) == {"staging web 2Gi"}
+
+
 def test_shared_values_come_before_those_of_each_variant(repository):
     files = {"common": LIMIT % "2Gi", "prod": LIMIT % "3Gi", "dev": "resources: {}"}
     repository.write(chart() | {f"deploy/values/{name}.yaml": files[name] for name in files})

@@ -138,6 +138,16 @@ PARTIAL = {
         "referenced Task",
     ),
     "missing template": (make("Workflow", "{workflowTemplateRef: {name: w}}"), None, "not found"),
+    "patch for other templates": (
+        make("Workflow", "{podSpecPatch: 'containers: []', templates: [{name: t, dag: {a: b}}]}"),
+        None,
+        "defined elsewhere",
+    ),
+    "patch of a DAG": (
+        make("Workflow", "{templates: [{name: t, podSpecPatch: 'containers: []', dag: {a: b}}]}"),
+        None,
+        "reaches no pod",
+    ),
     "Task": (make("Task", STEPS) + TEKTON, "BestEffort", "each run"),
     "WorkflowTemplate": (make("WorkflowTemplate", TEMPLATE) + ARGO, "Burstable", "can patch"),
     "cluster template": (make("ClusterWorkflowTemplate", TEMPLATE) + ARGO, None, "namespace"),

@@ -1,0 +1,95 @@
+"""The patches with pod settings whose `target` selects no object.
+
+Kustomize fails if a patch without a `target` matches nothing, but skips one that has a `target`:
+
+    patches:
+      - path: memory.yaml
+        target: {kind: Deployment, name: wbe}      the Deployment `web` keeps its old limit
+
+A target may name an object as it is written, or as a base has renamed it (api/resmap/reswrangler.go
+Select). Only literal groups, kinds and names are compared, so a doubtful patch counts as matched.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from itertools import islice
+
+from qoslint.core.fields import as_list, get_field, get_str
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.render.kustomize.documents import DOCUMENT_SEPARATOR, scan_built_id
+from qoslint.render.kustomize.inputs import BuildInputs, TextReader, find_value_line
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole, strip_affixes
+from qoslint.render.kustomize.origins import iter_source_objects
+from qoslint.render.kustomize.references import walk_paths
+from qoslint.render.parsing import ResourceId, has_setting
+from qoslint.source.paths import join_path
+from qoslint.source.remote import is_mounted
+
+_LITERAL = re.compile(r"[\w.-]{1,253}")
+_MAX_NAMES = 100
+_SELECTOR_FIELDS = ("group", "kind", "name")
+
+
+def iter_unmatched_patches(inputs: BuildInputs, output: str, read: TextReader) -> Iterator[Notice]:
+    """Yield a notice for each such patch of a build whose text is `output`."""
+    # An object that the build lacks may be the target.
+    if not all(item.is_secret for item in inputs.omissions):
+        return
+    patches = list(_iter_targeted_settings(inputs, read))
+    if not patches:
+        return
+    objects = {scan_built_id(text) for text in output.split(DOCUMENT_SEPARATOR)}
+    patches = [(target, notice) for target, notice in patches if not _selects(target, objects)]
+    if patches:  # Rarely, so that most builds need not parse their sources again.
+        objects |= set(_iter_former_identities(inputs, objects, read))
+        yield from (notice for target, notice in patches if not _selects(target, objects))
+
+
+def _iter_targeted_settings(
+    inputs: BuildInputs, read: TextReader
+) -> Iterator[tuple[dict[str, str], Notice]]:
+    """Yield the literal fields of each target, with the notice to give if it selects nothing."""
+    for directory, document in inputs.kustomizations.items():
+        file = document.source.path
+        # A component is written for many overlays, of which only some have the object.
+        if get_str(document.data, "kind") == "Component" or is_mounted(file):
+            continue
+        for key in PATCH_FIELDS:
+            for index, entry in enumerate(as_list(get_field(document.data, key))):
+                fields = {name: get_str(entry, "target", name) for name in _SELECTOR_FIELDS}
+                target = {name: text for name, text in fields.items() if _LITERAL.fullmatch(text)}
+                if not target:
+                    continue
+                path = get_str(entry, "path")
+                text = read(join_path(directory, path)) if path else get_str(entry, "patch")
+                if text and has_setting(text):
+                    described = ", ".join(f"{name}: {value}" for name, value in target.items())
+                    message = (
+                        f"A patch with pod settings selects no object ({described}). "
+                        "Correct its `target`, or remove the patch."
+                    )
+                    line = find_value_line(document, (key, index, "target"))
+                    yield target, Notice(message, file, line, NoticeKind.UNCHECKED)
+
+
+def _iter_former_identities(
+    inputs: BuildInputs, built: Collection[ResourceId], read: TextReader
+) -> Iterator[ResourceId]:
+    """Yield the objects as they are written, and with each name that they may have on the way."""
+    for file, role in inputs.files.items():
+        if role is InputRole.BASE:
+            yield from (item.identity for item in iter_source_objects(read(file) or ""))
+    kustomizations = [document.data for document in inputs.kustomizations.values()]
+
+    def strip(name: str) -> Iterator[str]:
+        return (strip_affixes(name, kustomization) for kustomization in kustomizations)
+
+    for item in built:
+        for name in islice(walk_paths([item.name], strip), _MAX_NAMES):
+            yield item._replace(name=name)
+
+
+def _selects(target: dict[str, str], objects: Collection[ResourceId]) -> bool:
+    return any(all(getattr(item, key) == target[key] for key in target) for item in objects)

@@ -1,9 +1,9 @@
 """The program of the GitHub Action: `python -m qoslint.cli.action`.
 
 action.yml passes its inputs as variables, such as INPUT_FAIL_ON. They become the arguments of
-`qoslint check`, and that one run supplies the log, the annotations, the SARIF file, the job summary
-and the HTML report. The process succeeds even if the check fails, so that the uploads still run;
-the Action's last step fails the job with the `exit-code` output.
+`qoslint check`, which supplies the log, the annotations, the SARIF file, the job summary and the
+HTML report. The process succeeds even if the check fails, so that the uploads still run; the
+Action's last step fails the job with the `exit-code` output.
 """
 
 from __future__ import annotations
@@ -28,6 +28,9 @@ from qoslint.core.findings import Severity
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit
 from qoslint.output.formats.registry import render_report
+from qoslint.output.formats.summary import describe_unchecked
+from qoslint.project.change.gate import ChangeCheckResult
+from qoslint.project.check import CheckResult
 from qoslint.project.request import RANKING_NEEDS
 from qoslint.reports.diff.text import render_other_changes
 from qoslint.source.git_metadata import find_git_root
@@ -101,9 +104,11 @@ def run_action(job: Job) -> int:
         run = run_check(options, RANKING_NEEDS)
         if run is None:
             return 0
-        write_reports(run.result, options)
-        status = decide_exit_status(run.result.report, options)
+        shown = _omit_unrelated_gaps(run, options)
+        write_reports(shown.result, options)
+        status = max(decide_exit_status(item.result.report, options) for item in (run, shown))
         if status < 2:  # Code scanning would close the alerts of a rule that crashed.
+            job.add_summary(_format_summary(shown.result, run.change))
             _publish_results(run, options, job)
         return status
 
@@ -118,6 +123,13 @@ def run_action(job: Job) -> int:
         write_output("::error title=qoslint::qoslint could not run: see the log of this step\n")
         job.add_summary("qoslint could not run: see the job log.\n")
     return 0
+
+
+def _omit_unrelated_gaps(run: CheckRun, options: CheckOptions) -> CheckRun:
+    """Check only what a change affects, if the whole project, which the uploads need, has gaps."""
+    if run.change is None or not describe_unchecked(run.result.report):
+        return run
+    return run_check(options, replace(options.needs, note_lines=True)) or run
 
 
 @contextmanager
@@ -173,7 +185,6 @@ def _publish_results(run: CheckRun, options: CheckOptions, job: Job) -> None:
     findings = run.result.report.findings
     job.set_output("findings", len(findings))
     job.set_output("errors", sum(finding.severity is Severity.ERROR for finding in findings))
-    job.add_summary(_format_summary(run))
     if job.is_enabled("sarif"):
         job.publish_file("sarif-file", "qoslint.sarif", _format_sarif(run, options, job))
     annotations = _format_annotations(run, job, is_uploaded=job.uploads_sarif)
@@ -198,13 +209,13 @@ def _format_sarif(run: CheckRun, options: CheckOptions, job: Job) -> str:
     return render_report("sarif", report, run.result.texts.get)
 
 
-def _format_summary(run: CheckRun) -> str:
+def _format_summary(result: CheckResult, change: ChangeCheckResult | None) -> str:
     """Return the findings, followed by the changes that they do not describe."""
-    summary = render_report("markdown", run.result.report, run.result.texts.get)
-    if run.change is None:
+    summary = render_report("markdown", result.report, result.texts.get)
+    if change is None:
         return summary
-    described = run.change.select_change_findings().findings
-    return f"{summary}\n{render_other_changes(run.change.compared.build_diff(), described)}"
+    described = change.select_change_findings().findings
+    return f"{summary}\n{render_other_changes(change.compared.build_diff(), described)}"
 
 
 def _format_annotations(run: CheckRun, job: Job, *, is_uploaded: bool) -> str:

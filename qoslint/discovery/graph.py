@@ -149,7 +149,7 @@ def build_graph(
             parents[entry] = routes
         elif entry.file not in failed.abandoned:
             candidates[entry] = group
-    active = _select_active(candidates)
+    active = _select_active(_drop_unlisted_applications(candidates, parents))
 
     graph = DeploymentGraph(variants=variants)
     if any(map(_is_local_deployment, chain.from_iterable(active.values()))):
@@ -294,6 +294,54 @@ def _is_bootstrap(target: _Target) -> bool:
     if target.deployer != "Kustomization" or target.destination or target.directory is None:
         return False
     return target.name == _BOOTSTRAP or is_under_any([target.directory], target.route.file)
+
+
+def _drop_unlisted_applications(
+    entries: Entries, parents: Mapping[Route, Sequence[Route]]
+) -> Entries:
+    """Drop the Applications that the kustomization of a self-managed Argo CD leaves out.
+
+        argocd/kustomization.yaml   lists apps/argocd.yaml and apps/web.yaml
+        argocd/apps/argocd.yaml     deploys argocd/
+        argocd/apps/old.yaml        dropped: it is beside a listed Application, but is not listed
+        argocd/apps/root.yaml       kept: it declares other Applications, so it is applied by hand
+
+    `parents` has, for each file that a failed build would have deployed, the routes of such builds.
+    """
+    built: set[str] = set()
+    listed = {entry.file for entry in parents}
+    for entry, targets in entries.items():
+        for target in targets:
+            if isinstance(target, UnresolvedTarget):
+                file = target.file
+            else:
+                file = target.declared_at.file
+                if isinstance(target.spec, Overlay) and target.directory:
+                    built.add(target.directory)
+            if file != entry.file:
+                listed.add(file)
+    listed_directories = set(map(posixpath.dirname, listed))
+    failed_roots = {route.file for routes in parents.values() for route in routes}
+
+    kept = {}
+    for entry, targets in entries.items():
+        is_unlisted = (
+            posixpath.dirname(entry.file) in listed_directories
+            and _find_enclosing(entry.file, built) is not None
+        )
+        if not is_unlisted or entry.file in failed_roots or not _is_leaf(entry, targets):
+            kept[entry] = targets
+    return kept
+
+
+def _is_leaf(entry: Route, targets: Sequence[_Target]) -> bool:
+    """Return whether an entry point is one Application, which deploys no other one nor itself."""
+    if len({target.declared_by for target in targets}) > 1:
+        return False
+    return all(
+        target.deployer == "Application" and not is_under_any([target.directory or "/"], entry.file)
+        for target in targets
+    )
 
 
 def _select_active(entries: Entries) -> Entries:

@@ -656,8 +656,10 @@ def _deduplicate_targets(resolutions: Iterable[TargetResolution]) -> Iterator[Ta
         if first is resolution:
             yield resolution
         elif first._replace(declared_by=resolution.declared_by) != resolution:
-            message = "another target in the same cluster has this name"
-            yield UnresolvedTarget(resolution.name, resolution.file, resolution.line, message)
+            message = f"{first.declared_at.file} declares the same name in the same cluster"
+            file, line = resolution.declared_at
+            parent_file = "" if file == resolution.file else resolution.file
+            yield UnresolvedTarget(resolution.name, file, line, message, parent_file=parent_file)
 
 
 def _merge_cycle(

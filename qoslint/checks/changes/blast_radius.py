@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 
 from qoslint.cluster.admission.wording import capitalize_first
@@ -31,20 +32,34 @@ _PER_WORKLOAD_CAUSES = (
     CauseKind.UNKNOWN,
     CauseKind.INJECTION,
 )
-"""The causes that are no surprise if they change only one workload."""
+"""The causes that are no surprise if they change only one service."""
 
 
 def check_changes(changes: ChangeSet) -> Iterator[Problem]:
     """Report each edit to a shared object, template or node profile that affects workloads."""
     for impact in changes.impacts:
         affected = [change for change in impact.changes if change.after is not None]
-        # One workload that runs in several clusters counts once.
-        count = len({change.subject.label for change in affected})
-        if count > 1 or (count and impact.cause.kind not in _PER_WORKLOAD_CAUSES):
+        is_shared = impact.cause.kind not in _PER_WORKLOAD_CAUSES or not _is_one_service(affected)
+        if affected and is_shared:
             yield _report_cause(impact, affected, changes)
     for node in changes.nodes:
         if node.pods and node.change_type is InputChangeType.CHANGED:
             yield _report_node_change(node, changes)
+
+
+def _is_one_service(changes: list[WorkloadChange]) -> bool:
+    """Return whether the changes are to one workload, or to one chart of one Helm release.
+
+    Either counts once if it runs in several clusters. Each subchart is a service of its own.
+    """
+    labels = {change.subject.label for change in changes}
+    releases: dict[tuple[str, str, str], set[str]] = defaultdict(set)
+    for change in changes:
+        obj = change.subject.workload.object
+        chart, separator, _ = obj.origin_file.partition("/templates/")
+        if obj.is_rendered and separator:
+            releases[change.subject.cluster, obj.target.name, chart].add(change.subject.label)
+    return len(labels) == 1 or labels in releases.values()
 
 
 def _report_cause(

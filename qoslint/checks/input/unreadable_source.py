@@ -52,5 +52,7 @@ def _get_help(failure: InvalidDocument) -> str:
         return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()
     if len(files) == 1 and "/templates/" in f"/{files[0]}":
+        if failure.source.rendered and failure.source.rendered.declared_by:
+            return "Fix the template, or add the values that it needs to the release."
         return "Fix the template, or supply the values that it needs with -f, --set or `charts`."
     return ""

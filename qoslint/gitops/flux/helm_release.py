@@ -31,6 +31,7 @@ from qoslint.core.fields import (
 )
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.text import join_truncated
 from qoslint.gitops.flux import artifacts
 from qoslint.gitops.flux.ignore import find_ignore_rules
 from qoslint.gitops.flux.kustomization import translate_common_metadata
@@ -101,6 +102,10 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
             is_encrypted = data_object is not None and name in data_object.encrypted
             if is_true(reference, "optional") and not is_encrypted:
                 continue
+            if data_object and not is_encrypted and _has_final_keys(data_object, obj):
+                keys = join_truncated(data_object.entries)
+                message = f"{data_object.object.title} has no key '{name}', only {keys}"
+                obj.fail(message, "spec", "valuesFrom", number, is_certain="${" not in name + keys)
             notices.append(_build_missing_values_notice(obj, reference, name, number))
             if target_path:
                 parameter = HelmParameter(target_path, UNKNOWN_VALUE, force_string=True)
@@ -119,6 +124,13 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
         layers.append(obj.build_layer("spec", "values"))
     masked = tuple(layer._replace(text=mask_encrypted_values(layer.text)) for layer in layers)
     return ReleaseValues(masked, parameters, tuple(notices))
+
+
+def _has_final_keys(data_object: DataObject, release: GitOpsObject) -> bool:
+    """Return whether a ConfigMap is deployed together with the release, and is no placeholder."""
+    obj = data_object.object
+    is_same_render = obj.place.source_id != "" and obj.place == release.place
+    return obj.kind == "ConfigMap" and is_same_render and bool(data_object.entries)
 
 
 def _build_entry_layer(data_object: DataObject, name: str) -> ValuesLayer:

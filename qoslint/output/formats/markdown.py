@@ -46,7 +46,8 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
 
 def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[str]:
     style = replace(style, verbosity=max(style.verbosity, 0))
-    *summary, conclusion = (escape_markdown(str(line)) for line in format_summary(report, style))
+    cells = format_summary(report, style, is_published=True)
+    *summary, conclusion = (escape_markdown(str(cell)) for cell in cells)
     yield _MARKER
     yield "### qoslint"
     yield ""

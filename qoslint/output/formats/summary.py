@@ -111,20 +111,24 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
         yield _describe_empty_run(report)
 
 
-def format_summary(report: Report, style: Style) -> Iterator[Cell]:
-    """Yield the closing lines of a report, ending with the overall result."""
+def format_summary(report: Report, style: Style, *, is_published: bool = False) -> Iterator[Cell]:
+    """Yield the closing lines of a report, ending with the overall result.
+
+    The reader of a report that `is_published` cannot pass `-v`, so it lists every gap instead.
+    """
+    hint_style = replace(style, verbosity=1) if is_published else style
     if style.verbosity >= 0 and (pods := report.coverage.pods):
         counts = ", ".join(f"{pods[key]} {key}" for key in _POD_STATUSES if pods.get(key))
         total = format_count(sum(pods.values()), "pod")
         if report.coverage.test_pods:
             total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
         yield join(f"{total}: {counts} ", styled("(list: qoslint pods)", "faint"))
-    yield from _format_gaps(report, style)
+    yield from _format_gaps(report, hint_style)
     yield from _format_notices(report, style)
     for line in report.failed_checks:
         yield styled(f"A check failed: {sanitize_text(line)}", "error")
     if style.verbosity >= 0 or not _count_checked_pods(report):
-        yield _format_conclusion(report, style)
+        yield _format_conclusion(report, style, "; ".join(_format_remarks(report, hint_style)))
 
 
 def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
@@ -187,7 +191,7 @@ def _count_severities(findings: Iterable[Finding]) -> list[str]:
     return [format_count(counts[key], str(key)) for key in sorted(counts, reverse=True)]
 
 
-def _format_conclusion(report: Report, style: Style) -> Cell:
+def _format_conclusion(report: Report, style: Style, remarks: str) -> Cell:
     shown = omit_summarized_findings(report, style).findings
     if style.verbosity <= 0:
         shown = fold_chart_defaults(shown)
@@ -199,7 +203,6 @@ def _format_conclusion(report: Report, style: Style) -> Cell:
         text = "No findings in the checked input"
     elif not text:
         text, role = "No findings", "good"
-    remarks = "; ".join(_format_remarks(report, style))
     return join(styled(text, role), f" ({remarks})" if remarks else "")
 
 

@@ -11,6 +11,7 @@ from itertools import chain
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
+from qoslint.discovery.plan import TargetStatus
 from qoslint.project.change.files import ChangedFiles
 from qoslint.project.selection_types import get_route
 from qoslint.project.state import ProjectState
@@ -132,6 +133,7 @@ def promote_new_failures(
     broken = set(_iter_new_failures(base, head, files))
     leftovers = _select_leftovers(broken, base, head)
     broken -= leftovers
+    broken.update(_iter_broken_roots(base, head))
     invalid = []
     for item in head.discovery.invalid:
         if item in leftovers:
@@ -174,11 +176,28 @@ def _iter_new_failures(
                 yield item
 
 
+def _iter_broken_roots(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield the missing paths of roots that look unused only because they now deploy nothing."""
+    before, after = base.discovery.plan, head.discovery.plan
+    for item in head.discovery.invalid:
+        route = get_route(item)
+        if item.missing_paths and after.graph.is_ignored(route) and before.graph.routes.get(route):
+            readers = {
+                target.route.file for target in before.targets if route.file in target.inputs
+            }
+            if readers <= {route.file}:  # Otherwise a kustomization listed it, and no longer does.
+                yield item
+
+
 def _select_leftovers(
     failures: Collection[InvalidDocument], base: ProjectState, head: ProjectState
 ) -> set[InvalidDocument]:
     """Return the failures in applications that GitOps leaves out, and the change partly deletes."""
     before, after = base.discovery.plan, head.discovery.plan
+    if any(
+        _has_unknown_path(item) and after.graph.is_deployed(item.route) for item in after.targets
+    ):
+        return set()  # Such a target may deploy what seems to be left out.
     ignored = {
         item for item in failures if item.is_optional and after.graph.is_ignored(get_route(item))
     }
@@ -192,6 +211,12 @@ def _select_leftovers(
         for item in ignored
         if item.source.rendered and not remains.isdisjoint(item.source.rendered.inputs)
     }
+
+
+def _has_unknown_path(target: TargetStatus) -> bool:
+    if target.definition or target.is_remote or target.layers:
+        return False
+    return target.directory is None or "${" in target.directory
 
 
 def _identify_target(failure: InvalidDocument) -> tuple[str, Route]:

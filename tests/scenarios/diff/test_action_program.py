@@ -141,3 +141,13 @@ def test_summary_does_not_call_an_unrendered_chart_unchanged(create_job, history
     summary = run(create_job(since="HEAD~1", fetch="false")).summary
     assert "### 1 changed source not compared; 1 checked workload unchanged" in summary
     assert "Not compared: HelmRelease shop/web" in summary
+
+
+def test_summary_lists_only_the_gaps_of_the_change(create_job, history, capfd):
+    history.commit({"web/release.yaml": REMOTE_RELEASE, "api/api.yaml": POD % "api"})
+    history.commit({"api/api.yaml": (POD % "api").replace("1Gi", "2Gi")})
+    result = run(create_job(since="HEAD~1", fetch="false"))
+    assert "shop/api" in result.summary
+    assert "shop/web" not in result.summary + capfd.readouterr().out
+    assert "-v" not in result.summary
+    assert "shop/web" in Path(result.outputs["sarif-file"]).read_text("utf-8")

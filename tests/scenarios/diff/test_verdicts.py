@@ -578,3 +578,92 @@ class TestDiff:
         assert "No QoS" not in output
         history.commit({"README.md": "Hello"})
         assert history.diff("HEAD~1").startswith("No QoS, admission, resource or eviction changes")
+
+
+class TestSelfManagedArgoCd:
+    LIST = "resources: [apps/argocd.yaml, apps/web.yaml%s]\n"
+    BASE: ClassVar = {
+        "argocd/kustomization.yaml": LIST % "",
+        "argocd/apps/argocd.yaml": deploy("argocd", "argocd").replace(
+            "name: prod,", "name: in-cluster,"
+        ),
+        "argocd/apps/web.yaml": deploy("web", "web"),
+        "argocd/apps/old.yaml": deploy("old", "old"),
+        "argocd/apps/root.yaml": deploy("root", "children", "in-cluster"),
+        "argocd/manual/tool.yaml": deploy("tool", "tool"),
+        "children/db.yaml": deploy("db", "db"),
+        **{f"{name}/pod.yaml": rename(POD, name) for name in ("web", "old", "tool", "db")},
+    }
+
+    @pytest.mark.parametrize("extra", ["", ", absent.yaml"], ids=["renders", "fails"])
+    @pytest.mark.parametrize(("name", "status"), [("old", 0), ("tool", 1), ("db", 1)])
+    def test_only_an_unlisted_application_may_lose_its_path(self, judge, extra, name, status):
+        base = {**self.BASE, "argocd/kustomization.yaml": self.LIST % extra}
+        assert judge(base, {f"{name}/pod.yaml": None}).status == status
+
+    def test_listed_application_keeps_its_path(self, judge):
+        assert judge(self.BASE, {"web/pod.yaml": None}).errors == ["QOS010"]
+
+    def test_root_with_a_mistyped_path_fails(self, judge):
+        change = {"argocd/apps/root.yaml": deploy("root", "chidlren", "in-cluster")}
+        assert judge(self.BASE, change).errors == ["QOS901"]
+
+
+@pytest.mark.parametrize(
+    ("file", "is_shared"),
+    [("web/templates/worker.yaml", False), ("web/charts/db/templates/pod.yaml", True)],
+    ids=["worker", "subchart"],
+)
+def test_values_of_one_service_are_not_shared(judge, file, is_shared):
+    pod = POD.replace("memory: 1Gi", "memory: {{ .Values.global.size }}")
+    base = {
+        **CHART,
+        "web/charts/db/Chart.yaml": "{apiVersion: v2, name: db, version: 1.0.0}",
+        "web/templates/pod.yaml": pod,
+        file: rename(pod, "other"),
+        "web/values.yaml": "global: {size: 1Gi}\n",
+    }
+    verdict = judge(base, {"web/values.yaml": "global: {size: 2Gi}\n"})
+    assert ("QOS003" in verdict.warnings) is is_shared
+
+
+@pytest.mark.parametrize(
+    ("key", "options", "errors"),
+    [("values.yaml", "", []), ("prod.yaml", "", ["QOS901"]), ("prod.yaml", ", optional: true", [])],
+)
+def test_new_release_needs_the_key_of_its_config_map(judge, key, options, errors):
+    base = {**CHART, "clusters/prod/sync.yaml": FLUX_SYNC, "apps/db.yaml": rename(POD, "db")}
+    release = LOCAL_RELEASE.partition("      valuesFiles")[0].replace("flux-system", "fleet")
+    release = release.replace("name: fleet", "name: fleet, namespace: flux-system")
+    change = {
+        "apps/web.yaml": f"{release}  valuesFrom: [{{kind: ConfigMap, name: web{options}}}]\n",
+        "apps/map.yaml": VALUES_MAP.replace("values.yaml", key),
+    }
+    assert judge(base, change).errors == errors
+
+
+@pytest.mark.parametrize("other", [POD, "kind: ["], ids=["parent renders", "parent fails"])
+def test_undeployed_remains_do_not_excuse_a_deployed_user_of_the_file(judge, other):
+    sync = FLUX_SYNC.partition("---")[0].replace("name: apps,", "name: web,")
+    base = {
+        "clusters/prod/sync.yaml": FLUX_SYNC,
+        "apps/kustomization.yaml": "resources: [other.yaml, web.yaml]\n",
+        "apps/other.yaml": other,
+        "apps/web.yaml": sync.replace("path: apps", "path: apps/web"),
+        "apps/web/kustomization.yaml": "resources: [../old/pod.yaml]\n",
+        "apps/old/kustomization.yaml": "resources: [pod.yaml]\n",
+        "apps/old/pod.yaml": rename(POD, "web"),
+    }
+    assert judge(base, {"apps/old/pod.yaml": None}).status == 1
+
+
+def test_remains_fail_if_a_variable_may_name_them(judge):
+    sync = FLUX_SYNC.partition("---")[0].replace("name: apps,", "name: web,")
+    base = {
+        "clusters/prod/sync.yaml": FLUX_SYNC,
+        "apps/kustomization.yaml": "resources: [web.yaml]\n",
+        "apps/web.yaml": sync.replace("path: apps", "path: 'apps/${NAME}'"),
+        "apps/web/kustomization.yaml": "resources: [pod.yaml]\n",
+        "apps/web/pod.yaml": POD,
+    }
+    assert judge(base, {"apps/web/pod.yaml": None}).errors == ["QOS901"]

@@ -136,7 +136,7 @@ def test_reports_duplicate_generated_application_name(run_check):
         }
     )
     assert "prod/a" in list_pods(report)
-    assert "same cluster has this name" in report.findings[-1].message
+    assert "set.yaml declares the same name" in report.findings[-1].message
     assert report.coverage.gaps == {"target not rendered": 1}
 
 

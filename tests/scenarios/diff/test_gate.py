@@ -346,7 +346,9 @@ def test_deleted_values_file_of_a_local_chart_fails_after_an_unavailable_one(his
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
     history.commit({**CHART, **INCOMPLETE_RELEASES[deployer], "web/size.yaml": "replicas: 1"})
     history.commit({"web/size.yaml": "replicas: 2"})
-    assert not list_errors(history, "--since", "HEAD~1")
+    # Only the Application is certain to fail, and the change edits one of its inputs.
+    errors = [item["rule"] for item in list_errors(history, "--since", "HEAD~1")]
+    assert errors == (["QOS901"] if deployer == "argocd" else [])
     history.commit({}, "web/size.yaml")
     (error,) = list_errors(history, "--since", "HEAD~1")
     assert "still needs web/size.yaml" in error["message"]

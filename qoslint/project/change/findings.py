@@ -66,9 +66,14 @@ class RepairedInput:
     def __init__(self, compared: ComparedRevisions) -> None:
         """Find the failures that only the base has."""
         self._compared = compared
-        remaining = set(map(_name_failure, _iter_broken(compared.head)))
+        remaining = list(_iter_broken(compared.head))
+        names = set(map(_name_failure, remaining))
+        # A target that is no longer deployed fails in the same way under another name.
+        causes = {(item.message, item.span) for item in remaining}
         failures = [
-            item for item in _iter_broken(compared.base) if _name_failure(item) not in remaining
+            item
+            for item in _iter_broken(compared.base)
+            if _name_failure(item) not in names and (item.message, item.span) not in causes
         ]
         self.names = tuple(dict.fromkeys(map(_name_failure, failures)))
         self._error_files = set(chain.from_iterable(map(_iter_error_files, failures)))

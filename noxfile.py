@@ -133,14 +133,14 @@ def package(session: nox.Session) -> None:
 
 @nox.session
 def newest(session: nox.Session) -> None:
-    """Run the fast tests and build the site with the newest Python and dependencies."""
+    """Run the fast tests with the newest Python and dependencies, and build the site."""
     python = _install_conda(session, "python", NEWEST_PYTHON) / "python"
     _test_source_archive(session, python, resolution="highest")
 
 
 @nox.session
 def lowest(session: nox.Session) -> None:
-    """Run the fast tests and build the site with the oldest supported Python and dependencies."""
+    """Run the fast tests with the oldest Python and dependencies, and build the site."""
     python = _install_conda(session, "oldest-python", OLDEST_PYTHON) / "python"
     _test_source_archive(session, python, resolution="lowest-direct")
 
@@ -154,12 +154,20 @@ def _test_source_archive(session: nox.Session, python: Path, resolution: str) ->
         shutil.unpack_archive(archive, root, filter="data")
         session.run("uv", "venv", "--quiet", f"--python={python}", venv)
         with session.chdir(root / archive.name.removesuffix(".tar.gz")):
-            session.run(
-                *("uv", "pip", "install", "--quiet", f"--python={venv}", "--compile-bytecode"),
-                *(f"--resolution={resolution}", "--group=test", "--group=docs"),
+            install = (
+                "uv",
+                "pip",
+                "install",
+                "--quiet",
+                f"--python={venv}",
                 "--editable=.[embedded]",
             )
+            session.run(
+                *install, "--compile-bytecode", f"--resolution={resolution}", "--group=test"
+            )
             session.run(venv / "bin/python", "-m", "pytest", "-q", *session.posargs)
+            # The generated reference pages have the help texts of the newest Click.
+            session.run(*install, "--upgrade", "--group=docs")
             session.run(venv / "bin/python", "-m", "mkdocs", "build", "--strict")
 
 

@@ -288,18 +288,11 @@ def _open_store(
     return shared.plans[key]
 
 
-def _list_entries(
-    tree: RecordingTree, paths: Sequence[str], options: RenderOptions
-) -> list[_Entry]:
-    entries, patterns = list(tree.walk(paths)), (*DEFAULT_EXCLUDE, *options.exclude)
-    files = [item.path for item in entries]
-    excluded = tree.recorder.get_row(
-        ("excluded", patterns, paths, files),
-        lambda: frozenset(filter(build_exclude_filter(patterns, paths), files)),
-    )
+def _list_entries(tree: WorkTree, paths: Sequence[str], options: RenderOptions) -> list[_Entry]:
+    is_excluded = build_exclude_filter((*DEFAULT_EXCLUDE, *options.exclude), paths)
     return [
-        SkippedFile(item.path, SkipReason.EXCLUDED) if item.path in excluded else item
-        for item in entries
+        SkippedFile(item.path, SkipReason.EXCLUDED) if is_excluded(item.path) else item
+        for item in tree.walk(paths)
     ]
 
 

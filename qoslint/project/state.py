@@ -109,7 +109,9 @@ class ProjectState:
     @cached_property
     def coverage(self) -> Coverage:
         """The coverage of the selection."""
-        return compute_coverage(self.selected, self.inventory, self.clusters)
+        return compute_coverage(
+            self.selected, self.inventory, self.clusters, self.config.ignored_fields
+        )
 
     @cached_property
     def notices(self) -> tuple[Notice, ...]:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.fields import get_field
+from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field
 from qoslint.render.secrets import is_encrypted_value, mask_encrypted_data
 from qoslint.source.document import (
     AnyDocument,
@@ -114,6 +114,21 @@ def has_setting(text: str) -> bool:
     return False
 
 
+DATA_SETTINGS_FIELD = "qoslint.dev/data-settings"
+"""Holds the result of `find_data_settings` in a ConfigMap whose data the render cache removed."""
+_WORKLOAD_FIELDS = re.compile(r"""\b(apiVersion|containers)["']?:""")
+
+
+def find_data_settings(config_map: Fields) -> dict[str, bool]:
+    """Return the keys of a ConfigMap that have a setting, and whether each holds a workload."""
+    stored = as_mapping(config_map.get(DATA_SETTINGS_FIELD))
+    found = {key: bool(is_workload) for key, is_workload in stored.items()}
+    for key, text in as_string_map(config_map.get("data")).items():
+        if has_setting(text):
+            found[key] = set(_WORKLOAD_FIELDS.findall(text)) == {"apiVersion", "containers"}
+    return found
+
+
 class KindFilter(NamedTuple):
     """The kinds of object that qoslint reads."""
 
@@ -128,6 +143,10 @@ class KindFilter(NamedTuple):
         """Return whether a document is of a known kind, or may contain pods or other objects."""
         is_known = kind in self.known or kind.endswith("List")
         return is_known or _POD_FIELDS.search(text) is not None or has_setting(text)
+
+    def is_operator_config(self, kind: str, name: str) -> bool:
+        """Return whether an operator model may read the data of an object."""
+        return kind == "ConfigMap" and any(keyword in name for keyword in self.keywords)
 
 
 class ParsedFile(NamedTuple):

@@ -22,7 +22,14 @@ from qoslint.gitops.objects import DATA_KINDS
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.capabilities import list_builtin_apis, strip_crd_schemas
 from qoslint.render.kustomize.inputs import TextReader
-from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, get_kind
+from qoslint.render.parsing import (
+    DATA_SETTINGS_FIELD,
+    KindFilter,
+    ParsedFile,
+    UnreadReason,
+    find_data_settings,
+    get_kind,
+)
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.secrets import iter_scalars, iter_secret_fragments
 from qoslint.render.target import (
@@ -343,15 +350,20 @@ def _strip_data(value: object, heap_keys: Set[str]) -> object:
 
 
 def _reduce_object(obj: Fields, heap_keys: Set[str]) -> Fields:
-    """Keep an object's identity and, of a ConfigMap, the heap settings."""
+    """Keep an object's identity and, of a ConfigMap, the heap settings and the keys with others."""
 
     def select(fields: object) -> dict[str, str]:
         return {key: item for key, item in as_string_map(fields).items() if key in _IDENTITY_FIELDS}
 
-    identity = {**select(obj), "metadata": select(obj.get("metadata"))}
-    settings = read_heap_settings(obj) if heap_keys and get_kind(obj) == "ConfigMap" else {}
-    kept = {key: value for key, value in settings.items() if key in heap_keys}
-    return {**identity, HEAP_SETTINGS_FIELD: kept} if kept else identity
+    reduced: dict[str, object] = {**select(obj), "metadata": select(obj.get("metadata"))}
+    if get_kind(obj) != "ConfigMap":
+        return reduced
+    settings = read_heap_settings(obj) if heap_keys else {}
+    if kept := {key: value for key, value in settings.items() if key in heap_keys}:
+        reduced[HEAP_SETTINGS_FIELD] = kept
+    if keys := find_data_settings(obj):
+        reduced[DATA_SETTINGS_FIELD] = keys
+    return reduced
 
 
 def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:

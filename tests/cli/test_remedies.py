@@ -104,6 +104,14 @@ def test_printed_option(read_remedy, qoslint, cause):
 CONFIGURABLE = {
     "revision": {"app.yaml": APPLICATION},
     "no operator model": {"a.yaml": CUSTOM % ("example.com/v1", "Cache")},
+    "reaches no known pod": {
+        "a.yaml": "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: a}\n"
+        "spec: {resources: &size {limits: {cpu: 1}}, exporter: {resources: *size}}"
+    },
+    "unknown program": {
+        "a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
+        "data: {pod.yaml: 'priorityClassName: high'}"
+    },
 }
 
 

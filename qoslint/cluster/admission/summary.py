@@ -7,12 +7,13 @@ two clusters is one object, one workload and two pods. One that no cluster evalu
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.admission.unchecked import (
+    group_data_settings,
     group_run_templates,
     group_unassigned_files,
     group_unknown_pods,
@@ -32,9 +33,15 @@ UNKNOWN = "unknown"
 
 
 def compute_coverage(
-    discovery: Discovery, inventory: Inventory, clusters: Sequence[EvaluatedCluster]
+    discovery: Discovery,
+    inventory: Inventory,
+    clusters: Sequence[EvaluatedCluster],
+    ignored_fields: Container[str],
 ) -> Coverage:
-    """Count the files, objects and pod templates of a run by status."""
+    """Count the files, objects and pod templates of a run by status.
+
+    The settings in `ignored_fields`, such as `ConfigMap.data.values`, are no gaps.
+    """
     checked = frozenset(discovery.documents)  # A path can select a part of a build.
     other_kinds = Counter(passed.kind for passed in discovery.unparsed)
     other_kinds.update(obj.kind for obj in inventory.non_workloads if obj.document in checked)
@@ -43,6 +50,7 @@ def compute_coverage(
     ]
     workloads = [evaluated for cluster in clusters for evaluated in cluster.workloads]
     unassigned = _find_unassigned_files(workload_items, clusters)
+    config_maps = (obj for obj in inventory.iter_opaque_config_maps() if obj.document in checked)
     pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
     return Coverage(
         files=len(discovery.files),
@@ -64,7 +72,8 @@ def compute_coverage(
             *group_unread_inputs(discovery),
             *group_unassigned_files(unassigned),
             *group_unmodeled_objects(workloads),
-            *group_unknown_settings(item.cluster for item in clusters),
+            *group_unknown_settings((item.cluster for item in clusters), ignored_fields),
+            *group_data_settings(config_maps, discovery.plan.data_references, ignored_fields),
             *_group_uncertain_pods(workloads),
         ),
     )

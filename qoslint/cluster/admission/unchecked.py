@@ -5,10 +5,12 @@ Each remedy is written for the first item of its group, and can be followed as p
 
 from __future__ import annotations
 
+import json
 import posixpath
+import re
 import shlex
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
@@ -20,11 +22,12 @@ from qoslint.core.text import join_with_and
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
-from qoslint.render.parsing import UnreadReason, format_revision_advice
+from qoslint.render.parsing import UnreadReason, find_data_settings, format_revision_advice
 from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.paths import PathSet
-from qoslint.source.worktree import SkipReason
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason
 
+_HASH_SUFFIX = re.compile(r"-[a-z0-9]{10}$")
 _SHOW_CAUSE = "Run `qoslint check -v --select QOS901` to see why."
 _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
@@ -181,7 +184,9 @@ def group_unmodeled_objects(workloads: Sequence[EvaluatedWorkload]) -> Iterator[
         yield _group_objects("no operator model", unmodeled, remedy)
 
 
-def group_unknown_settings(clusters: Iterable[Cluster]) -> Iterator[UncheckedGroup]:
+def group_unknown_settings(
+    clusters: Iterable[Cluster], ignored_fields: Container[str]
+) -> Iterator[UncheckedGroup]:
     """Yield the settings of custom resources that no model reads, and that have no other place."""
     found: dict[str, tuple[KubeObject, FieldPath]] = {}
     for cluster in clusters:
@@ -190,17 +195,64 @@ def group_unknown_settings(clusters: Iterable[Cluster]) -> Iterator[UncheckedGro
             workloads[workload.object].append(workload)
         for obj in cluster.objects:
             for stray in find_stray_settings(obj, cluster.kinds.get(obj), workloads[obj]):
-                if not stray.destinations:
-                    label = f"{obj.kind} {cluster.qualified_name(obj)}"
-                    name = truncate_label(f"{format_field_path(stray.path)} of {label}")
+                if not stray.destinations and _name_field(obj, stray.path) not in ignored_fields:
+                    name = _name_setting(obj, stray.path, cluster.qualified_name(obj))
                     found.setdefault(name, (obj, stray.path))
     if found:
         obj, path = next(iter(found.values()))
-        field = ".".join([obj.kind.lower(), *(step for step in path if isinstance(step, str))])
+        field = _name_field(obj, path).replace(obj.kind, obj.kind.lower(), 1)
         command = shlex.join(("kubectl", "explain", field, f"--api-version={obj.api_version}"))
-        advice = f"Move it unless `{command}` knows the field"
-        remedy = f"{advice}." if obj.is_rendered else _offer_exclusion(advice, obj.file)
+        remedy = f"Move it unless `{command}` knows the field. If so, {_offer_ignoring(obj, path)}"
         yield UncheckedGroup("setting", "reaches no known pod", tuple(found), remedy)
+
+
+def group_data_settings(
+    config_maps: Iterable[KubeObject],
+    data_references: Container[tuple[str, str]],
+    ignored_fields: Container[str],
+) -> Iterator[UncheckedGroup]:
+    """Yield the settings in the data of ConfigMaps, from which a program may build pods.
+
+    `data_references` has the kind and name of each object that Flux reads.
+    """
+    unknown: dict[str, tuple[KubeObject, FieldPath]] = {}
+    renamed: dict[str, tuple[KubeObject, FieldPath]] = {}
+    for obj in config_maps:
+        if (obj.kind, obj.name) in data_references:
+            continue
+        is_generated = posixpath.basename(obj.origin_file) in KUSTOMIZATION_FILE_NAMES
+        is_renamed = is_generated and (obj.kind, _HASH_SUFFIX.sub("", obj.name)) in data_references
+        for key, is_workload in find_data_settings(obj.data).items():
+            path = "data", key
+            # `discovery.accounting` decides about a manifest that a generator has copied.
+            if (is_generated and is_workload) or _name_field(obj, path) in ignored_fields:
+                continue
+            name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
+            found = renamed if is_renamed else unknown
+            found.setdefault(_name_setting(obj, path, name), (obj, path))
+    if renamed:
+        obj, _ = next(iter(renamed.values()))
+        remedy = (
+            f"Give its generator in {obj.origin_file} `options: {{disableNameSuffixHash: true}}`."
+        )
+        yield UncheckedGroup("setting", "Flux expects no hash suffix", tuple(renamed), remedy)
+    if unknown:
+        advice = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
+        remedy = f"{advice}, and {_offer_ignoring(*next(iter(unknown.values())))}"
+        yield UncheckedGroup("setting", "read by an unknown program", tuple(unknown), remedy)
+
+
+def _name_setting(obj: KubeObject, path: FieldPath, object_name: str) -> str:
+    return truncate_label(f"{format_field_path(path)} of {obj.kind} {object_name}")
+
+
+def _name_field(obj: KubeObject, path: FieldPath) -> str:
+    """Return a field as `ignoreFields` lists it, such as `Cluster.spec.exporter.resources`."""
+    return ".".join([obj.kind, *(step for step in path if isinstance(step, str))])
+
+
+def _offer_ignoring(obj: KubeObject, path: FieldPath) -> str:
+    return f"configure `ignoreFields: {json.dumps([_name_field(obj, path)])}`."
 
 
 def _group_objects(cause: str, items: Sequence[EvaluatedWorkload], remedy: str) -> UncheckedGroup:

@@ -166,6 +166,13 @@ class Inventory:
             index.setdefault(obj.name, {}).setdefault(obj.target, []).append(obj)
         return index
 
+    def iter_opaque_config_maps(self) -> Iterator[KubeObject]:
+        """Yield the ConfigMaps that no operator model reads, except examples."""
+        for obj in self.by_kind.get(("", "ConfigMap"), ()):
+            is_modeled = any(keyword in obj.name for keyword in self._kinds.lookup_keywords)
+            if not (is_modeled or obj.is_example):
+                yield obj
+
     def build_item(self, obj: KubeObject) -> InventoryItem:
         """Return an item for an object from outside the repository, without indexing it."""
         workloads = tuple(extract_workloads(obj, self._kinds))

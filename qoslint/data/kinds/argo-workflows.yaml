@@ -25,7 +25,10 @@ kinds:
     roles:
       - name: =item.name
         for: =withPods
-        metadata: =merge(defaults.podMetadata, workflow.podMetadata, template.metadata)
+        metadata:
+          $merge:
+            - annotations: {kubectl.kubernetes.io/default-container: main}
+            - =merge(defaults.podMetadata, workflow.podMetadata, template.metadata)
         spec:
           $merge:
             - restartPolicy: Never

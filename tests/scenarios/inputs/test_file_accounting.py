@@ -140,13 +140,68 @@ def test_change_cannot_hide_a_new_manifest(history, reader):
     [
         {"root.yaml": sources.application("k8s", "k8s")},
         {"kustomization.yaml": "resources: [k8s/miner.yaml]"},
-        {"k8s/miner.yaml": "kind: Deployment\napiVersion: apps/v1\n" + SIZED},
+        {"k8s/miner.yaml": "kind: Deployment\napiVersion: apps/v1\nreplicas: 2"},
     ],
     ids=["deployed", "also applied", "only values"],
 )
 def test_data_is_no_gap(repository, files):
     base = {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": MINER}
     assert list_gaps(repository, base | files) == {}
+
+
+def config_map(text, name="agent"):
+    return sources.manifest("v1", "ConfigMap", name, "shop", data={"config": text, "port": "80"})
+
+
+@pytest.mark.parametrize(
+    ("files", "is_listed"),
+    [
+        ({"a.yaml": config_map(SIZED)}, True),
+        ({"a.yaml": config_map(MINER)}, True),
+        ({"a.yaml": config_map("limits: {connections: 5}")}, False),
+        ({"a.yaml": config_map(SIZED, "config-defaults")}, False),
+        ({"examples/a.yaml": config_map(SIZED)}, False),
+    ],
+    ids=["setting", "workload", "no setting", "read by a model", "example"],
+)
+def test_setting_in_config_map_is_listed(repository, files, is_listed):
+    expected = {"data.config of ConfigMap shop/agent": "read by an unknown program"}
+    assert list_gaps(repository, {"web.yaml": WEB, **files}) == (expected if is_listed else {})
+
+
+@pytest.mark.slow
+def test_setting_in_rendered_config_map_is_listed(repository):
+    files = {"kustomization.yaml": "resources: [a.yaml]", "a.yaml": config_map(SIZED)}
+    for _ in ("cold", "warm"):
+        assert list(list_gaps(repository, files)) == ["data.config of ConfigMap shop/agent"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "is_listed"), [("{}", True), ("{disableNameSuffixHash: true}", False)]
+)
+def test_values_are_listed_only_if_flux_misses_them(repository, options, is_listed):
+    references = [{"kind": "ConfigMap", "name": "web"}]
+    files = sources.chart("charts/web") | {
+        "app/release.yaml": sources.helm_release("web", valuesFrom=references),
+        "app/values.yaml": SIZED,
+        "app/kustomization.yaml": "resources: [release.yaml]\nnamespace: shop\n"
+        f"configMapGenerator: [{{name: web, files: [values.yaml], options: {options}}}]",
+    }
+    repository.write(files)
+    causes = [
+        group.cause for group in repository.check().coverage.unchecked if group.kind == "setting"
+    ]
+    assert causes == (["Flux expects no hash suffix"] if is_listed else [])
+
+
+@pytest.mark.slow
+def test_change_reports_only_its_own_config_map_keys(history):
+    history.commit({"web.yaml": f"{WEB}\n---\n{config_map(SIZED)}"})
+    history.commit({"web.yaml": f"{MINER}\n---\n{config_map(SIZED)}"})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
+    history.commit({"jobs.yaml": config_map(SIZED, "jobs")})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
 
 
 @pytest.mark.slow

@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.cluster.manifests.main_container import find_main_container
 from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_config_map
 
 TEKTON = make_config_map("config-defaults", "tekton-pipelines")
@@ -170,3 +171,18 @@ def test_missing_limit_rejects_the_run_but_not_the_task(repository, constraint):
     task, run = make("Task", SIZED_TASK, name="t"), make("TaskRun", "{taskRef: {name: t}}")
     pods = evaluate(repository, TEKTON, constraint, task, run)
     assert (pods["t"].admitted, pods["a"].admitted) == (None, False)
+
+
+@pytest.mark.slow
+def test_model_reads_a_rendered_config_map(repository):
+    executor = {"executor": "resources: {requests: {memory: 77Mi}}"}
+    config = make_config_map("workflow-controller-configmap", "argo", executor)
+    repository.write({"kustomization.yaml": "resources: [a.yaml]"})
+    for _ in ("cold", "warm"):
+        (pod,) = evaluate(repository, make("Workflow", TEMPLATE), config).values()
+        assert str(pod.effective.pod.containers[0].resources.requests["memory"]) == "77Mi"
+
+
+def test_main_container_of_a_workflow_is_not_the_executor(repository):
+    (pod,) = evaluate(repository, make("Workflow", TEMPLATE), ARGO).values()
+    assert pod.effective.pod.containers[find_main_container(pod.workload)].name == "main"

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cache
 from typing import NamedTuple
 
 from qoslint.core.cache import Cache, CachedJson
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, load_chart
+from qoslint.render.helm.sourcemap.data_flow import trace_reads
 from qoslint.render.helm.sourcemap.probes import RenderedRelease, search_releases
 from qoslint.render.helm.value_use import search
-from qoslint.render.helm.value_use.data_flow import TooComplexError, ValueReads, trace_reads
 from qoslint.render.helm.value_use.search import SearchResult, UnreadKey, is_under_any_key
 from qoslint.render.helm.value_use.settings import (
     ChartDefaults,
@@ -50,7 +49,6 @@ class _Estimate(NamedTuple):
 
     use: ValueUse
     candidates: Sequence[FieldPath] = ()
-    reads: ValueReads = ValueReads((), ())
 
 
 class ValueUseFinder:
@@ -123,22 +121,9 @@ class ValueUseFinder:
             tree = load_chart(self._checkout.directory, directory)
         except (RenderError, CopyLimitError):
             return [_Estimate(ValueUse())] * len(targets)
+        return [self._estimate(target, tree) for target in targets]
 
-        @cache
-        def trace(snippets: frozenset[str]) -> ValueReads | None:
-            try:
-                return trace_reads(tree, sorted(snippets))
-            except TooComplexError:
-                return None
-
-        return [self._estimate(target, tree, trace) for target in targets]
-
-    def _estimate(
-        self,
-        target: RenderTarget,
-        tree: ChartTree,
-        trace: Callable[[frozenset[str]], ValueReads | None],
-    ) -> _Estimate:
+    def _estimate(self, target: RenderTarget, tree: ChartTree) -> _Estimate:
         chart = target.spec
         assert isinstance(chart, ChartSpec)
         if chart.skip_default_values:
@@ -153,7 +138,7 @@ class ValueUseFinder:
         if not settings:
             return _Estimate(ValueUse(defaults))
         merged = coalesce_values(tree, values)
-        reads = trace(frozenset(search.iter_snippets(merged)))
+        reads = trace_reads(tree, merged)
         if reads is None:
             return _Estimate(ValueUse(defaults, failed=[*settings]))
 
@@ -174,7 +159,7 @@ class ValueUseFinder:
                 candidates.append(key)
         if len(candidates) > search.MAX_CANDIDATES:
             return _Estimate(ValueUse(defaults, inactive=inactive, failed=candidates))
-        return _Estimate(ValueUse(defaults, inactive=inactive), candidates, reads)
+        return _Estimate(ValueUse(defaults, inactive=inactive), candidates)
 
     def _confirm(self, estimates: Mapping[RenderedRelease, _Estimate]) -> list[SearchResult | None]:
         if not estimates:
@@ -183,9 +168,7 @@ class ValueUseFinder:
             self._checkout.directory,
             self._runner.context.renderers.helm,
             [*estimates],
-            lambda prober: search.confirm_unread(
-                prober, estimates[prober.release].candidates, estimates[prober.release].reads
-            ),
+            lambda prober: search.confirm_unread(prober, estimates[prober.release].candidates),
         )
 
 

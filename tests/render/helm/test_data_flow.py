@@ -3,8 +3,8 @@
 import pytest
 
 from qoslint.render.helm.charts import ChartTree
-from qoslint.render.helm.value_use import data_flow
-from qoslint.render.helm.value_use.data_flow import TooComplexError, trace_reads
+from qoslint.render.helm.sourcemap import data_flow
+from qoslint.render.helm.sourcemap.data_flow import trace_reads
 from qoslint.render.helm.value_use.suggestions import suggest_keys
 
 KEY = ("web", "resources", "limits", "memory")
@@ -46,8 +46,8 @@ def split(text):
     ],
 )
 def test_key_is_followed(template):
-    assert trace_reads(build_tree(template % "web"), ()).has_setting(KEY)
-    assert not trace_reads(build_tree(template % "api"), ()).has_setting(KEY)
+    assert trace_reads(build_tree(template % "web"), {}).has_setting(KEY)
+    assert not trace_reads(build_tree(template % "api"), {}).has_setting(KEY)
 
 
 @pytest.mark.parametrize(
@@ -64,19 +64,19 @@ def test_key_is_followed(template):
     ],
 )
 def test_key_is_not_read(template):
-    assert not trace_reads(build_tree(template), ()).has_setting(KEY)
+    assert not trace_reads(build_tree(template), {}).has_setting(KEY)
 
 
 def test_subcharts_have_their_own_scope_and_share_globals():
     template = "{{ .Values.resources }}{{ .Values.global.priorityClassName }}"
-    reads = trace_reads(build_tree("", subcharts=(build_tree(template, "web"),)), ())
+    reads = trace_reads(build_tree("", subcharts=(build_tree(template, "web"),)), {})
     assert reads.has_setting(KEY)
     assert reads.has_setting(split("global.priorityClassName"))
     assert not reads.has_setting(KEY[1:])
 
 
 def test_values_can_be_templates_but_notes_are_not_output():
-    reads = trace_reads(build_tree(""), ["{{ .Values.web.resources }}"])
+    reads = trace_reads(build_tree(""), {"extra": "{{ .Values.web.resources }}"})
     assert reads.has_setting(KEY)
     assert not reads.has_setting(split("notes.memory"))
 
@@ -85,14 +85,20 @@ def test_work_is_bounded(monkeypatch):
     monkeypatch.setattr(data_flow, "_MAX_STEPS", 1000)
     growth = "{{ $a = or $a.x $a.y }}" * 20
     for template in ("{{ $a := .Values }}" + growth, "{{ " + "(" * 5000 + " }}"):
-        with pytest.raises(TooComplexError):
-            trace_reads(build_tree(template), ())
+        assert trace_reads(build_tree(template), {}) is None
+
+
+def test_unset_keys_are_found_in_each_existing_item():
+    template = "{{ range .Values.jobs }}{{ .resources }}{{ end }}{{ .Values.db.size.cpu }}"
+    values = {"jobs": [{"resources": {}}, {"name": "b"}, "text"], "db": {"size": None}}
+    keys = trace_reads(build_tree(template), values).iter_unset_keys(values)
+    assert list(keys) == [("db", "size"), ("db", "size", "cpu"), ("jobs", 1, "resources")]
 
 
 def test_equal_nested_mappings_are_compared_quickly():
     growth = '{{ $a := dict "x" $a "y" $a }}{{ $b := dict "x" $b "y" $b }}' * 60
     template = "{{ $a := .Values.web }}{{ $b := $a }}" + growth + "{{ if or $a $b }}{{ end }}"
-    assert not trace_reads(build_tree(template), ()).has_setting(KEY)
+    assert not trace_reads(build_tree(template), {}).has_setting(KEY)
 
 
 @pytest.mark.parametrize(

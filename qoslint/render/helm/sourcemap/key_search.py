@@ -7,7 +7,7 @@ are still unresolved, and the first is usually enough:
 2. Keys that have the value of a field. With `.Values.web.cpu | default .Values.global.cpu`, a
    sentinel in the unset `web.cpu` hides the key that the value really comes from.
 3. Other unset keys that templates name.
-4. Unset keys that templates reach through `with`, `range` or a named template.
+4. Unset resource and priority keys in the items that templates `range` over.
 """
 
 from __future__ import annotations
@@ -102,11 +102,11 @@ def search_keys(prober: Prober, queries: Iterable[LocationQuery]) -> TrialTask[l
 
     if pending := [field for field in fields if field.key is None]:
         names = {str(field.query.path[-1]).lower() for field in pending if not field.is_resource}
-        keys = sentinels.iter_unset_scalar_keys(prober.prepared.tree, merged, names)
+        keys = sentinels.iter_scalar_keys(prober.unset_keys, names)
         _read_probes((yield from prober.probe(sentinels.create_sentinels(merged, keys))), pending)
 
     if pending := [field for field in fields if field.key is None and field.is_resource]:
-        _read_probes((yield from prober.probe_relative_keys()), pending)
+        _read_probes((yield from prober.probe_item_keys()), pending)
     return searches
 
 

@@ -12,15 +12,17 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
-from itertools import groupby
+from itertools import chain, groupby, islice
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
+from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, load_chart
 from qoslint.render.helm.preparation import copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.resource_settings import find_block
 from qoslint.render.helm.sourcemap import sentinels
+from qoslint.render.helm.sourcemap.data_flow import ValueReads, trace_reads
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel
 from qoslint.render.helm.sourcemap.trials import (
     TrialBudget,
@@ -35,6 +37,7 @@ from qoslint.render.records import ChartSpec, HelmRenderer, RenderedChart
 
 MAX_BISECTION_RENDERS = 15
 _MAX_LOADED_CHARTS = 50
+_MAX_UNSET_KEYS = 100_000
 
 _Result = TypeVar("_Result")
 
@@ -54,7 +57,7 @@ class RenderedRelease:
     chart: ChartSpec
     rendered: RenderedChart
     resource_probes: Sequence[Probe] | None = field(default=None, init=False)
-    relative_probes: Sequence[Probe] | None = field(default=None, init=False)
+    item_probes: Sequence[Probe] | None = field(default=None, init=False)
 
 
 class Prober:
@@ -74,21 +77,39 @@ class Prober:
         self._checkout = checkout
         self._cleanup = cleanup
 
+    @cached_property
+    def reads(self) -> ValueReads:
+        """The keys that the templates can read; none if they are too complex to follow."""
+        return trace_reads(self.prepared.tree, self.merged) or ValueReads((), ())
+
+    @cached_property
+    def unset_keys(self) -> Sequence[FieldPath]:
+        """The keys that the templates can read, but that have no value."""
+        return list(islice(self.reads.iter_unset_keys(self.merged), _MAX_UNSET_KEYS))
+
     def probe_resource_keys(self) -> TrialTask[Sequence[Probe]]:
-        """Probe the keys of `iter_resource_keys`, once per release."""
+        """Probe the resource keys that are declared or that templates name, once per release."""
         if self.release.resource_probes is None:
-            keys = sentinels.iter_resource_keys(self.prepared.tree, self.merged)
+            named = (key for key in self.unset_keys if key in self.reads.named)
+            keys = chain(
+                sentinels.iter_resource_keys(self.merged),
+                sentinels.expand_resource_keys(self.merged, named),
+            )
             replacements = sentinels.create_sentinels(self.merged, keys)
             self.release.resource_probes = yield from self.probe(replacements)
         return self.release.resource_probes
 
-    def probe_relative_keys(self) -> TrialTask[Sequence[Probe]]:
-        """Probe the keys of `iter_relative_keys`, once per release."""
-        if self.release.relative_probes is None:
-            keys = sentinels.iter_relative_keys(self.prepared.tree, self.merged)
+    def probe_item_keys(self) -> TrialTask[Sequence[Probe]]:
+        """Probe the unset resource keys of the items of a `range`, once per release.
+
+        They need their own render, because they often override a key that all items share.
+        """
+        if self.release.item_probes is None:
+            in_items = (key for key in self.unset_keys if key not in self.reads.named)
+            keys = sentinels.expand_resource_keys(self.merged, in_items)
             replacements = sentinels.create_sentinels(self.merged, keys)
-            self.release.relative_probes = yield from self.probe(replacements)
-        return self.release.relative_probes
+            self.release.item_probes = yield from self.probe(replacements)
+        return self.release.item_probes
 
     def probe(self, replacements: Sequence[ValueSentinel]) -> TrialTask[Sequence[Probe]]:
         """Render all sentinels at once. If that fails, return probes of the parts that work."""

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.k8s.api import quantity
-from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import (
     RESOURCE_SECTIONS,
     is_amount_key,
@@ -19,11 +18,6 @@ from qoslint.render.helm.resource_settings import (
     is_resources_key,
     iter_settings,
 )
-from qoslint.render.helm.sourcemap.references import (
-    iter_scopes,
-    iter_template_texts,
-    scan_templates,
-)
 from qoslint.render.helm.values import HelmValues, merge_maps
 
 MAX_SENTINELS = 5_000
@@ -31,8 +25,6 @@ _FIRST_TOKEN = 70_001
 _TOKEN = re.compile(r"7(?<![0-9]7)[0-9]{4}(?![0-9])")
 _UNITS = {"cpu": "m", "memory": "Ki", "ephemeral-storage": "Ki"}
 _NUMBER = re.compile(r"[0-9]+(?:\.[0-9]+)?")
-_STRING_MAPS = ("labels", "annotations", "selector", "env")
-"""Endings of the keys whose entries must be strings, so that a mapping in them breaks a render."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,17 +70,21 @@ def find_tokens(value: object) -> set[str]:
     return set(_TOKEN.findall(str(value)))
 
 
-def iter_resource_keys(tree: ChartTree, merged: HelmValues) -> Iterator[FieldPath]:
+def iter_resource_keys(merged: HelmValues) -> Iterator[FieldPath]:
     """Yield the settings, and the resource and priority keys that are declared but not set."""
     for key, _ in iter_settings(merged):
         if not is_preset_key(key):  # A chart rejects a preset that it does not know.
             yield key
     for key, value in walk_fields(merged):
         if _is_resources_mapping(key, value) or is_priority_key(key):
-            yield from expand_key(merged, key)
-    for key in _iter_unset_references(tree, merged, b"esources", b"riorityClass"):
+            yield from _expand_key(merged, key)
+
+
+def expand_resource_keys(merged: HelmValues, keys: Iterable[FieldPath]) -> Iterator[FieldPath]:
+    """Yield the settings that the resource and priority keys among `keys` can have."""
+    for key in keys:
         if is_resources_key(key) or is_priority_key(key):
-            yield from expand_key(merged, key)
+            yield from _expand_key(merged, key)
 
 
 def iter_equal_keys(merged: HelmValues, texts: Collection[str]) -> Iterator[FieldPath]:
@@ -101,46 +97,12 @@ def iter_equal_keys(merged: HelmValues, texts: Collection[str]) -> Iterator[Fiel
             yield key
 
 
-def iter_unset_scalar_keys(
-    tree: ChartTree, merged: HelmValues, names: Collection[str]
-) -> Iterator[FieldPath]:
-    """Yield the referenced, unset keys that are amounts or end in one of the lowercase `names`."""
-    keys = list(_iter_unset_references(tree, merged, b".Values"))
+def iter_scalar_keys(keys: Sequence[FieldPath], names: Collection[str]) -> Iterator[FieldPath]:
+    """Yield the innermost keys that are amounts or end in one of the lowercase `names`."""
     parents = {key[:end] for key in keys for end in range(len(key))}
     for key in keys:
         if key not in parents and (str(key[-1]).lower() in names or is_amount_key(key)):
             yield key
-
-
-def iter_relative_keys(tree: ChartTree, merged: HelmValues) -> Iterator[FieldPath]:
-    """Yield unset resource and priority keys under the mappings that templates pass around.
-
-    A `.resources` reference inside `with`, `range` or a named template could be relative to any
-    of them.
-    """
-    for prefix, node in iter_scopes(tree):
-        references = scan_templates(iter_template_texts(node))
-        names = {
-            str(chain[-1])
-            for chain in references.relative
-            if is_resources_key(chain) or is_priority_key(chain)
-        }
-        subcharts = {subchart.name for subchart in node.subcharts}
-        for key, value in walk_fields(get_at_path(merged, prefix)):
-            is_passed = any(key[:end] in references.absolute for end in range(len(key) + 1))
-            if is_passed and key[0] not in subcharts and _may_be_component(key, value):
-                for name in sorted(names - as_mapping(value).keys()):
-                    yield from expand_key(merged, (*prefix, *key, name))
-
-
-def _may_be_component(key: FieldPath, value: object) -> bool:
-    if not isinstance(value, dict) or _is_resources_mapping(key, value):
-        return False
-    if any(str(step).lower().endswith((*_STRING_MAPS, *RESOURCE_SECTIONS)) for step in key):
-        return False
-    # A mapping of only mappings is a collection, in which a new key would be another item.
-    is_collection = str(key[-1]).endswith("s") and all(isinstance(v, dict) for v in value.values())
-    return not is_collection
 
 
 def apply_sentinels(
@@ -170,7 +132,7 @@ def _set_override(overrides: object, merged: object, key: FieldPath, value: obje
     return {**(overrides if isinstance(overrides, dict) else {}), step: child}
 
 
-def expand_key(merged: HelmValues, key: FieldPath) -> Iterator[FieldPath]:
+def _expand_key(merged: HelmValues, key: FieldPath) -> Iterator[FieldPath]:
     """Yield a priority key itself, or the set and the common amounts of a resources mapping."""
     if is_priority_key(key):
         yield key
@@ -210,26 +172,3 @@ def _normalize_scalar(value: object) -> str:
         return str(quantity.parse_quantity(str(value)).nanos)
     except ValueError:
         return str(value)
-
-
-def _iter_unset_references(
-    tree: ChartTree, merged: HelmValues, *words: bytes
-) -> Iterator[FieldPath]:
-    """Yield the unset keys that are referenced by the templates that contain any of `words`."""
-    for prefix, node in iter_scopes(tree):
-        texts = (text for text in iter_template_texts(node) if any(word in text for word in words))
-        references = scan_templates(texts)
-        for key in sorted(references.absolute | references.tested):
-            if key and _is_unset(merged, (*prefix, *key)):
-                yield (*prefix, *key)
-
-
-def _is_unset(value: object, key: FieldPath) -> bool:
-    """Return whether `key` is missing or null, and no ancestor is a scalar or list."""
-    for step in key:
-        if value is None:
-            return True
-        if not isinstance(value, dict):
-            return False
-        value = value.get(step)
-    return value is None

@@ -13,7 +13,6 @@ import re
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import islice
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
@@ -21,7 +20,6 @@ from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.rendering import collect_templates
 from qoslint.render.helm.resource_settings import (
-    RESOURCE_SECTIONS,
     find_block,
     is_preset_key,
     is_priority_key,
@@ -30,14 +28,13 @@ from qoslint.render.helm.resource_settings import (
 )
 from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.probes import Prober
-from qoslint.render.helm.sourcemap.references import (
+from qoslint.render.helm.sourcemap.scopes import (
     find_scope,
     has_manifests,
     iter_own_charts,
     iter_scopes,
 )
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
-from qoslint.render.helm.value_use.data_flow import ValueReads
 from qoslint.render.helm.value_use.suggestions import is_meant_for, suggest_keys
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
 from qoslint.render.records import RenderedTemplate
@@ -78,13 +75,6 @@ class SearchResult(NamedTuple):
     """The keys whose sentinels could not be rendered."""
 
 
-def iter_snippets(merged: HelmValues) -> Iterator[str]:
-    """Yield the values that are templates themselves, and refer to other values."""
-    for _, value in walk_fields(merged):
-        if isinstance(value, str) and "{{" in value and (".Values" in value or "include" in value):
-            yield value
-
-
 def list_hidden_keys(tree: ChartTree, merged: HelmValues) -> list[FieldPath]:
     """Return the keys whose readers are unknown: those of missing subcharts, and imported ones."""
     keys: list[FieldPath] = []
@@ -118,13 +108,11 @@ def is_under_any_key(key: FieldPath, parents: Container[FieldPath]) -> bool:
     return any(key[:end] in parents for end in range(len(key) + 1))
 
 
-def confirm_unread(
-    prober: Prober, keys: Sequence[FieldPath], reads: ValueReads
-) -> TrialTask[SearchResult]:
+def confirm_unread(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[SearchResult]:
     """Return those of `keys` without effect: nulls that remove nothing, and unread settings."""
     nulls = [key for key in keys if get_at_path(prober.merged, key) is None]
     ignored = yield from _find_ignored_nulls(prober, nulls[:_MAX_NULLS])
-    result = yield from _find_unread(prober, [key for key in keys if key not in nulls], reads)
+    result = yield from _find_unread(prober, [key for key in keys if key not in nulls])
     return result._replace(unread=[*ignored, *result.unread])
 
 
@@ -162,9 +150,7 @@ def _find_ignored_nulls(prober: Prober, nulls: Sequence[FieldPath]) -> TrialTask
     return ignored
 
 
-def _find_unread(
-    prober: Prober, keys: Sequence[FieldPath], reads: ValueReads
-) -> TrialTask[SearchResult]:
+def _find_unread(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[SearchResult]:
     """Return those of the set `keys` that can be changed without changing the output."""
     if not keys:
         return SearchResult((), ())
@@ -180,7 +166,7 @@ def _find_unread(
         results = yield from prober.bisect(rest, baseline.matches)
     unread = [item.key for group, output in results if baseline.matches(output) for item in group]
     failed = [item.key for group, output in results if not output for item in group]
-    return SearchResult((yield from _add_suggestions(prober, unread, reads)), failed)
+    return SearchResult((yield from _add_suggestions(prober, unread)), failed)
 
 
 class _Baseline:
@@ -214,36 +200,20 @@ def _count_lines(templates: Iterable[RenderedTemplate]) -> Counter[tuple[str, st
     )
 
 
-def _add_suggestions(
-    prober: Prober, keys: Sequence[FieldPath], reads: ValueReads
-) -> TrialTask[list[UnreadKey]]:
+def _add_suggestions(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[list[UnreadKey]]:
     if not keys:
         return []
-    suggester = _Suggester(prober, keys, reads)
-    probes = yield from prober.probe_resource_keys()
+    probes = [*(yield from prober.probe_resource_keys()), *(yield from prober.probe_item_keys())]
     effective = [item.key for probe in probes for item in probe.sentinels.values()]
-    effective += _iter_read_presets(prober, reads)
-
-    # That probe lacks the unset keys that templates reach through `range` or a named template.
-    # Those that would be suggested get one of their own.
-    probed = set(sentinels.iter_resource_keys(prober.prepared.tree, prober.merged))
-    readable = islice(_iter_read_settings(reads, prober.merged), sentinels.MAX_SENTINELS)
-    others = [key for key in readable if key not in probed]
-    hopeful = suggester.describe_keys([*effective, *others])
-    suggested = {key for item in hopeful for key in (*item.suggestions, *item.alternatives)}
-    untested = (key for key in others if is_under_any_key(key, suggested))
-    if replacements := sentinels.create_sentinels(prober.merged, untested):
-        [output] = yield from prober.render([replacements])
-        tokens = sentinels.find_tokens(output)
-        effective += [item.key for item in replacements if item.token in tokens]
-    return suggester.describe_keys(effective)
+    effective += _iter_read_presets(prober)
+    return _Suggester(prober, keys).describe_keys(effective)
 
 
 class _Suggester:
     """The description of a release's unread keys, given those that have an effect."""
 
-    def __init__(self, prober: Prober, keys: Sequence[FieldPath], reads: ValueReads) -> None:
-        self._tree, self._keys, self._reads = prober.prepared.tree, keys, reads
+    def __init__(self, prober: Prober, keys: Sequence[FieldPath]) -> None:
+        self._tree, self._keys, self._reads = prober.prepared.tree, keys, prober.reads
         self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
         self._own_charts = dict(iter_own_charts(self._tree))
         self._declared = dict(_iter_declared_settings(self._tree, self._own_charts))
@@ -342,21 +312,13 @@ def _iter_declared_settings(
                 yield (*prefix, *key), value
 
 
-def _iter_read_presets(prober: Prober, reads: ValueReads) -> Iterator[FieldPath]:
+def _iter_read_presets(prober: Prober) -> Iterator[FieldPath]:
     """Yield the presets of the enabled components. No sentinel is a valid name for one."""
     disabled = set(list_disabled_keys(prober.prepared.tree, prober.merged))
     for key, _ in walk_fields(prober.merged):
-        if is_preset_key(key) and reads.has_setting(key) and not is_under_any_key(key, disabled):
+        if (
+            is_preset_key(key)
+            and prober.reads.has_setting(key)
+            and not is_under_any_key(key, disabled)
+        ):
             yield key
-
-
-def _iter_read_settings(reads: ValueReads, merged: HelmValues) -> Iterator[FieldPath]:
-    """Yield the resource and priority keys that templates read in the existing components."""
-    found = {item[-1] for item in reads.named if is_resources_key(item) or is_priority_key(item)}
-    names = sorted(found)[:_MAX_SUGGESTED_KEYS]
-    for parent, value in [((), merged), *walk_fields(merged)]:
-        if isinstance(value, dict) and not any(step in RESOURCE_SECTIONS for step in parent):
-            for name in names:
-                key = (*parent, name)
-                if not value.get(name) and reads.count_named_steps(key) == len(key):
-                    yield from sentinels.expand_key(merged, key)

@@ -12,7 +12,7 @@ branch. An expression evaluates to the set of keys that it may come from:
     {{ end }}
 
 The result is an estimate: it loses track of a mapping that a named template modifies, for example.
-A key that seems unread must therefore be confirmed by rendering.
+Renders must therefore confirm that a key is unread, or that it controls a field.
 """
 
 from __future__ import annotations
@@ -21,13 +21,14 @@ from collections import ChainMap
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import chain
 from typing import TypeAlias
 
-from qoslint.core.span import FieldPath
-from qoslint.render.helm.charts import ChartTree, walk_charts
+from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import find_block
-from qoslint.render.helm.sourcemap.references import iter_scopes
-from qoslint.render.helm.value_use.syntax import (
+from qoslint.render.helm.sourcemap.scopes import iter_scopes
+from qoslint.render.helm.sourcemap.syntax import (
     DOT,
     Action,
     Call,
@@ -37,6 +38,7 @@ from qoslint.render.helm.value_use.syntax import (
     Text,
     parse_template,
 )
+from qoslint.render.helm.values import HelmValues
 
 ANY = "*"
 """Stands for a name that is computed, and for any list index."""
@@ -78,7 +80,7 @@ _NOTHING: _Value = frozenset()
 _COMPUTED: _Value = frozenset([ANY])
 
 
-class TooComplexError(Exception):
+class _TooComplexError(Exception):
     """The templates take too many steps to follow."""
 
 
@@ -91,7 +93,10 @@ class ValueReads:
         """The keys that an expression evaluates, if only in a condition or to get to a child."""
         self._written = written
         """The keys that reach the output, with everything below them."""
-        self._parents = {key[:end] for key in named for end in range(len(key))}
+        self._children: dict[_Key, set[str]] = {}
+        for key in named:
+            for end, name in enumerate(key):
+                self._children.setdefault(key[:end], set()).add(name)
 
     def has_setting(self, key: FieldPath) -> bool:
         """Return whether a setting can affect the output, if only by the presence of its block."""
@@ -99,44 +104,71 @@ class ValueReads:
         if any(item in self._written for item in matches):
             return True
         depth = self.count_named_steps(key)
-        is_entered = any(len(item) == depth and item in self._parents for item in matches)
+        is_entered = any(len(item) == depth and item in self._children for item in matches)
         return depth == len(key) or (depth >= len(find_block(key)) and not is_entered)
 
     def count_named_steps(self, key: FieldPath) -> int:
         """Return the length of the longest prefix of `key` that a template evaluates."""
         return max((len(item) for item in self._iter_matches(key) if item in self.named), default=0)
 
+    def iter_unset_keys(self, merged: HelmValues) -> Iterator[FieldPath]:
+        """Yield the keys that templates evaluate, but that are missing or null in `merged`."""
+        return self._iter_unset(merged, (), [()])
+
+    def _iter_unset(
+        self, value: object, key: FieldPath, patterns: Sequence[_Key]
+    ) -> Iterator[FieldPath]:
+        if value is None:
+            yield key
+        names = {name for item in patterns for name in self._children.get(item, ())}
+        steps: list[str | int] = []
+        if value is None or isinstance(value, dict):
+            steps += sorted(names - {ANY})
+        if ANY in names and isinstance(value, dict | list):
+            steps += value if isinstance(value, dict) else range(len(value))
+        for step in dict.fromkeys(steps):
+            matches = [(*item, name) for item in patterns for name in (str(step), ANY)]
+            named = [item for item in matches if item[-1] in self._children.get(item[:-1], ())]
+            yield from self._iter_unset(get_at_path(value, (step,)), (*key, step), named)
+
     def _iter_matches(self, key: FieldPath) -> Iterator[_Key]:
         """Yield the patterns that may match `key` or one of its ancestors."""
         patterns: list[_Key] = [()]
         for step in key:
-            parents = [item for item in patterns if item in self._parents]
+            parents = [item for item in patterns if item in self._children]
             patterns = [(*item, name) for item in parents for name in {str(step), ANY}]
             yield from patterns
 
 
-def trace_reads(tree: ChartTree, snippets: Iterable[str]) -> ValueReads:
+def trace_reads(tree: ChartTree, merged: HelmValues) -> ValueReads | None:
     """Return the keys that a chart and its subcharts read, relative to the release's values.
 
-    `snippets` are the values that contain actions, which the chart may pass to `tpl`.
-
-    Raises:
-        TooComplexError: The analysis exceeds its limits.
+    Return None if the analysis exceeds its limits.
     """
-    snippets = list(snippets)
+    scopes = tuple(
+        (tuple(map(str, prefix)), tuple(_iter_entry_points(node)))
+        for prefix, node in iter_scopes(tree)
+    )
+    return _trace_scopes(scopes, frozenset(_iter_snippets(merged)))
+
+
+@lru_cache(maxsize=16)  # The releases of a chart share its templates.
+def _trace_scopes(
+    scopes: tuple[tuple[_Key, tuple[bytes, ...]], ...], snippets: frozenset[str]
+) -> ValueReads | None:
+    texts = {prefix: [file.decode(errors="replace") for file in files] for prefix, files in scopes}
     try:
-        tracer = _Tracer(tree)
-        for prefix, node in iter_scopes(tree):
-            context = _build_context(node, tuple(map(str, prefix)))
-            for text in (*_iter_entry_points(node), *snippets):
+        tracer = _Tracer(chain.from_iterable(texts.values()))
+        for prefix, own_texts in texts.items():
+            context = _build_context(prefix, texts)
+            for text in (*own_texts, *sorted(snippets)):
                 tracer.write(tracer.run(parse_template(text), context))
-    except RecursionError as error:
-        raise TooComplexError from error
-    scopes = {prefix for prefix, _ in iter_scopes(tree)}
-    return ValueReads(_normalize(tracer.named, scopes), _normalize(tracer.written, scopes))
+    except (RecursionError, _TooComplexError):
+        return None
+    return ValueReads(_normalize(tracer.named, texts), _normalize(tracer.written, texts))
 
 
-def _iter_entry_points(node: ChartTree) -> Iterator[str]:
+def _iter_entry_points(node: ChartTree) -> Iterator[bytes]:
     """Yield the templates that become manifests, and the other files that `tpl` may evaluate."""
     for name, content in node.files.items():
         if name.startswith("templates/"):
@@ -144,17 +176,23 @@ def _iter_entry_points(node: ChartTree) -> Iterator[str]:
         else:
             is_entry_point = b".Values" in content and not name.endswith((".md", "values.yaml"))
         if is_entry_point:
-            yield content.decode(errors="replace")
+            yield content
 
 
-def _build_context(node: ChartTree, prefix: _Key) -> _Value:
-    subcharts = frozenset(
-        _Entry(item.name, _build_context(item, (*prefix, item.name))) for item in node.subcharts
-    )
+def _iter_snippets(merged: HelmValues) -> Iterator[str]:
+    """Yield the values that are templates themselves, which the chart may pass to `tpl`."""
+    for _, value in walk_fields(merged):
+        if isinstance(value, str) and "{{" in value and (".Values" in value or "include" in value):
+            yield value
+
+
+def _build_context(prefix: _Key, scopes: Collection[_Key]) -> _Value:
+    children = (scope for scope in scopes if scope and scope[:-1] == prefix)
+    subcharts = frozenset(_Entry(child[-1], _build_context(child, scopes)) for child in children)
     return frozenset([_Entry("Values", frozenset([prefix])), _Entry("Subcharts", subcharts)])
 
 
-def _normalize(keys: Iterable[_Key], scopes: set[FieldPath]) -> set[_Key]:
+def _normalize(keys: Iterable[_Key], scopes: Collection[_Key]) -> set[_Key]:
     """Add the global values that subcharts inherit, and drop the keys that would match anything.
 
     Helpers that look up a computed key, or copy all values, say nothing about any one of them.
@@ -173,17 +211,16 @@ def _normalize(keys: Iterable[_Key], scopes: set[FieldPath]) -> set[_Key]:
 class _Tracer:
     """An interpreter of templates that records the keys that they read."""
 
-    def __init__(self, tree: ChartTree) -> None:
+    def __init__(self, texts: Iterable[str]) -> None:
         self.named: set[_Key] = set()
         self.written: set[_Key] = set()
         self._definitions: dict[str, list[Template]] = {}
         self._results: dict[tuple[str, _Value], _Value] = {}
         self._active: set[str] = set()
         self._steps = 0
-        for node in walk_charts(tree):
-            for text in _iter_entry_points(node):
-                for name, template in parse_template(text).definitions.items():
-                    self._definitions.setdefault(name, []).append(template)
+        for text in texts:
+            for name, template in parse_template(text).definitions.items():
+                self._definitions.setdefault(name, []).append(template)
 
     def run(self, template: Template, dot: _Value) -> _Value:
         """Return the output of a template, which a caller can parse again with `fromYaml`."""
@@ -205,7 +242,7 @@ class _Tracer:
     def _spend(self, steps: int) -> None:
         self._steps += steps + 1
         if self._steps > _MAX_STEPS:
-            raise TooComplexError
+            raise _TooComplexError
 
     def _run_actions(self, actions: Iterable[Action], variables: _Variables) -> _Value:
         return _NOTHING.union(*[self._run_action(action, variables) for action in actions])
@@ -273,8 +310,11 @@ class _Tracer:
                 return container | _build_entries(names, value)
             case "append" | "prepend" | "mustAppend" | "mustPrepend", [items, value]:
                 return items | _build_entries(_COMPUTED, value)
-            case "tpl", [text, _]:
-                return text | _COMPUTED
+            case "tpl", [text, dot]:
+                literals = (item for item in text if isinstance(item, str) and "{{" in item)
+                return text.union(
+                    _COMPUTED, *(self.run(parse_template(item), dot) for item in literals)
+                )
         if function in _OPAQUE_FUNCTIONS:
             return _COMPUTED
         result = _NOTHING.union(*arguments)

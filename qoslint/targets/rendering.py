@@ -157,7 +157,9 @@ def _parse_overlay_output(
     )
     assert isinstance(prepared.target.spec, Overlay)
     inputs = context.checkout.find_inputs(prepared.target.spec)
-    unmatched = iter_unmatched_patches(inputs, built.text, context.checkout.read_text)
+    unmatched = iter_unmatched_patches(
+        prepared.overlay, inputs, built.text, context.checkout.read_text
+    )
     output = RenderOutput(
         prepared.inputs,
         (RenderedText("", built.text),),

@@ -12,18 +12,26 @@ Select). Only literal groups, kinds and names are compared, so a doubtful patch 
 
 from __future__ import annotations
 
+import posixpath
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from itertools import islice
 
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.render.kustomize.documents import DOCUMENT_SEPARATOR, scan_built_id
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.render.kustomize.documents import (
+    DOCUMENT_SEPARATOR,
+    parse_valid_documents,
+    scan_built_id,
+)
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader, find_value_line
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole, strip_affixes
 from qoslint.render.kustomize.origins import iter_source_objects
 from qoslint.render.kustomize.references import walk_paths
 from qoslint.render.parsing import ResourceId, has_setting
+from qoslint.render.records import Overlay
+from qoslint.source.document import Document
 from qoslint.source.paths import join_path
 from qoslint.source.remote import is_mounted
 
@@ -32,12 +40,14 @@ _MAX_NAMES = 100
 _SELECTOR_FIELDS = ("group", "kind", "name")
 
 
-def iter_unmatched_patches(inputs: BuildInputs, output: str, read: TextReader) -> Iterator[Notice]:
+def iter_unmatched_patches(
+    overlay: Overlay, inputs: BuildInputs, output: str, read: TextReader
+) -> Iterator[Notice]:
     """Yield a notice for each such patch of a build whose text is `output`."""
     # An object that the build lacks may be the target.
     if not all(item.is_secret for item in inputs.omissions):
         return
-    patches = list(_iter_targeted_settings(inputs, read))
+    patches = list(_iter_targeted_settings(_iter_own_entries(overlay, inputs, read), read))
     if not patches:
         return
     objects = {scan_built_id(text) for text in output.split(DOCUMENT_SEPARATOR)}
@@ -47,31 +57,49 @@ def iter_unmatched_patches(inputs: BuildInputs, output: str, read: TextReader) -
         yield from (notice for target, notice in patches if not _selects(target, objects))
 
 
+def _iter_own_entries(
+    overlay: Overlay, inputs: BuildInputs, read: TextReader
+) -> Iterator[tuple[Document, FieldPath]]:
+    """Yield the patch entries that are written for this build.
+
+    A component or an ApplicationSet serves many builds, of which only some have the object. So does
+    the usual patch of a deployer without a name, such as one for every HelmRelease.
+    """
+    for document in inputs.kustomizations.values():
+        if get_str(document.data, "kind") != "Component" and not is_mounted(document.source.path):
+            for key in PATCH_FIELDS:
+                for index in range(len(as_list(get_field(document.data, key)))):
+                    yield document, (key, index)
+    origin = overlay.addition_origins.get("patches")
+    if origin is None or "template" in origin.root or is_mounted(origin.file):
+        return
+    for document in parse_valid_documents(origin.file, read(origin.file) or ""):
+        if document.number == origin.number:
+            for index, entry in enumerate(as_list(get_at_path(document.data, origin.root))):
+                if _LITERAL.fullmatch(get_str(entry, "target", "name")):
+                    yield document, (*origin.root, index)
+
+
 def _iter_targeted_settings(
-    inputs: BuildInputs, read: TextReader
+    entries: Iterable[tuple[Document, FieldPath]], read: TextReader
 ) -> Iterator[tuple[dict[str, str], Notice]]:
     """Yield the literal fields of each target, with the notice to give if it selects nothing."""
-    for directory, document in inputs.kustomizations.items():
-        file = document.source.path
-        # A component is written for many overlays, of which only some have the object.
-        if get_str(document.data, "kind") == "Component" or is_mounted(file):
+    for document, field in entries:
+        file, entry = document.source.path, get_at_path(document.data, field)
+        fields = {name: get_str(entry, "target", name) for name in _SELECTOR_FIELDS}
+        target = {name: text for name, text in fields.items() if _LITERAL.fullmatch(text)}
+        if not target:
             continue
-        for key in PATCH_FIELDS:
-            for index, entry in enumerate(as_list(get_field(document.data, key))):
-                fields = {name: get_str(entry, "target", name) for name in _SELECTOR_FIELDS}
-                target = {name: text for name, text in fields.items() if _LITERAL.fullmatch(text)}
-                if not target:
-                    continue
-                path = get_str(entry, "path")
-                text = read(join_path(directory, path)) if path else get_str(entry, "patch")
-                if text and has_setting(text):
-                    described = ", ".join(f"{name}: {value}" for name, value in target.items())
-                    message = (
-                        f"A patch with pod settings selects no object ({described}). "
-                        "Correct its `target`, or remove the patch."
-                    )
-                    line = find_value_line(document, (key, index, "target"))
-                    yield target, Notice(message, file, line, NoticeKind.UNCHECKED)
+        path = get_str(entry, "path")
+        text = read(join_path(posixpath.dirname(file), path)) if path else get_str(entry, "patch")
+        if text and has_setting(text):
+            described = ", ".join(f"{name}: {value}" for name, value in target.items())
+            message = (
+                f"A patch with pod settings selects no object ({described}). "
+                "Correct its `target`, or remove the patch."
+            )
+            line = find_value_line(document, (*field, "target"))
+            yield target, Notice(message, file, line, NoticeKind.UNCHECKED)
 
 
 def _iter_former_identities(

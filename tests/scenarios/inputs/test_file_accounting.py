@@ -271,3 +271,29 @@ def test_patch_that_selects_no_object_is_listed(repository, target, patch, is_li
         gaps = [item for item in report.notices if item.kind is NoticeKind.UNCHECKED]
         expected = [("prod/kustomization.yaml", 3)] if is_listed else []
         assert [(item.file, item.line) for item in gaps] == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("deployer", ["Argo CD", "Flux"])
+@pytest.mark.parametrize(
+    ("target", "is_listed"),
+    [({"name": "wbe"}, True), ({"name": "web"}, False), ({"kind": "StatefulSet"}, False)],
+)
+def test_patch_of_a_deployer_that_names_no_object_is_listed(
+    repository, deployer, target, is_listed
+):
+    patches = [{"patch": RAISE, "target": target}]
+    roots = {
+        "Argo CD": sources.application("web", "app", kustomize={"patches": patches}),
+        "Flux": sources.flux_kustomization("web", "app", patches=patches),
+    }
+    files = {
+        "root.yaml": roots[deployer],
+        "source.yaml": sources.GIT_REPOSITORY,
+        "app/web.yaml": WEB.replace("requests:", "limits:"),
+        "app/kustomization.yaml": "resources: [web.yaml]",
+    }
+    report = repository.write(files).check()
+    assert report.coverage.workloads == 1
+    gaps = [item.file for item in report.notices if item.kind is NoticeKind.UNCHECKED]
+    assert gaps == (["root.yaml"] if is_listed else [])

@@ -133,7 +133,8 @@ def iter_unserved_objects(inventory: Inventory) -> Iterator[DeclaredObject]:
     """Yield the objects without pods whose kind or version the API server does not have.
 
     A file that nothing is known to apply may be a patch, or meant for another tool. It counts only
-    if its kind would affect pods. The clusters validate their own scope objects.
+    if its kind would affect pods, or if it has requests or limits. The clusters validate their own
+    scope objects.
     """
     for obj in inventory.non_workloads:
         if not has_unserved_type(obj) or is_scope_object(obj):
@@ -141,7 +142,8 @@ def iter_unserved_objects(inventory: Inventory) -> Iterator[DeclaredObject]:
         if is_prerelease(obj) and _is_chart_output(obj):
             continue
         intended = find_intended_type(ApiType(obj.api_version, obj.kind))
-        affects_pods = intended is not None and intended.kind in CONTEXT_KINDS
+        is_context = intended is not None and intended.kind in CONTEXT_KINDS
+        affects_pods = is_context or any(find_resource_blocks(obj, None))
         if _is_applied(obj, inventory) or (affects_pods and not obj.is_unused):
             yield _reject_type(obj, describe_unserved_type(obj))
 

@@ -108,6 +108,10 @@ CONFIGURABLE = {
         "a.yaml": "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: a}\n"
         "spec: {resources: &size {limits: {cpu: 1}}, exporter: {resources: *size}}"
     },
+    "text of a field": {
+        "a.yaml": "apiVersion: argoproj.io/v1alpha1\nkind: Workflow\nmetadata: {name: a}\n"
+        'spec: {templates: [{name: t, resource: {manifest: "limits:\\n  cpu: 1"}}]}'
+    },
     "unknown program": {
         "a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
         "data: {pod.yaml: 'priorityClassName: high'}"

@@ -88,6 +88,8 @@ def _find_unassigned_files(
     context_paths: list[str] = []
     for cluster in clusters:
         evaluated.update(item.workload.object for item in cluster.workloads)
+        # An object can have no pods in its cluster, like a Kafka whose node pools replace them.
+        evaluated.update(cluster.cluster.objects)
         owned.update(cluster.cluster.ownership.owned)
         context_paths += cluster.cluster.context_paths.paths
     remaining = [item for item in items if item.object not in evaluated]

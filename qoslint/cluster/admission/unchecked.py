@@ -189,6 +189,7 @@ def group_unknown_settings(
 ) -> Iterator[UncheckedGroup]:
     """Yield the settings of custom resources that no model reads, and that have no other place."""
     found: dict[str, tuple[KubeObject, FieldPath]] = {}
+    texts: dict[str, tuple[KubeObject, FieldPath]] = {}
     for cluster in clusters:
         workloads = defaultdict(list)
         for workload in cluster.workloads:
@@ -197,7 +198,9 @@ def group_unknown_settings(
             for stray in find_stray_settings(obj, cluster.kinds.get(obj), workloads[obj]):
                 if not stray.destinations and _name_field(obj, stray.path) not in ignored_fields:
                     name = _name_setting(obj, stray.path, cluster.qualified_name(obj))
-                    found.setdefault(name, (obj, stray.path))
+                    (texts if stray.is_text else found).setdefault(name, (obj, stray.path))
+    if texts:
+        yield _group_text_settings("in the text of a field", texts)
     if found:
         obj, path = next(iter(found.values()))
         field = _name_field(obj, path).replace(obj.kind, obj.kind.lower(), 1)
@@ -237,9 +240,15 @@ def group_data_settings(
         )
         yield UncheckedGroup("setting", "Flux expects no hash suffix", tuple(renamed), remedy)
     if unknown:
-        advice = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
-        remedy = f"{advice}, and {_offer_ignoring(*next(iter(unknown.values())))}"
-        yield UncheckedGroup("setting", "read by an unknown program", tuple(unknown), remedy)
+        yield _group_text_settings("read by an unknown program", unknown)
+
+
+def _group_text_settings(
+    cause: str, fields: Mapping[str, tuple[KubeObject, FieldPath]]
+) -> UncheckedGroup:
+    advice = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
+    remedy = f"{advice}, and {_offer_ignoring(*next(iter(fields.values())))}"
+    return UncheckedGroup("setting", cause, tuple(fields), remedy)
 
 
 def _name_setting(obj: KubeObject, path: FieldPath, object_name: str) -> str:

@@ -10,6 +10,7 @@ What remains is misplaced if the model looks for one of its keys nearby, and fin
     read         podTemplate.spec.containers            unset, so `containers` belongs here
 
 Otherwise the operator may have a field that the model lacks, and the setting is only unchecked.
+So is a setting in a text, such as the manifest that a step of a workflow applies.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.k8s.api.pod import CPU, MEMORY
+from qoslint.render.parsing import has_setting
 
 _PRIORITY = "priorityClassName"
 _BLOCK_FIELDS = (*RESOURCE_LISTS, "claims")
@@ -47,6 +49,8 @@ class StraySetting(NamedTuple):
     path: FieldPath
     destinations: tuple[FieldPath, ...] = ()
     """The nearest unset fields of that name that the model reads. Empty if there is none."""
+    is_text: bool = False
+    """Whether the field is a string that contains the settings."""
 
 
 def find_stray_settings(
@@ -54,11 +58,14 @@ def find_stray_settings(
 ) -> list[StraySetting]:
     """Return the outermost fields of an object whose settings no model reads.
 
-    The inside of a PodSpec is left to `analysis.misplaced_fields`. There are none if the object is
-    unchecked as a whole.
+    The inside of a PodSpec is left to `analysis.misplaced_fields`. If the object is unchecked as a
+    whole, only the fields that belong in one of its kind's pod templates are returned.
     """
     is_modeled = kind is not None and bool(kind.roles or kind.templates or kind.resources)
-    if not (is_modeled or workloads) or any(map(_is_unchecked_or_builtin, workloads)):
+    is_unchecked = any(map(_is_unchecked, workloads))
+    if not (is_modeled or workloads) or not all(item.is_custom for item in workloads):
+        return []
+    if is_unchecked and not (kind and kind.templates):
         return []
     used = {path for item in workloads if item.built for path in item.built.origins.values()}
     pod_fields = {path for item in workloads if not item.built for path in _list_pod_fields(item)}
@@ -70,11 +77,12 @@ def find_stray_settings(
         return []  # The usual case, which need not evaluate the model again.
     model = _ModelFields(obj, kind, used)
     unread = islice((path for path in settings if not model.reads(path)), _MAX_SETTINGS)
-    return list(dict.fromkeys(map(model.find_stray, unread)))
+    strays = dict.fromkeys(map(model.find_stray, unread))
+    return [stray for stray in strays if stray.destinations or not is_unchecked]
 
 
-def _is_unchecked_or_builtin(workload: Workload) -> bool:
-    if workload.unknown_pods or not workload.is_custom:
+def _is_unchecked(workload: Workload) -> bool:
+    if workload.unknown_pods:
         return True
     # A model builds a pod without containers if an object that it needs was not found.
     return workload.built is not None and not workload.pod_spec.get("containers")
@@ -82,6 +90,8 @@ def _is_unchecked_or_builtin(workload: Workload) -> bool:
 
 def _list_pod_fields(workload: Workload) -> list[FieldPath]:
     """Return the PodSpec, or only its usual fields if it was found by convention."""
+    if workload.unknown_pods:
+        return []
     if UNKNOWN_KIND not in workload.tags:
         return [workload.spec_path]
     return [(*workload.spec_path, name) for name in (*CONTAINER_LISTS, "resources", _PRIORITY)]
@@ -91,8 +101,14 @@ def _iter_settings(obj: KubeObject) -> Iterator[FieldPath]:
     for path, value in walk_fields({**obj.data, "status": None}):
         is_amount = path[-1] in (CPU, MEMORY) and len(path) > 1 and path[-2] in RESOURCE_LISTS
         is_class = path[-1] == _PRIORITY and isinstance(value, str) and value
-        if is_class or (is_amount and is_numeric(value)):
+        # The annotations can hold a copy of the object.
+        is_text = path[0] != "metadata" and _has_text_settings(value)
+        if is_class or is_text or (is_amount and is_numeric(value)):
             yield path
+
+
+def _has_text_settings(value: object) -> bool:
+    return isinstance(value, str) and "\n" in value and has_setting(value)
 
 
 def _list_prefixes(path: FieldPath) -> list[FieldPath]:
@@ -149,6 +165,8 @@ class _ModelFields:
 
     def find_stray(self, setting: FieldPath) -> StraySetting:
         """Return the outermost field around a setting that has a place, or else its block."""
+        if _has_text_settings(get_at_path(self._data, setting)):
+            return StraySetting(setting, is_text=True)
         for path in _list_prefixes(setting):
             if path not in self._fields and (destinations := self._find_destinations(path)):
                 return StraySetting(path, destinations)

@@ -24,10 +24,16 @@ kinds:
         podName: =f'{cluster}-kafka'
         for: =spec.kafka
         stateful: =has(item.storage)
-        if: >-
-          =has(item.replicas) and metadata.annotations['strimzi.io/node-pools'] != 'enabled' and not cluster
-          in [pool.metadata.labels['strimzi.io/cluster'] for pool in objects('KafkaNodePool.kafka.strimzi.io')]
-        let: {container: kafka, init: =needsInit}
+        if: =hasOwnBrokers
+        let: &brokers
+          container: kafka
+          init: =needsInit
+          hasPools: >-
+            =cluster in [pool.metadata.labels['strimzi.io/cluster'] for pool in objects('KafkaNodePool.kafka.strimzi.io')]
+          # The versions that have ZooKeeper ignore node pools unless the annotation enables them.
+          hasOwnBrokers: >-
+            =has(kafka.replicas) and metadata.annotations['strimzi.io/node-pools'] != 'enabled'
+            and (has(spec.zookeeper) or not hasPools)
         replicas: =first(item.replicas, 1)
         metadata: &metadata
           $merge: [=template.metadata, {labels: {strimzi.io/cluster: =cluster}}]
@@ -37,6 +43,11 @@ kinds:
           tolerations: =template.tolerations
           initContainers: [{$if: =init, name: kafka-init, resources: =resources}]
           containers: =containers
+      - name: kafka
+        if: =(kafka.resources or kafka.template.pod.priorityClassName) and not (hasOwnBrokers or hasPools)
+        let: *brokers
+        spec: {}
+        partial: the settings in spec.kafka are defaults for node pools, but no KafkaNodePool was found
       - <<: *role
         name: zookeeper
         podName: =f'{cluster}-zookeeper'

@@ -17,6 +17,8 @@ from qoslint.reports.pods.document import QOS_VALUES, PodRow, PodsDocument
 _ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}
 _OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "TARGET", "PRIO", "OOM")
 """The columns to hide, in this order, until the table fits the terminal."""
+_TEMPLATE_KINDS = ("WorkflowTemplate", "ClusterWorkflowTemplate", "Task", "ClusterTask", "Pipeline")
+"""The kinds that have a pod for each step, which only a run completes."""
 _REASON = Column("REASON", shrink=3, min_width=len("no requests or limits"))
 
 
@@ -26,6 +28,9 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     if not pods:
         return "No pods found.\n" if style.verbosity >= 0 else ""
     wide = wide or style.verbosity > 0
+    counts = Counter(pod["qos"] for pod in pods)
+    if not wide and style.verbosity == 0:
+        pods = _fold_unknown_templates(pods)
     rows = [_build_cells(pod, wide=wide) for pod in pods]
     identities = {(pod["cluster"], pod["namespace"], pod["kind"], pod["name"]) for pod in pods}
     if len(identities) < len(pods):
@@ -42,9 +47,10 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     hidden = _choose_hidden_columns(pods, rows, style.width) if style.is_terminal else []
     blocks: list[Block] = [replace(_build_table(rows, hidden), headings=headings)]
     if style.verbosity >= 0:
-        counts = Counter(pod["qos"] for pod in pods)
         totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
-        blocks += ["", f"{format_count(len(pods), 'pod')}: {totals}"]
+        blocks += ["", f"{format_count(counts.total(), 'pod')}: {totals}"]
+        if folded := counts.total() - len(pods):
+            blocks.append(f"Not shown: {folded} unknown pods of workflow templates (list: -v)")
         unscored = any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods)
         if unscored and "OOM" not in hidden:
             hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
@@ -53,6 +59,12 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
             hint = f"No room for {join_with_and(hidden[::-1])}: pipe to `less -S`."
             blocks.append(styled(hint, "faint"))
     return render(blocks, style)
+
+
+def _fold_unknown_templates(pods: list[PodRow]) -> list[PodRow]:
+    """Leave out the unknown pods of workflow templates, if there are several among other pods."""
+    kept = [pod for pod in pods if pod["qos"] != "Unknown" or pod["kind"] not in _TEMPLATE_KINDS]
+    return kept if kept and len(pods) - len(kept) > 1 else pods
 
 
 def _build_cluster_headings(pods: list[PodRow], noun: str) -> dict[int, Cell]:

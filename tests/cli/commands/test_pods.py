@@ -54,6 +54,23 @@ def test_table(qoslint):
     )
 
 
+def test_unknown_workflow_templates_take_one_line(repository, qoslint):
+    steps = [{"name": name, "container": {"image": "x"}} for name in ("build", "push")]
+    template = {
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "ClusterWorkflowTemplate",
+        "metadata": {"name": "ci"},
+        "spec": {"templates": steps},
+    }
+    repository.write({"a/ci.json": json.dumps(template)})
+    output = qoslint("pods").stdout
+    assert "ci:build" not in output
+    assert "6 pods: " in output
+    assert "Not shown: 2 unknown pods of workflow templates (list: -v)\n" in output
+    assert "ci:build" in qoslint("pods", "-v").stdout
+    assert "ci:build" in qoslint("pods", "--qos", "Unknown").stdout
+
+
 def test_formats_agree(qoslint):
     document = json.loads(qoslint("pods", "-o", "json").stdout)
     assert list(validate_json(document, "pods")) == []

@@ -140,6 +140,16 @@ def test_values_patches_and_templates_are_not_rejected(repository, file, text):
     assert find_errors(repository, {file: text}) == []
 
 
+def test_unknown_kind_with_settings_is_rejected_in_a_builtin_group(repository):
+    sized = NAMED.replace("{}", "{nodes: [{resources: {limits: {memory: 2Gi}}}]}")
+    files = {
+        "sized.yaml": write("apps/v1", "Elasticsearch", sized),
+        "other.yaml": write("apps/v1", "Dashboard", NAMED),
+    }
+    [finding] = find_errors(repository, files)
+    assert (finding.rule, finding.location.file) == ("QOS214", "sized.yaml")
+
+
 @pytest.mark.slow
 def test_version_that_a_chart_chooses_by_capabilities_is_not_rejected(repository):
     choice = '{{ .Capabilities.APIVersions.Has "policy/v1beta1" | ternary "v1beta1" "v1" }}'

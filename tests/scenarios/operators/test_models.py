@@ -139,6 +139,37 @@ def test_possible_classes(repository, text, classes):
     assert " ".join(evaluate(repository, text)["a"].effective.possible_classes) == classes
 
 
+def test_kafka_with_zookeeper_ignores_pools_without_the_annotation(repository):
+    spec = "{kafka: {replicas: 3, resources: EQUAL}, zookeeper: {replicas: 1}}"
+    assert evaluate(repository, POOL, make("Kafka", spec))["a:kafka"].qos == "Guaranteed"
+    enabled = make("Kafka", spec, "annotations: {strimzi.io/node-pools: enabled}")
+    assert "a:kafka" not in evaluate(repository, POOL, enabled)
+
+
+def test_defaults_for_missing_node_pools_are_unchecked(repository):
+    kafka = make("Kafka", "{kafka: {resources: EQUAL}}")
+    [group] = check(repository, kafka).coverage.unchecked
+    assert group.names == ("Kafka shop/a:kafka",)
+    assert not check(repository, kafka + POOL).coverage.unchecked
+
+
+def test_only_pod_template_at_the_wrong_level_is_a_finding(repository):
+    text = (
+        "apiVersion: agent.k8s.elastic.co/v1alpha1\nkind: Agent\nmetadata: {name: a}\n"
+        "spec: {mode: fleet}\n"
+        "deployment: {podTemplate: {spec: {containers: [{resources: {limits: {cpu: 1}}}]}}}\n"
+    )
+    [finding] = [item for item in check(repository, text).findings if item.rule == "QOS710"]
+    assert finding.help == "Move it to `spec.deployment`."
+
+
+def test_text_that_the_model_reads_and_copies_in_annotations_are_no_gaps(repository):
+    patch = "containers:\\n- {name: main, resources: {limits: {cpu: 1}}}"
+    spec = f'{{podSpecPatch: "{patch}", templates: [{{name: t, container: {{image: i}}}}]}}'
+    workflow = make("Workflow", spec, f'annotations: {{copy: "{patch}"}}')
+    assert not check(repository, workflow).coverage.unchecked
+
+
 def test_task_run_overrides_referenced_task(repository):
     task = make("Task", "{stepTemplate: {computeResources: EQUAL}, steps: [{name: s}]}", name="t")
     run = "{taskRef: {name: t}, stepSpecs: [{name: s, computeResources: {limits: {cpu: 2}}}]}"

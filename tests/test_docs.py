@@ -85,6 +85,7 @@ def test_excerpt_is_in_the_example(path, block):
 def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
     shutil.copytree(ROOT / "examples", tmp_path / "examples", ignore=lambda *_: ["plugin"])
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "80")
     subprocess.run(
         f"git init -q -b main && git add -A && {GIT} commit -q -m examples", shell=True, check=True
     )

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 import click
 
 from qoslint.cli.progress import show_progress
-from qoslint.cli.streams import print_stderr
+from qoslint.cli.streams import detect_layout, print_stderr
 from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
 from qoslint.core.escaping import escape_ci_commands
@@ -99,10 +99,8 @@ def _add_notices(lines: Sequence[str], notices: Sequence[Notice]) -> list[str]:
 
 def choose_style(color: str, verbosity: int = 0) -> Style:
     """Choose colors by --color, then NO_COLOR, FORCE_COLOR and terminal detection."""
-    has_color = _is_color_enabled(color)
-    if sys.stdout is not None and sys.stdout.isatty():
-        return Style(has_color, shutil.get_terminal_size().columns, verbosity, is_terminal=True)
-    return Style(has_color, verbosity=verbosity)
+    layout = detect_layout(sys.stdout)
+    return replace(layout, has_color=_is_color_enabled(color), verbosity=verbosity)
 
 
 def _is_color_enabled(color: str) -> bool:

@@ -4,18 +4,27 @@ import contextlib
 import os
 import shutil
 import sys
-import textwrap
+from itertools import pairwise
+from typing import TextIO
 
 import click
 
 from qoslint.core.escaping import escape_ci_commands, escape_hidden
-from qoslint.core.style import UNBREAKABLE
+from qoslint.core.style import PLAIN_STYLE, Style, find_line_starts
+
+
+def detect_layout(stream: TextIO | None) -> Style:
+    """Return a style with the width from COLUMNS, or else of the terminal that `stream` is."""
+    columns = os.environ.get("COLUMNS", "")
+    if (columns.isdecimal() and columns.strip("0")) or (stream is not None and stream.isatty()):
+        return Style(width=shutil.get_terminal_size().columns, is_terminal=True)
+    return PLAIN_STYLE
 
 
 def print_stderr(line: str) -> None:
     """Print a line to stderr, escaping control characters and CI commands.
 
-    A terminal gets it wrapped at spaces, unless it is indented. Write errors are ignored.
+    It is wrapped like other prose, unless it is indented. Write errors are ignored.
     """
     text = escape_hidden(line)
     if not text.startswith(" "):
@@ -25,18 +34,11 @@ def print_stderr(line: str) -> None:
 
 
 def wrap_for_stderr(text: str) -> list[str]:
-    """Break a line of prose at spaces, with a hanging indent, if stderr is a terminal."""
-    if sys.stderr is None or not sys.stderr.isatty():
-        return [text]
-    indent = " " * (len(text) - len(text.lstrip(" ")) + 2)
-    lines = textwrap.wrap(
-        UNBREAKABLE.sub(lambda word: word[0].replace(" ", "\0"), text),
-        shutil.get_terminal_size().columns,
-        subsequent_indent=indent,
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
-    return [line.replace("\0", " ") for line in lines]
+    """Break a line of prose to fit stderr, with a hanging indent."""
+    indent = len(text) - len(text.lstrip(" ")) + 2
+    starts = find_line_starts(text, indent, detect_layout(sys.stderr))
+    first, *rest = (text[start:end].rstrip() for start, end in pairwise([0, *starts, len(text)]))
+    return [first, *(" " * indent + line for line in rest)]
 
 
 def discard_unwritable_output() -> None:

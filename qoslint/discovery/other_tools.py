@@ -13,7 +13,6 @@ never evaluated, so an expression in a path stands for any name.
 
 from __future__ import annotations
 
-import json
 import posixpath
 import re
 import shlex
@@ -44,6 +43,7 @@ _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 _POLICY_KIND = re.compile(r"""kind["']?: *["']?(?:LimitRange|ResourceQuota)""")
 _POLICY_NAME = re.compile("limit_?range|resource_?quota", re.IGNORECASE)
 _CHARTS_ADVICE = "Copy the `charts` setting from `qoslint check -v`, fill it in"
+_COMMANDS_ADVICE = "Copy the `commands` setting from `qoslint check -v`, then pass --allow-exec."
 _MAX_WILDCARD_PATHS = 100
 _MAX_PRINTED_RELEASES = 20
 _REMOTE_CHART = {"url": "REPOSITORY/CHART", "version": "VERSION"}
@@ -222,7 +222,7 @@ def _examine_file(
     bases = _find_kustomize_bases(tool, file, text, checked)
     setting: Fields = {}
     if has_workloads or bases:
-        remedy = _format_remedy(tool.remedy, file, project)
+        remedy, setting = _build_remedy(tool.remedy, file, project)
     elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
         setting = _build_charts_setting(file, releases, checked)
         remedy = _CHARTS_ADVICE + _format_last_step(file)
@@ -346,18 +346,19 @@ def _find_chart_directory(file: str, release: _Release, checked: CheckedInput) -
     return None
 
 
-def _format_remedy(remedy: Fields, file: str, project: str) -> str:
+def _build_remedy(remedy: Fields, file: str, project: str) -> tuple[str, Fields]:
+    """Return the advice for a file, and the configuration that the advice refers to."""
     paths = {"file": file, "directory": posixpath.dirname(file) or ".", "project": project or "."}
     if command := get_str(remedy, "pipe"):
         command = command.format(name=shlex.quote(posixpath.basename(file)))
         if "{name}" in get_str(remedy, "pipe") and "/" in file:
             command = f"(cd {shlex.quote(paths['directory'])} && {command})"
-        return f"Run `{command} | qoslint check -`{_format_last_step(file)}"
+        return f"Run `{command} | qoslint check -`{_format_last_step(file)}", {}
     if settings := as_mapping(remedy.get("command")):
         entry = {key: _fill_paths(value, paths) for key, value in settings.items()}
         entry.setdefault("file", file)
-        return f"Pass --allow-exec and configure `commands: {json.dumps([entry])}`."
-    return get_str(remedy, "advice")
+        return _COMMANDS_ADVICE, {"commands": [entry]}
+    return get_str(remedy, "advice"), {}
 
 
 def _format_last_step(file: str) -> str:

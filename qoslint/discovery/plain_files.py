@@ -207,7 +207,9 @@ class PlainFiles:
         except UnreadableFileError as error:
             return ParsedFile(reason=error.reason)
         except NotTextError as error:
-            return ParsedFile(reason=role.reason or error.reason)
+            # Unlike SOPS, git-crypt hides the keys too, so nothing shows that no pod is sized.
+            is_hidden = role.reason is UnreadReason.VALUES and error.reason is SkipReason.GIT_CRYPT
+            return ParsedFile(reason=error.reason if is_hidden else role.reason or error.reason)
 
     def _parse_text(self, path: str, text: str, role: _Role) -> ParsedFile:
         kind_filter, alias_budget = self._kind_filter, self.alias_budget

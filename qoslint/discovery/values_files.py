@@ -217,8 +217,8 @@ def _find_variant(path: str, chart: str) -> tuple[str, bool]:
     others = [step for step in directories if not _VALUES_DIRECTORY.fullmatch(step)]
     environments = [step for step in (*others, stem) if ENVIRONMENT_WORD.search(step)]
     if environments:
-        # `prod/eu.yaml` and `prod/us.yaml` are two releases.
-        steps = [*others, stem]
+        # `prod/eu.yaml` and `prod/us.yaml` are two releases, but `prod/prod.yaml` is just prod.
+        steps = list(dict.fromkeys([*others, stem]))
         variant = "-".join(filter(None, steps[steps.index(environments[0]) :]))
         return variant, not _TEST_CASE.search(path)
     if others == directories:

@@ -20,8 +20,10 @@ from qoslint.analysis.priorities import is_stateful
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Location
+from qoslint.core.findings import Location, Severity
 from qoslint.source.remote import is_vendored
+
+_INPUT_FAMILY = "QOS9"
 
 
 def is_minor_advice(
@@ -40,8 +42,13 @@ def is_minor_advice(
     return not evaluated.needs_sizing
 
 
-def get_list_order(page: RulePage, evaluated: EvaluatedWorkload | None) -> int:
-    """Order missing requests, which are common, after other findings, and stateful ones first."""
+def get_list_order(page: RulePage, severity: Severity, evaluated: EvaluatedWorkload | None) -> int:
+    """Order missing requests, which are common, after other findings, and stateful ones first.
+
+    What is about the check itself, such as a target that qoslint cannot render, comes last.
+    """
+    if page.code.startswith(_INPUT_FAMILY) and severity is not Severity.ERROR:
+        return 3
     if page.advice != "sizing" or evaluated is None:
         return 0
     return 1 if _has_storage(evaluated) else 2

@@ -129,7 +129,9 @@ def _build_finding(
         targets=_list_targets(items, documents),
         is_chart_default=all(map(_is_chart_default, items)),
         values_keys=first.values_keys,
-        list_order=min(get_list_order(item.rule.page, item.affected.evaluated) for item in items),
+        list_order=min(
+            get_list_order(item.rule.page, item.severity, item.affected.evaluated) for item in items
+        ),
     )
 
 

@@ -17,6 +17,7 @@ from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
 from qoslint.source.document import Document, LocationQuery, RemoteDependency
 from qoslint.source.locations import find_field_line
 
+PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
 TargetResolution: TypeAlias = RenderTarget | UnresolvedTarget | Notice
 
 
@@ -181,7 +182,8 @@ class GitOpsObject(NamedTuple):
     ) -> UnresolvedTarget:
         """Describe what qoslint lacks to render the object, pointing at the field `path`."""
         file, line = self.locate(*path)
-        if self.caveat and not remote:
+        # Other values would not supply a missing feature.
+        if self.caveat and not remote and not message.endswith(PIPE_ADVICE):
             message = f"{message}. {self.caveat}"
         parent_file = "" if file == self.file else self.file
         # Tracing renders again, which is not worthwhile for a source that only needs fetching.

@@ -35,7 +35,6 @@ from qoslint.source.remote import RemoteSource, is_mounted, redact_url, split_mo
 ReadText: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to the file's text, or None if unreadable."""
 
-PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
 REMOTES_ADVICE = "map its URL to a local directory under `remotes`"
 
 MAX_TARGETS = 20_000

@@ -1,7 +1,7 @@
 """Terminal layout on rich: wrapped prose and borderless tables.
 
 Strings are always literal text, never rich markup, and their control characters are escaped.
-Only output for a terminal is wrapped or truncated.
+Output is wrapped and truncated if its width is known. Otherwise only very long prose is broken.
 
     render([join(styled("shop/web", "strong"), ": Burstable"), "", Table(columns, rows)], style)
 """
@@ -19,7 +19,7 @@ from rich.cells import cell_len
 from rich.text import Text
 
 from qoslint.core.escaping import escape_hidden
-from qoslint.core.style import UNBREAKABLE, Style
+from qoslint.core.style import Style, find_line_starts
 from qoslint.output.shortening import shorten_names
 
 if TYPE_CHECKING:
@@ -57,17 +57,21 @@ class Column:
     """Whether to cut the cells in the middle and keep them distinct, instead of at the end."""
     min_width: int = _MIN_WIDTH
     """The width below which it is shortened only as a last resort."""
+    wraps: bool = False
+    """Whether a cell continues on the next lines instead of being cut. For the last column."""
 
 
 @dataclass(frozen=True)
 class Table:
-    """A kubectl-style table with one line per row. Empty headers print no header line."""
+    """A kubectl-style table. Empty headers print no header line."""
 
     columns: Sequence[Column | str]
     rows: Sequence[Sequence[Cell]]
     indent: int = 0
     headings: Mapping[int, Cell] = field(default_factory=dict)
     """Lines that span the table, by the index of the row that follows."""
+    details: Mapping[int, Cell] = field(default_factory=dict)
+    """Lines that span the table, by the index of the row above."""
 
     def measure_width(self) -> int:
         """Return the number of terminal columns that the table needs without truncation."""
@@ -137,25 +141,20 @@ def _lay_out(block: Block, style: Style) -> Iterable[Text]:
         return _lay_out_table(block, style)
     if isinstance(block, str | Text):
         line = _to_text(block)
-        if style.is_terminal and not line.no_wrap and line.cell_len > style.width:
-            return _wrap(line, style.width)
-        return [line]
+        return [line] if line.no_wrap else _wrap(line, style)
     return (
         Text.assemble(*((segment.text, segment.style or "") for segment in segments))
         for segments in _get_console(style.width).render_lines(block, pad=False)
     )
 
 
-def _wrap(line: Text, width: int) -> Iterator[Text]:
-    """Break between words. A longer word or command is left whole, so that it can be copied."""
+def _wrap(line: Text, style: Style) -> Iterator[Text]:
     prefix = _HANGING_INDENT.match(line.plain)
     indent = prefix.end() if prefix else 0
-    starts = [indent]
-    for word in UNBREAKABLE.finditer(line.plain, indent):
-        is_full = cell_len(line.plain[starts[-1] : word.end()]) > max(width - indent, _MIN_WIDTH)
-        if is_full and word.start() > starts[-1]:
-            starts.append(word.start())
-    for index, part in enumerate(line.divide(starts[1:])):
+    if not style.is_terminal and not line.plain[:indent].strip():
+        indent += 4  # A whole sentence would otherwise look like the next item.
+    starts = list(find_line_starts(line.plain, indent, style, cell_len))
+    for index, part in enumerate(line.divide(starts)):
         yield Text.assemble(" " * indent if index else "", part)
 
 
@@ -169,12 +168,28 @@ def _lay_out_table(table: Table, style: Style) -> Iterator[Text]:
     widths = [max(cell.cell_len for cell in cells) for cells in zip(*rows, strict=True)]
     if style.is_terminal:
         _shrink_widths(widths, columns, style.width - table.indent)
+    continued: list[list[Text]] = [[] for _ in rows]
+    if style.is_terminal and columns[-1].wraps:
+        for row, parts in zip(rows, continued, strict=True):
+            row[-1], *parts[:] = _fold_cell(row[-1], widths[-1])
+    margin = table.indent + sum(widths[:-1]) + len(_GAP) * (len(widths) - 1)
     for index, width in enumerate(widths):
         _fit_cells([row[index] for row in rows], columns[index], width)
-    for index, row in enumerate(rows, start=-1 if has_header else 0):
+    numbered = enumerate(zip(rows, continued, strict=True), start=-1 if has_header else 0)
+    for index, (row, parts) in numbered:
         if index in table.headings:
             yield from _lay_out(table.headings[index], style)
         yield Text.assemble(" " * table.indent, Text(_GAP).join(row))
+        yield from (Text.assemble(" " * margin, part) for part in parts)
+        if index in table.details:
+            yield from _lay_out(table.details[index], style)
+
+
+def _fold_cell(cell: Text, width: int) -> Iterator[Text]:
+    for part in _wrap(cell, Style(width=width, is_terminal=True)):
+        part.rstrip()
+        part.truncate(width, overflow="ellipsis")
+        yield part
 
 
 def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int) -> None:

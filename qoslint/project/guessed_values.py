@@ -6,7 +6,6 @@ already there: `change.gate` makes it an error again if the base revision lacks 
 
 from __future__ import annotations
 
-import posixpath
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
@@ -16,6 +15,8 @@ from qoslint.engine.runner import Violation
 from qoslint.project.selection_types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.source.document import InvalidDocument, Route
+
+_ASSUMPTION = "The values are guessed: if {} sets others, list them under `charts`."
 
 
 def lower_guessed_rejections(
@@ -29,22 +30,13 @@ def lower_guessed_rejections(
             yield violation
             continue
         advice = violation.help or violation.rule.describe().help
-        text = f"{advice} {_format_assumption(tool_files[route], route)}".strip()
+        text = f"{advice} {_ASSUMPTION.format(tool_files[route])}".strip()
         yield replace(violation, severity=Severity.WARNING, help=text, is_guessed=True)
 
 
 def index_tool_files(state: ProjectState) -> dict[Route, str]:
     """Return the file that names each guessed target."""
     return {route: file for file, gap in state.discovery.tools.items() for route in gap.guessed}
-
-
-def _format_assumption(tool_file: str, route: Route) -> str:
-    chart = posixpath.dirname(route.file) or "."
-    environment = "{ENV: {values: [FILE], set: {KEY: VALUE}}}"
-    return (
-        f"The values are guessed: {tool_file} may set others. If it does, state those of each "
-        f"environment in .qoslint.yaml: `charts: [{{path: {chart}, environments: {environment}}}]`."
-    )
 
 
 def _find_rejected_route(violation: Violation, state: ProjectState) -> Route | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -289,5 +290,5 @@ def test_note_of_a_rule_that_is_already_shown_is_one_line(qoslint, repository):
 def test_list_names_each_object_before_it_repeats_one(qoslint, repository):
     fractional = "{requests: {memory: %s.1Gi}, limits: {memory: %s.2Gi}}"
     repository.write({f"{name}.yaml": pod(name, fractional % (n, n)) for name, n in ["a1", "b2"]})
-    entries = qoslint("check", "--select", "QOS704").stdout.splitlines()[1:5]
-    assert [entry.split(":")[0].strip() for entry in entries] == ["a.yaml", "b.yaml"] * 2
+    output = qoslint("check", "--select", "QOS704").stdout
+    assert re.findall(r"(?m)^  (\w+\.yaml):", output) == ["a.yaml", "b.yaml"] * 2

@@ -138,7 +138,7 @@ def test_file_is_no_gap(find, files):
 )
 def test_command_finds_the_dependencies_of_the_project(find, files, advice):
     [gap] = find(files).values()
-    assert advice in gap.remedy
+    assert advice in json.dumps(gap.setting)
 
 
 @pytest.mark.parametrize(
@@ -218,7 +218,7 @@ def test_command_of_a_project_covers_only_its_sources(repository):
     files = {"cdk8s.yaml": "language: typescript", "a.ts": "import 'cdk8s'; new Deployment()"}
     repository.write({**files, "web.yaml": POD % ("web", "2Gi")})
     [group] = [item for item in repository.check().coverage.unchecked if item.kind == "file"]
-    report = repository.write({".qoslint.yaml": group.remedy.split("`")[1]}).check()
+    report = repository.write({".qoslint.yaml": json.dumps(group.setting)}).check()
     assert [item.kind for item in report.coverage.unchecked] == ["target"]  # It needs --allow-exec.
     assert report.coverage.pods == {"rejected": 1}
 

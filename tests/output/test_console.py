@@ -1,11 +1,14 @@
 """Wrapping, truncation and escaping of terminal output."""
 
+import json
+
 import pytest
 from rich.cells import cell_len
 from rich.padding import Padding
 
 from qoslint.core.style import Style
 from qoslint.output.console import Column, Table, join, render, styled
+from qoslint.source.document import load_yaml
 
 TABLE = Table(
     ["WORKLOAD", Column("PRIO", "right"), Column("REASON", shrink=1)],
@@ -53,6 +56,32 @@ def test_commands_and_paths_are_never_broken(copied: str) -> None:
         f"        {copied}",
         "        now.",
     ]
+
+
+def test_setting_is_broken_only_if_it_fits_on_no_line() -> None:
+    short = "`kinds: [{groups: [example.com], kinds: [Gateway]}]`"
+    assert f"        {short}." in render([f"  help: {'word ' * 8}{short}."], terminal(80))
+    setting = {"context": [f"platform/namespaces/team-{number}.yaml" for number in range(4)]}
+    text = render([f"  help: Add `context: {json.dumps(setting['context'])}`."], terminal(80))
+    assert max(map(len, text.splitlines())) <= 80
+    assert load_yaml(text.split("`")[1]) == setting
+
+
+def test_long_piped_prose_is_broken_between_clauses() -> None:
+    clauses = [
+        f"  help: Check {'all ' * 25}(first; second);",
+        f"run `kubectl get pods; qoslint check {'apps ' * 10}-`,",
+        f"or pass `--exclude {'x' * 40}`.",
+    ]
+    lines = render([" ".join(clauses)], Style()).splitlines()
+    assert lines == [clauses[0], *(f"        {clause}" for clause in clauses[1:])]
+
+
+def test_last_column_can_continue_on_the_next_lines() -> None:
+    table = Table(
+        ["POD", Column("REASON", shrink=1, wraps=True)], [["a", "no memory limit at all"]]
+    )
+    assert render([table], terminal(20)) == "POD  REASON\na    no memory limit\n     at all\n"
 
 
 def test_text_is_escaped_and_never_markup() -> None:

@@ -60,6 +60,7 @@ _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
 _FILE_REMEDIES: Mapping[str, str] = {
     SkipReason.TEMPLATE: "Pipe its output to `qoslint check -`",
     SkipReason.SOPS: "Run `sops -d {file} | qoslint check -`",
+    SkipReason.GIT_CRYPT: "Run `git-crypt unlock`",
     UnreadReason.UNREFERENCED: "Add it to `resources`, or to `patches` if it is a patch",
     UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
     UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",

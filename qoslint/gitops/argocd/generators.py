@@ -42,8 +42,8 @@ from qoslint.gitops.argocd.templates import (
 )
 from qoslint.gitops.globs import compile_doublestar_glob, compile_go_glob, compile_pathspec
 from qoslint.gitops.go_templates import gather
-from qoslint.gitops.objects import parse_selector
-from qoslint.gitops.repository import PIPE_ADVICE, LocalRepository
+from qoslint.gitops.objects import PIPE_ADVICE, parse_selector
+from qoslint.gitops.repository import LocalRepository
 from qoslint.k8s.api.metadata import LabelSelector
 from qoslint.remote.references import build_argocd_source
 from qoslint.render.errors import TemplateError

@@ -52,9 +52,13 @@ from qoslint.gitops.globs import (
     has_wildcard,
 )
 from qoslint.gitops.known_fields import check_fields
-from qoslint.gitops.objects import TargetResolution, UnresolvedTargetError, collect_layers
-from qoslint.gitops.repository import (
+from qoslint.gitops.objects import (
     PIPE_ADVICE,
+    TargetResolution,
+    UnresolvedTargetError,
+    collect_layers,
+)
+from qoslint.gitops.repository import (
     REMOTES_ADVICE,
     LimitError,
     LocalRepository,

@@ -16,8 +16,8 @@ from qoslint.gitops.flux.references import (
     parse_source_ref,
 )
 from qoslint.gitops.globs import get_literal_prefix, has_wildcard
-from qoslint.gitops.objects import GitOpsObject, ProximityIndex
-from qoslint.gitops.repository import PIPE_ADVICE, REMOTES_ADVICE, LocalRepository, ReferencedPath
+from qoslint.gitops.objects import PIPE_ADVICE, GitOpsObject, ProximityIndex
+from qoslint.gitops.repository import REMOTES_ADVICE, LocalRepository, ReferencedPath
 from qoslint.remote.references import format_remedy, normalize_repo_url
 from qoslint.source.document import RemoteDependency
 from qoslint.source.paths import secure_join

@@ -23,13 +23,14 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.flux.references import FluxContext
 from qoslint.gitops.go_templates import Dialect, gather
 from qoslint.gitops.objects import (
+    PIPE_ADVICE,
     GitOpsObject,
     TargetResolution,
     apply_merge_patch,
     build_object_key,
     parse_selector,
 )
-from qoslint.gitops.repository import PIPE_ADVICE, LimitError
+from qoslint.gitops.repository import LimitError
 from qoslint.render.errors import TemplateError
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import InlineManifest, InlineSpec

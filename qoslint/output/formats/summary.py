@@ -18,7 +18,7 @@ from qoslint.core.findings import (
     UncheckedGroup,
     fold_chart_defaults,
 )
-from qoslint.core.style import Style
+from qoslint.core.style import MAX_PIPED_LENGTH, Style
 from qoslint.core.text import format_count, join_with_and
 from qoslint.output.console import Cell, Role, join, styled
 
@@ -139,16 +139,18 @@ def _format_gaps(report: Report, style: Style) -> Iterator[Cell]:
     gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0)
     label = styled("Not checked: ", "warning")
     for text, remedy in gaps:
-        if remedy and (len(gaps) == 1 or style.verbosity > 0):
+        line = join(label, join_remedy(text, remedy))
+        fits = line.cell_len <= (style.width if style.is_terminal else MAX_PIPED_LENGTH)
+        if remedy and (len(gaps) == 1 or style.verbosity > 0 or not fits):
             yield from (join(label, text), f"  help: {remedy}")
         else:
-            yield join(label, join_remedy(text, remedy))
+            yield line
 
 
 def _get_notice_limit(report: Report) -> int:
     """Give notices the lines that unchecked input leaves, but only one in a clean run."""
     if report.findings or _is_incomplete(report):
-        return MAX_CAVEAT_LINES - len(list(_format_gaps(report, Style())))
+        return max(MAX_CAVEAT_LINES - len(list(_format_gaps(report, Style()))), 0)
     return 1
 
 

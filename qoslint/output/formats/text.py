@@ -169,7 +169,7 @@ def _format_pointer(marker: str, location: Location, text: str, style: Style) ->
     if text and style.is_terminal and pointer.cell_len + 2 + cell_len(text) > style.width:
         yield from (pointer, f"      {text}")
     else:
-        yield join(pointer, f"  {text}", wrap=False)
+        yield join(pointer, f"  {text}", wrap=bool(text))
 
 
 def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterator[Block]:
@@ -231,7 +231,9 @@ def _build_pod_table(pods: Sequence[PodSummary]) -> Table:
         )
         for pod in pods
     ]
-    return Table(
-        ("CLUSTER", "WORKLOAD", "QOS", "PRIORITY", Column("OOM_SCORE_ADJ / REASON", shrink=1)),
-        [[*map(sanitize_text, row)] for row in rows],
-    )
+    workload = Column("WORKLOAD", shrink=1, has_names=True)
+    outcome = Column("OOM_SCORE_ADJ / REASON", shrink=2, min_width=15, wraps=True)
+    columns = ("CLUSTER", workload, "QOS", "PRIORITY", outcome)
+    if not any(row[-1] for row in rows):
+        return Table(columns[:-1], [[*map(sanitize_text, row[:-1])] for row in rows])
+    return Table(columns, [[*map(sanitize_text, row)] for row in rows])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from typing import Literal, TypedDict
 
 from qoslint.cluster.assembly.cluster import Cluster
@@ -51,6 +51,7 @@ def build_clusters_document(
 ) -> ClustersDocument:
     """List the clusters by name with their targets, followed by the variants."""
     routes = {target.route for target in targets}
+    target_inputs = {file for target in targets for file in target.inputs}
     entries = []
     for cluster in sorted(clusters, key=lambda item: (item.variant is not None, item.name)):
         reached = set(filter(cluster.contains, routes))
@@ -60,7 +61,10 @@ def build_clusters_document(
             evidence=cluster.evidence,
             kubernetes=str(cluster.features.version),
             workloads=len(cluster.workloads),
-            targets=_list_targets(target for target in targets if target.route in reached),
+            targets=[
+                *_list_targets(target for target in targets if target.route in reached),
+                *_list_plain_directories(cluster, target_inputs),
+            ],
         )
         entries.append(entry)
     return {"schemaVersion": 1, "clusters": entries}
@@ -75,4 +79,16 @@ def _list_targets(targets: Iterable[TargetStatus]) -> list[TargetEntry]:
             reason=target.failure or None,
         )
         for target in sorted(targets, key=lambda target: (target.name, target.route))
+    ]
+
+
+def _list_plain_directories(cluster: Cluster, target_inputs: Container[str]) -> list[TargetEntry]:
+    """List the directories of manifests that no deployer names, which the plan has as files."""
+    first_files: dict[str, str] = {}
+    for obj in sorted(cluster.objects, key=lambda obj: obj.file):
+        if not obj.is_rendered and obj.file not in target_inputs:
+            first_files.setdefault(obj.target.path or ".", obj.file)
+    return [
+        TargetEntry(name=directory, entryPoint=file, rendered=True, reason=None)
+        for directory, file in first_files.items()
     ]

@@ -12,7 +12,7 @@ from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument
 
 _COLUMNS = (
     *(Column(header, "right") for header in ("WORKLOADS", "TARGETS", "INCOMPLETE")),
-    Column("EVIDENCE", shrink=1),
+    Column("EVIDENCE", shrink=1, wraps=True),
 )
 
 

@@ -10,6 +10,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.cluster.admission.summary import REJECTED, UNKNOWN, explain_status, get_pod_status
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.selectors import LabelRequirements, matches_labels
 from qoslint.cluster.nodes.placement import explain_node_mismatch
 from qoslint.cluster.nodes.profile import OS_LABEL
@@ -51,6 +52,7 @@ class PodRow(TypedDict):
     memoryPeak: str | None
     """The measured peak of the pod, or the sum of its containers' peaks."""
     file: str
+    """The workload's manifest if it is known, or else the file that declares its target."""
     target: str
     """The chart release or kustomization that renders it, or else its file."""
     standalone: bool
@@ -113,7 +115,7 @@ def _build_row(
         "memoryPeak": format_memory_peak(
             usage.pods.get((build_pod_owner(evaluated), UsageResource.MEMORY))
         ),
-        "file": obj.file,
+        "file": _find_defining_file(obj),
         "target": obj.target.name or obj.file,
         "standalone": cluster.cluster.variant is not None,
     }
@@ -179,3 +181,9 @@ def _explain_unknown(evaluated: EvaluatedWorkload) -> str:
         return f"{' or '.join(effective.possible_classes)}: {evaluated.workload.operator_changes}"
     unknown = evaluated.workload.unknown_pods
     return unknown.reason if unknown and not evaluated.rejections else reason
+
+
+def _find_defining_file(obj: KubeObject) -> str:
+    rendered = obj.document.source.rendered
+    # The name of a template, or of a remote manifest, is no path in the repository.
+    return obj.origin_file if rendered and obj.origin_file in rendered.inputs else obj.file

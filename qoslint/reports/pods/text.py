@@ -15,11 +15,11 @@ from qoslint.output.console import Block, Cell, Column, Role, Table, render, sty
 from qoslint.reports.pods.document import QOS_VALUES, PodRow, PodsDocument
 
 _ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}
-_OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "TARGET", "PRIO", "OOM")
+_OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "TARGET", "CPU", "MEMORY", "PRIO", "OOM")
 """The columns to hide, in this order, until the table fits the terminal."""
 _TEMPLATE_KINDS = ("WorkflowTemplate", "ClusterWorkflowTemplate", "Task", "ClusterTask", "Pipeline")
 """The kinds that have a pod for each step, which only a run completes."""
-_REASON = Column("REASON", shrink=3, min_width=len("no requests or limits"))
+_REASON = Column("REASON", shrink=3, min_width=len("no requests or limits"), wraps=True)
 
 
 def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> str:
@@ -45,18 +45,19 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     elif not style.is_terminal and (wide or has_clusters):
         rows = _prepend_column(header, [pod["cluster"] for pod in pods], rows)
     hidden = _choose_hidden_columns(pods, rows, style.width) if style.is_terminal else []
-    blocks: list[Block] = [replace(_build_table(rows, hidden), headings=headings)]
+    details = _describe_hidden_cells(rows, hidden) if wide else {}
+    blocks: list[Block] = [replace(_build_table(rows, hidden), headings=headings, details=details)]
     if style.verbosity >= 0:
         totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
         blocks += ["", f"{format_count(counts.total(), 'pod')}: {totals}"]
         if folded := counts.total() - len(pods):
             blocks.append(f"Not shown: {folded} unknown pods of workflow templates (list: -v)")
         unscored = any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods)
-        if unscored and "OOM" not in hidden:
+        if unscored and (wide or "OOM" not in hidden):
             hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
             blocks.append(styled(hint, "faint"))
-        if hidden:
-            hint = f"No room for {join_with_and(hidden[::-1])}: pipe to `less -S`."
+        if hidden and not wide:
+            hint = f"No room for {join_with_and(hidden[::-1])}: add -v."
             blocks.append(styled(hint, "faint"))
     return render(blocks, style)
 
@@ -97,6 +98,16 @@ def _choose_hidden_columns(
             break
         hidden.append(header)
     return hidden
+
+
+def _describe_hidden_cells(rows: list[dict[Column, Cell]], hidden: list[str]) -> dict[int, Cell]:
+    """Return a line to put below each row, with the values whose columns do not fit."""
+    details: dict[int, Cell] = {}
+    for index, row in enumerate(rows):
+        cells = {column.header: cell for column, cell in row.items() if column.header in hidden}
+        if parts := [f"{name.lower()}={cell}" for name, cell in cells.items() if cell != "-"]:
+            details[index] = styled(f"  {' '.join(parts)}", "faint")
+    return details
 
 
 def _prepend_column(

@@ -290,6 +290,9 @@ def _describe_caveats(ranking: RankingJson, *, verbose: bool) -> Iterator[Cell]:
         return
     if omitted := ranking["omitted"]:
         yield f"Ranks include {format_count(omitted, 'pod')} from outside the given paths."
+    last = max((row["position"] for row in ranking["rows"] if row["evictable"]), default=0)
+    if any(row["position"] < last for row in ranking["rows"] if not row["evictable"]):
+        yield "Missing ranks are critical pods, which the kubelet sorts but then skips."
     if not ranking["thresholds"]:
         yield styled(describe_thresholds(ranking), "warning")
     if verbose and ranking["capacity"]["quantity"] is None:

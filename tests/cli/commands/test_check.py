@@ -125,7 +125,7 @@ def test_require_current_baseline_lists_stale_entries(qoslint, repository):
     assert (result.returncode, result.stdout) == (1, "")
     assert re.fullmatch(
         r"qoslint: --require-current-baseline: \d baseline findings? no longer occurs?.*"
-        r"QOS201 on .* To prune the file, pass it to both --baseline and --write-baseline\.\n",
+        r"QOS201 on .*\s+To prune the file, pass it to both --baseline and --write-baseline\.\n",
         result.stderr,
     )
 

@@ -112,7 +112,9 @@ def test_wide_table_fits_the_terminal(qoslint, width, has_file):
     assert max(map(len, text.splitlines())) <= width
     assert text.splitlines()[0].endswith("REASON")
     assert ("FILE" in text.splitlines()[0]) == has_file
-    assert ("No room for" in text) != has_file
+    # What has no column is on a line below the row.
+    assert "a/db.json" in text
+    assert "-997" in text
 
 
 def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository):

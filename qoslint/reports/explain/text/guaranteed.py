@@ -32,6 +32,20 @@ def describe_guaranteed_edits(
         yield from describe_cost(pod, proposal["cost"], verbose)
         if verbose and proposal["works"]:
             yield from dict.fromkeys(_describe_side_effects(pod, proposal))
+        elif proposal["works"] and _turns_request_into_limit(pod, proposal):
+            yield "  Beyond a new limit, the pod is throttled or OOM-killed: check its usage."
+
+
+def _turns_request_into_limit(pod: PodExplanation, proposal: ProposalJson) -> bool:
+    """Return whether an amount that the container could exceed so far becomes its limit."""
+    unlimited = set()
+    for entry in pod["qos"]["resources"] if pod["qos"] else ():
+        if not entry["limit"]:
+            unlimited.add((entry["container"], f"limits.{entry['resource']}"))
+    return any(
+        edit["after"] and (edit["container"], edit["field"]) in unlimited
+        for edit in proposal["changes"]
+    )
 
 
 def _describe_failure(pod: PodExplanation, proposal: ProposalJson) -> str:

@@ -129,7 +129,7 @@ def test_printed_remote_confirms_the_assumed_repository(repository, qoslint):
     application = APPLICATION.replace("refs/tags/v1", "HEAD")
     repository.write({"ok/pod.yaml": WEB, "app.yaml": application}).commit()
     before = qoslint("check", "-v").stdout
-    [setting] = re.findall("is assumed to be this repository.*`(.*)`", before)
+    [setting] = re.findall("is assumed to be this repository[^`]*`(.*)`", before)
     repository.write({".qoslint.yaml": setting})
     after = qoslint("check", "-v").stdout
     assert "is assumed to be" not in after

@@ -333,9 +333,10 @@ def test_guess_excuses_only_a_rejection_that_was_already_there(check, repository
 
 @pytest.mark.slow
 def test_stating_the_real_values_ends_a_guess(repository):
-    [finding] = repository.write(REJECTED | TOOL).commit().check().findings
-    [setting] = re.findall("`(charts: .*?)`", finding.help)
-    config = setting.replace("FILE", "").replace("KEY: VALUE", "app.memory: 1Gi")
+    report = repository.write(REJECTED | TOOL).commit().check()
+    [finding], [group] = report.findings, report.coverage.unchecked
+    assert finding.help.endswith("if infra/main.tf sets others, list them under `charts`.")
+    config = json.dumps(group.setting).replace('"set": {}', '"set": {"app.memory": "1Gi"}')
     assert not repository.write({".qoslint.yaml": config}).check().findings
 
 

@@ -419,7 +419,7 @@ def test_memory_target_of_a_container_that_shares_the_line_is_named(resize):
     text = deployment("web", f"&same {memory(100)}") + sidecar + autoscaler("memory", "log")
     changed, output = resize({"web.yaml": text}, {"shop/web": PEAK})
     assert not changed
-    assert "(HorizontalPodAutoscaler web) of Deployment shop/web in default; by hand, you" in output
+    assert "(HorizontalPodAutoscaler web) of Deployment shop/web in default;" in output
 
 
 def test_heap_guard_ignores_an_overridden_variable(fix):

@@ -21,6 +21,7 @@ from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.kubelet.oom import BEST_EFFORT_OOM_SCORE_ADJ, GUARANTEED_OOM_SCORE_ADJ
 from qoslint.output.documents import Choices
 from qoslint.reports.usage import format_memory_peak
+from qoslint.source.remote import is_mounted
 from qoslint.usage.measurements import ClusterMeasurements
 
 QOS_VALUES = ("Guaranteed", "Burstable", "BestEffort", "Rejected", "Unknown")
@@ -186,4 +187,5 @@ def _explain_unknown(evaluated: EvaluatedWorkload) -> str:
 def _find_defining_file(obj: KubeObject) -> str:
     rendered = obj.document.source.rendered
     # The name of a template, or of a remote manifest, is no path in the repository.
-    return obj.origin_file if rendered and obj.origin_file in rendered.inputs else obj.file
+    is_input = rendered is not None and obj.origin_file in rendered.inputs
+    return obj.origin_file if is_input and not is_mounted(obj.origin_file) else obj.file

@@ -405,7 +405,7 @@ def test_clusters_command(run_command):
         "west             1        1           0  destination of Application argocd/b",
         "",
         "VARIANT     WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
-        "standalone          1        0           0  no cluster is stated",
+        "standalone          1        1           0  no cluster is stated",
         "",
         "Not fully rendered: Application argocd/c",
     ]

@@ -185,7 +185,9 @@ def test_printed_command(read_remedy, repository, qoslint):
     files = {"a/main.jsonnet": json.dumps(load_yaml(WEB))}
     # The tests install Jsonnet as a library, without its executable.
     script = "import _jsonnet, sys; print(_jsonnet.evaluate_file(sys.argv[-1]))"
-    setting = read_remedy(files, "Jsonnet").replace('"jsonnet"', f'"python", "-c", "{script}"')
+    command = read_remedy(files, "Jsonnet")
+    [setting] = re.findall(r"(?m)^commands: .*", qoslint(*command.split()[1:]).stdout)
+    setting = setting.replace("[jsonnet", f'[python, -c, "{script}"')
     repository.write({".qoslint.yaml": setting})
     assert_complete(qoslint, "--allow-exec")
 

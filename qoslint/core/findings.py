@@ -279,7 +279,7 @@ class Notice:
     subjects: tuple[str, ...] = ()
     """The items that the message summarizes. `--since` compares these instead of the message."""
     unknown_field: str = ""
-    """The entry of `ignoreFields` that accepts the gap, if it is an unknown GitOps field."""
+    """The entry of `ignoreFields` that accepts the gap, if there is one."""
 
 
 @dataclass(frozen=True, slots=True)

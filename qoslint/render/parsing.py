@@ -41,6 +41,7 @@ class UnreadReason(StrEnum):
     VALUES = "Helm values"
     NO_TARGET = "pod settings that no target reads"
     FRAGMENT = "document with pod settings but no kind"
+    JOINED = "objects without `---` between them"
     JSON_PATCH = "JSON patch that nothing applies"
     UNPAIRED = "values whose chart is unclear"
     ONLY_DATA = "manifest that is read only as data or values"
@@ -116,6 +117,18 @@ def has_setting(text: str) -> bool:
 
 DATA_SETTINGS_FIELD = "qoslint.dev/data-settings"
 """Holds the result of `find_data_settings` in a ConfigMap whose data the render cache removed."""
+_DATA_WORDS = ("equest", "imit", "priorityClassName")
+"""The pattern is much slower than a search for these, and dashboards are large."""
+_DATA_SETTING = re.compile(
+    r"""(?: \b(?:requests|limits)["']?:[\s{"']++
+            (?:(?:ephemeral-storage|[\w.-]++/[\w.-]++)["']?:[ \t]*+[^\s,]++[\s,"']++){0,4}
+          | (?i:\bresources?[._]?(?:request|limit)s?[._]?)  # a flat key, in any spelling
+        ) (?i:cpu|memory)["']?[ \t]*+[:=][ \t"']*+[\d{$]
+    | \bpriorityClassName["']?:[ \t"']*+[a-z]
+    """,
+    re.VERBOSE,
+)
+"""Stricter than `has_setting`, because most data configures applications, with their own limits."""
 _WORKLOAD_FIELDS = re.compile(r"""\b(apiVersion|containers)["']?:""")
 
 
@@ -124,7 +137,9 @@ def find_data_settings(config_map: Fields) -> dict[str, bool]:
     stored = as_mapping(config_map.get(DATA_SETTINGS_FIELD))
     found = {key: bool(is_workload) for key, is_workload in stored.items()}
     for key, text in as_string_map(config_map.get("data")).items():
-        if has_setting(text):
+        if any(word in text for word in _DATA_WORDS) and _DATA_SETTING.search(
+            _COMMENT.sub("", text)
+        ):
             found[key] = set(_WORKLOAD_FIELDS.findall(text)) == {"apiVersion", "containers"}
     return found
 
@@ -172,6 +187,7 @@ class ParsedFile(NamedTuple):
 
 # Lists and OpenShift templates contain other objects.
 _WRAPPER_KIND_SUFFIXES = ("List", "Template")
+_TOP_LEVEL_KIND = re.compile(r"^kind:", re.MULTILINE)
 _OBJECT_FIELDS = frozenset({"apiVersion", "metadata", "spec", "items"})
 
 # An invalid file without `apiVersion` or a top-level `kind` is not a manifest, but a values file, a
@@ -223,14 +239,20 @@ def parse_source(
     if invalid and (parsed or unparsed or _MANIFEST_HINT.search(text)):
         return ParsedFile(parsed, invalid, unparsed, invalid[0].reason or UnreadReason.INVALID)
     if parsed or unparsed:
-        reason = UnreadReason.FRAGMENT if any(map(_is_fragment, items)) else None
+        reason = next(filter(None, map(_find_separator_mistake, items)), None)
         return ParsedFile(parsed, unparsed=unparsed, reason=reason)
     return ParsedFile(reason=UnreadReason.NO_KIND)
 
 
-def _is_fragment(item: AnyDocument) -> bool:
-    """Return whether a document has settings but is no object, as after a stray `---`."""
-    return isinstance(item, Document) and not _is_object(item.data) and has_setting(item.text)
+def _find_separator_mistake(item: AnyDocument) -> UnreadReason | None:
+    """Return the reason if a stray or a missing `---` makes a document lose pods or settings."""
+    if not isinstance(item, Document):
+        return None
+    if not _is_object(item.data):
+        return UnreadReason.FRAGMENT if has_setting(item.text) else None
+    # Of two objects in one document, kubectl applies only the last.
+    lost = "".join(_TOP_LEVEL_KIND.split(item.text)[1:-1])
+    return UnreadReason.JOINED if "containers" in lost or has_setting(lost) else None
 
 
 def _is_hidden_by_encryption(document: Document, kinds: Container[str]) -> bool:

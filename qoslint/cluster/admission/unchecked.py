@@ -64,6 +64,7 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.UNREFERENCED: "Add it to `resources`, or to `patches` if it is a patch",
     UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
     UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",
+    UnreadReason.JOINED: "Add a line with `---` before each further `apiVersion`",
     UnreadReason.KUSTOMIZATION: "Include it in a kustomization that builds",
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",
@@ -225,13 +226,16 @@ def group_data_settings(
         if (obj.kind, obj.name) in data_references:
             continue
         is_generated = posixpath.basename(obj.origin_file) in KUSTOMIZATION_FILE_NAMES
-        is_renamed = is_generated and (obj.kind, _HASH_SUFFIX.sub("", obj.name)) in data_references
+        # With the hash, any edit to the ConfigMap would look like a new gap.
+        stem = _HASH_SUFFIX.sub("", obj.name) if is_generated else obj.name
+        name = f"{obj.namespace}/{stem}" if obj.namespace else stem
+        is_renamed = (obj.kind, stem) in data_references
         for key, is_workload in find_data_settings(obj.data).items():
             path = "data", key
-            # `discovery.accounting` decides about a manifest that a generator has copied.
-            if (is_generated and is_workload) or _name_field(obj, path) in ignored_fields:
+            if is_generated and is_workload:
+                continue  # `discovery.accounting` decides about the file that was copied.
+            if _name_field(obj, path) in ignored_fields and not is_renamed:
                 continue
-            name = f"{obj.namespace}/{obj.name}" if obj.namespace else obj.name
             found = renamed if is_renamed else unknown
             found.setdefault(_name_setting(obj, path, name), (obj, path))
     if renamed:

@@ -35,7 +35,7 @@ from qoslint.source.document import Document
 from qoslint.source.paths import join_path
 from qoslint.source.remote import is_mounted
 
-_LITERAL = re.compile(r"[\w.-]{1,253}")
+_LITERAL = re.compile(r"[\w./-]{1,253}")
 _MAX_NAMES = 100
 _SELECTOR_FIELDS = ("group", "kind", "name")
 
@@ -94,12 +94,16 @@ def _iter_targeted_settings(
         text = read(join_path(posixpath.dirname(file), path)) if path else get_str(entry, "patch")
         if text and has_setting(text):
             described = ", ".join(f"{name}: {value}" for name, value in target.items())
+            entry_name = f"Kustomization.patches.{'.'.join(target.values())}"
             message = (
                 f"A patch with pod settings selects no object ({described}). "
-                "Correct its `target`, or remove the patch."
+                f'Correct its `target`, or configure `ignoreFields: ["{entry_name}"]`.'
             )
             line = find_value_line(document, (*field, "target"))
-            yield target, Notice(message, file, line, NoticeKind.UNCHECKED)
+            yield (
+                target,
+                Notice(message, file, line, NoticeKind.UNCHECKED, unknown_field=entry_name),
+            )
 
 
 def _iter_former_identities(

@@ -158,11 +158,14 @@ def config_map(text, name="agent"):
     [
         ({"a.yaml": config_map(SIZED)}, True),
         ({"a.yaml": config_map(MINER)}, True),
+        ({"a.yaml": config_map("requests:\n  ephemeral-storage: 1Gi\n  cpu: '1'")}, True),
+        ({"a.yaml": config_map("resourceLimitMemory: 512Mi")}, True),
         ({"a.yaml": config_map("limits: {connections: 5}")}, False),
+        ({"a.yaml": config_map("rate: {requests: 100}\ncache: {memory: 512}")}, False),
+        ({"a.yaml": config_map("record: cluster:requests:cpu:sum")}, False),
         ({"a.yaml": config_map(SIZED, "config-defaults")}, False),
         ({"examples/a.yaml": config_map(SIZED)}, False),
     ],
-    ids=["setting", "workload", "no setting", "read by a model", "example"],
 )
 def test_setting_in_config_map_is_listed(repository, files, is_listed):
     expected = {"data.config of ConfigMap shop/agent": "read by an unknown program"}
@@ -202,6 +205,25 @@ def test_change_reports_only_its_own_config_map_keys(history):
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
     history.commit({"jobs.yaml": config_map(SIZED, "jobs")})
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
+
+
+@pytest.mark.slow
+def test_new_hash_of_a_config_map_is_no_new_gap(history):
+    generator = "configMapGenerator: [{name: a, files: [agent.yaml], literals: [LOG=%s]}]"
+    history.commit({"agent.yaml": SIZED, "kustomization.yaml": generator % "info"})
+    assert history.status("check", "--require-complete") == 1
+    history.commit({"kustomization.yaml": generator % "debug"})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
+
+
+POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: a}]}\n"
+SERVICE = "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: []}\n"
+
+
+@pytest.mark.parametrize(("text", "is_listed"), [(POD + SERVICE, True), (SERVICE + POD, False)])
+def test_workload_that_a_missing_separator_hides_is_listed(repository, text, is_listed):
+    expected = {"a.yaml": UnreadReason.JOINED} if is_listed else {}
+    assert list_gaps(repository, {"a.yaml": text}) == expected
 
 
 @pytest.mark.slow
@@ -249,6 +271,7 @@ def test_custom_resource_with_pods_is_listed(repository, api_version, kind, spec
     [
         ("{kind: Deployment, name: wbe}", RAISE, True),
         ("{kind: StatefulSet}", RAISE, True),
+        ("{group: apps/v1, name: web}", RAISE, True),
         ("{group: batch, name: web}", RAISE, True),
         ("{kind: StatefulSet}", "- {op: add, path: /spec/replicas, value: 2}", False),
         ("{group: apps, kind: Deployment, name: web}", RAISE, False),

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 
@@ -40,6 +40,7 @@ from qoslint.source.document import Route
 from qoslint.source.encoding import read_text
 from qoslint.source.paths import iter_parents
 from qoslint.source.recorder import RecordingTree
+from qoslint.source.stream import split_documents
 from qoslint.source.worktree import TEMPLATE_SUFFIXES, SkipReason, UnreadableFileError
 
 _YAML_TEMPLATE_SUFFIXES = (
@@ -55,6 +56,8 @@ _UNCLAIMED_REASONS = (
 """The reasons for which a file is neither checked nor reported."""
 _EXAMPLE_NAME = re.compile(r"(?<![^._-])(?:example|sample)s?(?![^._-])")
 _PATCH_OPERATION = re.compile(r"""[-\[][ {"]*+(?:op|path)"?:""")
+_TOP_LEVEL_ENTRY = re.compile(r"^(\w[\w.-]*+):.*+(?>(?:\n(?!\w).*+)*)", re.MULTILINE)
+_TEMPLATE_OR_MANIFEST = re.compile(r"^(?:[ \t]*+(?:\{[{%]|%\{|<%)|metadata:)", re.MULTILINE)
 _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
 
 
@@ -80,11 +83,23 @@ class FileAccounts:
         unused = [file for file in files if file not in used and _is_unclaimed(file, files)]
         sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
         gaps = dict.fromkeys(hidden, UnreadReason.ONLY_DATA)
+        gaps |= dict.fromkeys(self._find_shadowing(files, used), UnreadReason.SHADOWED)
         for file in sizing:
             if not self._is_accounted_for(file, files[file], used):
                 gaps[file] = self._name_reason(file)
         # Other values than settings can add pods, and these files are meant for a local chart.
         return gaps | dict.fromkeys(files.keys() & self.batch.pairings, UnreadReason.UNPAIRED)
+
+    def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
+        """Return the values files and kustomizations of which a part with settings is dropped."""
+        candidates = []
+        for file in files:
+            if file in used and (
+                file in self.layout.kustomization_files or "values" in posixpath.basename(file)
+            ):
+                candidates.append(file)
+        found = self.tree.search_texts("shadowed", candidates, _has_shadowed_setting)
+        return [file for file in found if not self._is_example(file)]
 
     def _name_reason(self, file: str) -> UnreadReason:
         if file in self.layout.kustomization_files:
@@ -180,6 +195,21 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
         return tree.read(file).decode(errors="replace")
     except UnreadableFileError:
         return ""
+
+
+def _has_shadowed_setting(text: str) -> bool:
+    """Return whether a setting is under a repeated top-level key, or in a further document."""
+    if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text):
+        return False
+    blocks: dict[str, str] = {}
+    for piece in split_documents(text):
+        if blocks and has_setting(piece.text):
+            return True
+        for match in _TOP_LEVEL_ENTRY.finditer(piece.text):
+            if has_setting(blocks.get(match[1], "")):
+                return True
+            blocks[match[1]] = match[0]
+    return False
 
 
 def _is_json_patch(text: str) -> bool:

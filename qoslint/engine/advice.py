@@ -45,7 +45,7 @@ def is_minor_advice(
 def get_list_order(page: RulePage, severity: Severity, evaluated: EvaluatedWorkload | None) -> int:
     """Order missing requests, which are common, after other findings, and stateful ones first.
 
-    What is about the check itself, such as a target that qoslint cannot render, comes last.
+    Warnings and notes about the input, such as a target that cannot be rendered, come last.
     """
     if page.code.startswith(_INPUT_FAMILY) and severity is not Severity.ERROR:
         return 3

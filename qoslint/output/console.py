@@ -171,7 +171,8 @@ def _lay_out_table(table: Table, style: Style) -> Iterator[Text]:
     continued: list[list[Text]] = [[] for _ in rows]
     if style.is_terminal and columns[-1].wraps:
         for row, parts in zip(rows, continued, strict=True):
-            row[-1], *parts[:] = _fold_cell(row[-1], widths[-1])
+            row[-1], *rest = _fold_cell(row[-1], widths[-1])
+            parts.extend(rest)
     margin = table.indent + sum(widths[:-1]) + len(_GAP) * (len(widths) - 1)
     for index, width in enumerate(widths):
         _fit_cells([row[index] for row in rows], columns[index], width)

@@ -350,7 +350,7 @@ def _strip_data(value: object, heap_keys: Set[str]) -> object:
 
 
 def _reduce_object(obj: Fields, heap_keys: Set[str]) -> Fields:
-    """Keep an object's identity and, of a ConfigMap, the heap settings and the keys with others."""
+    """Keep an object's identity, and a ConfigMap's heap settings and keys with pod settings."""
 
     def select(fields: object) -> dict[str, str]:
         return {key: item for key, item in as_string_map(fields).items() if key in _IDENTITY_FIELDS}

@@ -40,7 +40,7 @@ def compute_coverage(
 ) -> Coverage:
     """Count the files, objects and pod templates of a run by status.
 
-    The settings in `ignored_fields`, such as `ConfigMap.data.values`, are no gaps.
+    Fields in `ignored_fields`, such as `ConfigMap.data.values`, are not reported as unchecked.
     """
     checked = frozenset(discovery.documents)  # A path can select a part of a build.
     other_kinds = Counter(passed.kind for passed in discovery.unparsed)

@@ -65,6 +65,7 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
     UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",
     UnreadReason.JOINED: "Add a line with `---` before each further `apiVersion`",
+    UnreadReason.SHADOWED: "Make it one document that has each top-level key once",
     UnreadReason.KUSTOMIZATION: "Include it in a kustomization that builds",
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",

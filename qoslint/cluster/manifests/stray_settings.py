@@ -10,7 +10,7 @@ What remains is misplaced if the model looks for one of its keys nearby, and fin
     read         podTemplate.spec.containers            unset, so `containers` belongs here
 
 Otherwise the operator may have a field that the model lacks, and the setting is only unchecked.
-So is a setting in a text, such as the manifest that a step of a workflow applies.
+A setting inside a string, such as a manifest that a workflow step applies, is also unchecked.
 """
 
 from __future__ import annotations

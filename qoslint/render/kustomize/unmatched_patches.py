@@ -62,8 +62,8 @@ def _iter_own_entries(
 ) -> Iterator[tuple[Document, FieldPath]]:
     """Yield the patch entries that are written for this build.
 
-    A component or an ApplicationSet serves many builds, of which only some have the object. So does
-    the usual patch of a deployer without a name, such as one for every HelmRelease.
+    Skip patches in components and ApplicationSets, and GitOps patches without a target name.
+    These patches serve many builds, and only some builds have the object.
     """
     for document in inputs.kustomizations.values():
         if get_str(document.data, "kind") != "Component" and not is_mounted(document.source.path):

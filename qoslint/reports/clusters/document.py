@@ -83,7 +83,7 @@ def _list_targets(targets: Iterable[TargetStatus]) -> list[TargetEntry]:
 
 
 def _list_plain_directories(cluster: Cluster, target_inputs: Container[str]) -> list[TargetEntry]:
-    """List the directories of manifests that no deployer names, which the plan has as files."""
+    """List the directories of plain manifests that no GitOps object deploys."""
     first_files: dict[str, str] = {}
     for obj in sorted(cluster.objects, key=lambda obj: obj.file):
         if not obj.is_rendered and obj.file not in target_inputs:

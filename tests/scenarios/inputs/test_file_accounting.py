@@ -227,6 +227,21 @@ def test_workload_that_a_missing_separator_hides_is_listed(repository, text, is_
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "is_listed"),
+    [
+        (f"{SIZED}port: 80\nagent: {{debug: true}}\n", True),
+        (f"port: 80\n---\n{SIZED}", True),
+        (f"agent: {{debug: true}}\nport: 80\nport: 81\n{SIZED}", False),
+        (f"# Production\n---\n{SIZED}", False),
+    ],
+)
+def test_setting_that_a_values_file_drops_is_listed(repository, text, is_listed):
+    gaps = list_gaps(repository, sources.chart("web") | {"web/values-prod.yaml": text})
+    assert gaps == ({"web/values-prod.yaml": UnreadReason.SHADOWED} if is_listed else {})
+
+
+@pytest.mark.slow
 def test_change_reports_only_its_own_unread_files(history):
     history.commit({"web.yaml": WEB, "agent.yaml": SIZED}).commit({"miner.yaml": MINER})
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 0

@@ -43,6 +43,7 @@ from qoslint.render.helm.values import HelmValues
 ANY = "*"
 """Stands for a name that is computed, and for any list index."""
 _MAX_STEPS = 3_000_000
+_MAX_SEARCH_STEPS = 500_000
 _MAX_KEY_LENGTH = 16
 
 _OPAQUE_FUNCTIONS = frozenset(
@@ -112,24 +113,27 @@ class ValueReads:
         return max((len(item) for item in self._iter_matches(key) if item in self.named), default=0)
 
     def iter_unset_keys(self, merged: HelmValues) -> Iterator[FieldPath]:
-        """Yield the keys that templates evaluate, but that are missing or null in `merged`."""
-        return self._iter_unset(merged, (), [()])
+        """Yield the keys that templates evaluate, but that are missing or null in `merged`.
 
-    def _iter_unset(
-        self, value: object, key: FieldPath, patterns: Sequence[_Key]
-    ) -> Iterator[FieldPath]:
-        if value is None:
-            yield key
-        names = {name for item in patterns for name in self._children.get(item, ())}
-        steps: list[str | int] = []
-        if value is None or isinstance(value, dict):
-            steps += sorted(names - {ANY})
-        if ANY in names and isinstance(value, dict | list):
-            steps += value if isinstance(value, dict) else range(len(value))
-        for step in dict.fromkeys(steps):
-            matches = [(*item, name) for item in patterns for name in (str(step), ANY)]
-            named = [item for item in matches if item[-1] in self._children.get(item[:-1], ())]
-            yield from self._iter_unset(get_at_path(value, (step,)), (*key, step), named)
+        The search stops early if a chart has too many keys and patterns.
+        """
+        pending: list[tuple[FieldPath, object, list[_Key]]] = [((), merged, [()])]
+        budget = _MAX_SEARCH_STEPS
+        while pending and budget > 0:
+            key, value, patterns = pending.pop()
+            if value is None:
+                yield key
+            elif not isinstance(value, dict | list):
+                continue
+            names = [name for item in patterns for name in self._children.get(item, ())]
+            steps: list[str | int] = [] if isinstance(value, list) else sorted({*names} - {ANY})
+            if ANY in names and isinstance(value, dict | list):
+                steps += value if isinstance(value, dict) else range(len(value))
+            budget -= len(names) + len(steps) * len(patterns)
+            for step in reversed(dict.fromkeys(steps if budget > 0 else ())):
+                matches = [(*item, name) for item in patterns for name in (str(step), ANY)]
+                named = [item for item in matches if item[-1] in self._children.get(item[:-1], ())]
+                pending.append(((*key, step), get_at_path(value, (step,)), named))
 
     def _iter_matches(self, key: FieldPath) -> Iterator[_Key]:
         """Yield the patterns that may match `key` or one of its ancestors."""

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
-from itertools import chain, groupby, islice
+from itertools import chain, groupby
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
@@ -37,7 +37,6 @@ from qoslint.render.records import ChartSpec, HelmRenderer, RenderedChart
 
 MAX_BISECTION_RENDERS = 15
 _MAX_LOADED_CHARTS = 50
-_MAX_UNSET_KEYS = 100_000
 
 _Result = TypeVar("_Result")
 
@@ -85,7 +84,7 @@ class Prober:
     @cached_property
     def unset_keys(self) -> Sequence[FieldPath]:
         """The keys that the templates can read, but that have no value."""
-        return list(islice(self.reads.iter_unset_keys(self.merged), _MAX_UNSET_KEYS))
+        return list(self.reads.iter_unset_keys(self.merged))
 
     def probe_resource_keys(self) -> TrialTask[Sequence[Probe]]:
         """Probe the resource keys that are declared or that templates name, once per release."""

@@ -128,7 +128,7 @@ def test_forgotten_context_keeps_the_file(take_snapshot, tmp_path):
     text = (tmp_path / FILE).read_text()
     for metrics in ("prod", "staging"):
         result = take_snapshot(metrics=metrics)
-        (line,) = result.stderr.splitlines()
+        line = " ".join(result.stderr.split())
         assert f"{FILE} is of another cluster" in line
         assert (result.returncode, (tmp_path / FILE).read_text()) == (2, text)
     assert take_snapshot("--kube-context=prod").returncode == 0

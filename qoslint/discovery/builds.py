@@ -14,7 +14,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cache, partial
-from itertools import starmap
 from typing import NamedTuple
 
 from qoslint.core.serialization import compute_digest, register_types
@@ -308,9 +307,10 @@ class Builds:
 
     def _is_referenced(self, part: BuildPart) -> bool:
         """Return whether Flux or an operator reads data that the render cache has removed."""
-        redacted = part.rendered.redacted if part.rendered else frozenset()
-        is_config = self._runner.context.kind_filter.is_operator_config
-        return bool(redacted & self.needs.data_references) or any(starmap(is_config, redacted))
+        if part.rendered is None:
+            return False
+        output = part.rendered.output
+        return output.has_operator_config or bool(output.redacted & self.needs.data_references)
 
     def _unredact(self, parts: Iterable[BuildPart]) -> None:
         pending = {part: part.rendered for part in parts if part.rendered and not part.unredacted}

@@ -154,15 +154,19 @@ class KindFilter(NamedTuple):
     """Those, and the kinds that deploy or mutate other objects."""
     keywords: frozenset[str] = frozenset()
     """The texts that target summaries look for, because the kind alone does not show a role."""
+    data_keys: frozenset[str] = frozenset()
+    """The keys that operator models read in the ConfigMaps that `keywords` name."""
 
     def may_affect_pods(self, kind: str, text: str) -> bool:
         """Return whether a document is of a known kind, or may contain pods or other objects."""
         is_known = kind in self.known or kind.endswith("List")
         return is_known or _POD_FIELDS.search(text) is not None or has_setting(text)
 
-    def is_operator_config(self, kind: str, name: str) -> bool:
+    def is_operator_config(self, obj: Fields) -> bool:
         """Return whether an operator model may read the data of an object."""
-        return kind == "ConfigMap" and any(keyword in name for keyword in self.keywords)
+        _, kind, _, name = get_resource_id(obj)
+        has_key = not self.data_keys.isdisjoint(as_mapping(obj.get("data")))
+        return kind == "ConfigMap" and has_key and any(word in name for word in self.keywords)
 
 
 class ParsedFile(NamedTuple):

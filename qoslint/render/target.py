@@ -292,6 +292,8 @@ class RenderOutput(NamedTuple):
     """For a Kustomize build, the file that each document comes from."""
     secret_ranges: tuple[InputRange, ...] = ()
     """In a cache entry, where to read the secret values that were removed from `texts`."""
+    has_operator_config: bool = False
+    """Whether an operator model reads the data of one of the `redacted` objects."""
 
 
 class RenderResult(NamedTuple):

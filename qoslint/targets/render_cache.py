@@ -172,7 +172,9 @@ def build_cache_entry(result: RenderResult, context: RenderContext) -> RenderOut
     except (_UncacheableError, YamlError):
         return None
     names = frozenset((get_str(obj, "kind"), get_str(obj, "metadata", "name")) for obj in redacted)
-    return entry._replace(redacted=names)
+    return entry._replace(
+        redacted=names, has_operator_config=any(map(kinds.is_operator_config, redacted))
+    )
 
 
 def _hide_secret_values(
@@ -216,6 +218,7 @@ def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
         tuple(MissingValue(*item) for item in data["missing_values"]),
         origins=tuple(data["origins"]),
         secret_ranges=tuple(data["secret_ranges"]),
+        has_operator_config=data["has_operator_config"],
     )
     return restore_secrets(entry, read)
 

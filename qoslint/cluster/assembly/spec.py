@@ -99,7 +99,8 @@ def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> K
     """
     names = kinds.names | NODE_KINDS
     keywords = GITOPS_KEYWORDS | kinds.lookup_keywords | {PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
-    return KindFilter(names, names | DEPLOYING_KINDS | list_mutator_kinds(clusters), keywords)
+    known = names | DEPLOYING_KINDS | list_mutator_kinds(clusters)
+    return KindFilter(names, known, keywords, kinds.data_keys)
 
 
 def list_mutator_kinds(clusters: Iterable[ClusterSpec]) -> frozenset[str]:

@@ -177,10 +177,16 @@ class KindRegistry:
     @functools.cached_property
     def lookup_keywords(self) -> frozenset[str]:
         """The texts by which operator models find objects in any namespace."""
+        return self._search_models(_LOOKUP_PATTERNS)
+
+    @functools.cached_property
+    def data_keys(self) -> frozenset[str]:
+        """The keys that operator models may read in the data of a ConfigMap, among other names."""
+        return self._search_models((r"\.data\.(\w+)", r"\['([\w.-]+)'\]"))
+
+    def _search_models(self, patterns: Iterable[str]) -> frozenset[str]:
         models = json.dumps([[kind.roles, dict(kind.variables)] for kind in self.table.values()])
-        return frozenset(
-            text for pattern in _LOOKUP_PATTERNS for text in re.findall(pattern, models)
-        )
+        return frozenset(text for pattern in patterns for text in re.findall(pattern, models))
 
 
 @functools.cache

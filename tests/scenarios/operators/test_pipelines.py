@@ -2,7 +2,9 @@
 
 import pytest
 
+from qoslint.cluster.assembly.spec import build_kind_filter
 from qoslint.cluster.manifests.main_container import find_main_container
+from tests.conftest import BUILTIN_PLUGINS
 from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_config_map
 
 TEKTON = make_config_map("config-defaults", "tekton-pipelines")
@@ -186,3 +188,9 @@ def test_model_reads_a_rendered_config_map(repository):
 def test_main_container_of_a_workflow_is_not_the_executor(repository):
     (pod,) = evaluate(repository, make("Workflow", TEMPLATE), ARGO).values()
     assert pod.effective.pod.containers[find_main_container(pod.workload)].name == "main"
+
+
+@pytest.mark.parametrize(("key", "is_read"), [("queueproxy.resource-defaults", True), ("a", False)])
+def test_config_map_is_rendered_again_only_for_a_key_that_a_model_reads(key, is_read):
+    config = {"kind": "ConfigMap", "metadata": {"name": "config-features"}, "data": {key: "on"}}
+    assert build_kind_filter(BUILTIN_PLUGINS.kinds, ()).is_operator_config(config) == is_read

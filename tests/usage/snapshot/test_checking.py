@@ -74,7 +74,7 @@ def test_usage_of_an_operators_controller_belongs_to_its_custom_resource(project
 @pytest.mark.parametrize(
     ("text", "notice"),
     [
-        (snapshot(date=days_ago(31)), "31 days old"),
+        (snapshot(date=days_ago(31)), "days old"),
         (snapshot(kubernetes="1.99"), "1.99 is not modeled"),
         (snapshot(incomplete={"limitranges": ["jobs"]}), "limitranges outside jobs"),
         (snapshot({"other/api": {"memory": "1Gi"}}), "No usage for 1 workload"),

@@ -19,11 +19,13 @@ from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.cluster.manifests.kinds import match_path_pattern, parse_path_pattern
 from qoslint.cluster.manifests.objects import CONTAINER_LISTS, RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
-from qoslint.cluster.manifests.stray_settings import StraySetting, find_stray_settings
+from qoslint.cluster.manifests.stray_settings import StraySetting, find_stray_settings, is_setting
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
-from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.core.fields import as_list, as_mapping, get_field
+from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.core.text import join_truncated
+from qoslint.render.parsing import has_setting
+from qoslint.source.document import parse_if_text
 from qoslint.source.locations import find_overridden_keys
 
 _RESOURCES = "resources"
@@ -45,6 +47,15 @@ VALUES_FIELDS = {
     ("argoproj.io", "Application"): (("spec.source.helm", "spec.sources[].helm"), "valuesObject"),
 }
 """By group and kind, the mappings that hold Helm values, and the field that the values go in."""
+_REPLACED_FIELDS = (
+    ("spec", "source", "sources"),
+    ("spec.source.helm", "values", "valuesObject"),
+    ("spec.sources[].helm", "values", "valuesObject"),
+)
+"""In an Application: a mapping, and the field that Argo CD ignores there if the other is set.
+
+pkg/apis/application/v1alpha1: types.go GetSources, values.go ValuesYAML.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,13 +86,16 @@ def find_misplaced_fields(declared: DeclaredObject) -> Iterator[MisplacedField]:
     yield from {field.path: field for field in found}.values()
     if (obj.group, obj.kind) in VALUES_FIELDS:
         yield from _check_release(obj)
+        yield from _find_replaced_fields(obj)
 
 
 def find_duplicate_fields(obj: KubeObject) -> Iterator[FieldPath]:
-    """Yield the resource and priority keys that discard an earlier value in the same mapping."""
+    """Yield the keys that discard resources or a priority, by repeating in the same mapping."""
     root = obj.id.root
-    for path in find_overridden_keys(obj.document):
-        if path[: len(root)] == root and path[-1] in _FIELDS.values():
+    for path, entries in find_overridden_keys(obj.document).items():
+        # At the top level, the usual cause is a missing `---`, which is listed as such.
+        has_settings = len(path) > 1 and has_setting(entries)
+        if path[: len(root)] == root and (path[-1] in _FIELDS.values() or has_settings):
             yield path[len(root) :]
 
 
@@ -170,6 +184,27 @@ def _check_release(obj: KubeObject) -> Iterator[MisplacedField]:
                 yield MisplacedField(
                     (*parent, key), f"Helm values go under `{field}`.", destination
                 )
+
+
+def _find_replaced_fields(obj: KubeObject) -> Iterator[MisplacedField]:
+    """Find the ignored fields that have a setting which their replacement does not repeat."""
+    for pattern, field, replacement in _REPLACED_FIELDS:
+        for parent, options in match_path_pattern(obj.data, parse_path_pattern(pattern)):
+            ignored, used = get_field(options, field), get_field(options, replacement)
+            if used not in (None, []) and _list_settings(ignored) - _list_settings(used):
+                remedy = f"Argo CD reads only `{replacement}` if both are set. Move the settings."
+                yield MisplacedField((*parent, field), remedy)
+
+
+def _list_settings(value: object) -> set[tuple[FieldPath, object]]:
+    """Return the last two keys and the value of each setting, also in strings of Helm values."""
+    settings: set[tuple[FieldPath, object]] = set()
+    for path, item in walk_fields(parse_if_text(value)):
+        if path[-1] == "values" and isinstance(item, str):
+            settings |= _list_settings(item)
+        elif is_setting(path, item):
+            settings.add((path[-2:], item))
+    return settings
 
 
 def _describe_move(path: FieldPath, name: str, destination: FieldPath | None) -> MisplacedField:

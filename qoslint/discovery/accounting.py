@@ -19,13 +19,16 @@ import posixpath
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 
 from qoslint.core.fields import as_mapping
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.span import format_field_path
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosing_chart
 from qoslint.discovery.other_tools import is_other_format, is_vendored
 from qoslint.discovery.plain_files import may_affect_pods
 from qoslint.discovery.result import RenderBatch
+from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.parsing import (
     KindFilter,
     ParsedFile,
@@ -36,11 +39,11 @@ from qoslint.render.parsing import (
 )
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult
-from qoslint.source.document import Route
+from qoslint.source.document import Route, has_ignored_content
 from qoslint.source.encoding import read_text
+from qoslint.source.locations import find_field_line, find_overridden_keys
 from qoslint.source.paths import iter_parents
 from qoslint.source.recorder import RecordingTree
-from qoslint.source.stream import split_documents
 from qoslint.source.worktree import TEMPLATE_SUFFIXES, SkipReason, UnreadableFileError
 
 _YAML_TEMPLATE_SUFFIXES = (
@@ -56,7 +59,6 @@ _UNCLAIMED_REASONS = (
 """The reasons for which a file is neither checked nor reported."""
 _EXAMPLE_NAME = re.compile(r"(?<![^._-])(?:example|sample)s?(?![^._-])")
 _PATCH_OPERATION = re.compile(r"""[-\[][ {"]*+(?:op|path)"?:""")
-_TOP_LEVEL_ENTRY = re.compile(r"^(\w[\w.-]*+):.*+(?>(?:\n(?!\w).*+)*)", re.MULTILINE)
 _TEMPLATE_OR_MANIFEST = re.compile(r"^(?:[ \t]*+(?:\{[{%]|%\{|<%)|metadata:)", re.MULTILINE)
 _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
 
@@ -74,32 +76,33 @@ class FileAccounts:
 
     def find_gaps(self, files: Mapping[str, ParsedFile]) -> dict[str, UnreadReason]:
         """Return the reason for each gap among `files`, which the user has not excluded."""
-        used, data = self._split_inputs()
+        used, data = self._inputs
         is_manifest = partial(_is_manifest, kind_filter=self.kind_filter)
         only_data = sorted(files.keys() & (data - used))
         hidden = self.tree.search_texts("manifest", only_data, is_manifest)
 
-        used.update(data, self._iter_listed_inputs())
+        used = used.union(data, self._iter_listed_inputs())
         unused = [file for file in files if file not in used and _is_unclaimed(file, files)]
         sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
         gaps = dict.fromkeys(hidden, UnreadReason.ONLY_DATA)
-        gaps |= dict.fromkeys(self._find_shadowing(files, used), UnreadReason.SHADOWED)
         for file in sizing:
             if not self._is_accounted_for(file, files[file], used):
                 gaps[file] = self._name_reason(file)
         # Other values than settings can add pods, and these files are meant for a local chart.
         return gaps | dict.fromkeys(files.keys() & self.batch.pairings, UnreadReason.UNPAIRED)
 
-    def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
-        """Return the values files and kustomizations of which a part with settings is dropped."""
+    def iter_dropped_settings(self, files: Iterable[str]) -> Iterator[Notice]:
+        """Yield the settings that the parser drops from the values files and kustomizations."""
+        used = set[str]().union(*self._inputs, self._iter_listed_inputs())
         candidates = []
         for file in files:
             if file in used and (
                 file in self.layout.kustomization_files or "values" in posixpath.basename(file)
             ):
                 candidates.append(file)
-        found = self.tree.search_texts("shadowed", candidates, _has_shadowed_setting)
-        return [file for file in found if not self._is_example(file)]
+        for file in self.tree.search_texts("dropped", candidates, _has_dropped_setting):
+            if not self._is_example(file):
+                yield from _iter_dropped_settings(file, read_text(self.tree, file) or "")
 
     def _name_reason(self, file: str) -> UnreadReason:
         if file in self.layout.kustomization_files:
@@ -109,8 +112,9 @@ class FileAccounts:
         is_patch = self.tree.search_texts("JSON patch", [file], _is_json_patch)
         return UnreadReason.JSON_PATCH if is_patch else UnreadReason.NO_TARGET
 
-    def _split_inputs(self) -> tuple[set[str], set[str]]:
-        """Return the inputs that count as checked, and those whose objects are only data."""
+    @cached_property
+    def _inputs(self) -> tuple[set[str], set[str]]:
+        """The inputs that count as checked, and those whose objects are only data."""
         used: set[str] = set()
         data: set[str] = set()
         for result in self.batch.results:
@@ -197,19 +201,26 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
         return ""
 
 
-def _has_shadowed_setting(text: str) -> bool:
-    """Return whether a setting is under a repeated top-level key, or in a further document."""
-    if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text):
-        return False
-    blocks: dict[str, str] = {}
-    for piece in split_documents(text):
-        if blocks and has_setting(piece.text):
-            return True
-        for match in _TOP_LEVEL_ENTRY.finditer(piece.text):
-            if has_setting(blocks.get(match[1], "")):
-                return True
-            blocks[match[1]] = match[0]
-    return False
+def _has_dropped_setting(text: str) -> bool:
+    return any(_iter_dropped_settings("", text))
+
+
+def _iter_dropped_settings(file: str, text: str) -> Iterator[Notice]:
+    """Yield a notice for each repeated key, and each further document, that loses a setting."""
+    if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text) or not has_ignored_content(text):
+        return
+    for document in parse_valid_documents(file, text):
+        if document.number and has_setting(document.text):
+            message = "Pod settings after `---` are not read. Merge the documents."
+            yield Notice(message, file, document.line, NoticeKind.UNCHECKED)
+        for path, entries in find_overridden_keys(document).items():
+            parent = path[-2] if len(path) > 1 else ""
+            if has_setting(f"{parent}:\n{entries}"):
+                message = (
+                    f"`{format_field_path(path)}` is set twice, so the pod settings of the first "
+                    "have no effect. Merge the two entries."
+                )
+                yield Notice(message, file, find_field_line(document, path), NoticeKind.UNCHECKED)
 
 
 def _is_json_patch(text: str) -> bool:

@@ -23,7 +23,13 @@ from qoslint.discovery.plan import PartKey
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.deployer_rows import DeployerRows
 from qoslint.gitops.handles import ObjectHandle, ObjectOutline
-from qoslint.gitops.objects import DATA_KINDS, GITOPS_KINDS, GitOpsObject, Place
+from qoslint.gitops.objects import (
+    DATA_KINDS,
+    GITOPS_KINDS,
+    DataReference,
+    GitOpsObject,
+    Place,
+)
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import ParsedFile
@@ -50,8 +56,7 @@ class DiscoveryNeeds(NamedTuple):
 
     has_api_tests: bool = False
     """Whether a chart looks for CRDs."""
-    data_references: frozenset[tuple[str, str]] = frozenset()
-    """The kind and name of each ConfigMap and Secret that Flux reads."""
+    data_references: frozenset[DataReference] = frozenset()
 
 
 class _Inputs(NamedTuple):
@@ -251,7 +256,7 @@ class Builds:
             return False
         if isinstance(target.spec, Overlay):
             return True
-        names = sorted(name for _, name in needs.data_references)
+        names = sorted({name for _, name, _ in needs.data_references})
         key = "mentions", part.digest, names
         return self._recorder.get_row(key, partial(self._mentions_any, part.build, names))
 
@@ -310,7 +315,10 @@ class Builds:
         if part.rendered is None:
             return False
         output = part.rendered.output
-        return output.has_operator_config or bool(output.redacted & self.needs.data_references)
+        is_read = any(
+            (kind, name) in output.redacted for kind, name, _ in self.needs.data_references
+        )
+        return output.has_operator_config or is_read
 
     def _unredact(self, parts: Iterable[BuildPart]) -> None:
         pending = {part: part.rendered for part in parts if part.rendered and not part.unredacted}

@@ -16,6 +16,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.span import FileLine
 from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
+from qoslint.gitops.objects import DataReference
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.summary import TargetSummary
@@ -124,8 +125,7 @@ class Plan:
     missing_sources: Mapping[RemoteSource, FileLine] = field(default_factory=dict)
     """The remote sources that the loaded targets need, each with its first reference."""
     parts: tuple[Part, ...] = ()
-    data_references: frozenset[tuple[str, str]] = frozenset()
-    """The kind and name of each ConfigMap and Secret that Flux reads."""
+    data_references: frozenset[DataReference] = frozenset()
 
     @cached_property
     def skipped(self) -> list[Part]:

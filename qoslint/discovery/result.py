@@ -16,7 +16,7 @@ from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.other_tools import ToolFile
 from qoslint.discovery.plan import Part, Plan, TargetStatus
-from qoslint.gitops.objects import is_deploying_object
+from qoslint.gitops.objects import DataReference, is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.records import list_values_files
 from qoslint.render.target import RenderResult, UnresolvedTarget
@@ -86,7 +86,7 @@ class RenderBatch(NamedTuple):
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
     statuses: tuple[TargetStatus, ...] = ()
     parts: tuple[Part, ...] = ()
-    data_references: frozenset[tuple[str, str]] = frozenset()
+    data_references: frozenset[DataReference] = frozenset()
     paired_values: frozenset[str] = frozenset()
     """The values files of standalone charts, including those of charts that never render."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
@@ -197,7 +197,11 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
     return discovery._replace(
         plan=plan,
         invalid=(*discovery.invalid, *failures, *batch.failures),
-        assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
+        assumptions=(
+            *discovery.assumptions,
+            *batch.notices,
+            *_iter_encryption_notices(batch.results),
+        ),
         values=(*batch.values, *files.values),
         raw_inputs=frozenset(batch.raw_inputs),
         pairings=batch.pairings,

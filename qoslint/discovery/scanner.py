@@ -212,7 +212,9 @@ class Scanner:
         tools = _find_other_tools(tree, entries, layout, files, batch)
         for file in tools:
             files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
-        for file, reason in self._find_unaccounted_files(files, batch).items():
+        accounts = FileAccounts(tree, layout, batch, self._filter, self._list_template_data)
+        included = self._drop_excluded(files)
+        for file, reason in accounts.find_gaps(included).items():
             files[file] = ParsedFile(reason=reason)
 
         walked = {item.path.rpartition("/")[0] for item in entries}
@@ -228,27 +230,24 @@ class Scanner:
         )
         unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
         enclosing = self._work_list.find_enclosing_charts(unread) if self._work_list else {}
-        return discovery._replace(
+        return discovery.add_notices(accounts.iter_dropped_settings(included))._replace(
             enclosing_charts=enclosing,
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,
         )
 
-    def _find_unaccounted_files(
-        self, files: Mapping[str, ParsedFile], batch: RenderBatch
-    ) -> Mapping[str, UnreadReason]:
-        def list_template_data(chart: str) -> Collection[str]:
-            return self._work_list.list_template_data(chart) if self._work_list else ()
+    def _list_template_data(self, chart: str) -> Collection[str]:
+        return self._work_list.list_template_data(chart) if self._work_list else ()
 
+    def _drop_excluded(self, files: Mapping[str, ParsedFile]) -> dict[str, ParsedFile]:
         included = {
             item.path: files[item.path]
             for item in self._entries
             if isinstance(item, ManifestFile) or item.reason is SkipReason.NOT_YAML
         }
         included.pop(STDIN, None)
-        accounts = FileAccounts(self._tree, self._layout, batch, self._filter, list_template_data)
-        return accounts.find_gaps(included)
+        return included
 
     def _iter_parts(
         self, files: Mapping[str, ParsedFile], rendered: Container[str], values: Iterable[str]

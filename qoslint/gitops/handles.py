@@ -9,7 +9,13 @@ from typing import NamedTuple
 from qoslint.core.fields import get_field, get_str, iter_mappings
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.gitops.argocd.clusters import is_cluster_secret
-from qoslint.gitops.objects import GitOpsObject, Place, iter_data_references, iter_gitops_objects
+from qoslint.gitops.objects import (
+    DataReference,
+    GitOpsObject,
+    Place,
+    iter_data_references,
+    iter_gitops_objects,
+)
 from qoslint.source.document import Document
 
 
@@ -23,8 +29,7 @@ class ObjectOutline(NamedTuple):
     """The declared namespace, or ""."""
     digest: str
     """It identifies the content of the object, and the file and line that it comes from."""
-    data_references: tuple[tuple[str, str], ...] = ()
-    """The kind and name of each ConfigMap and Secret that it reads."""
+    data_references: tuple[DataReference, ...] = ()
     is_cluster_secret: bool = False
     exported_owners: tuple[tuple[str, str], ...] | None = None
     """If it is saved `kubectl get` output, the kind and name of each owner."""

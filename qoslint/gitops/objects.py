@@ -354,6 +354,10 @@ SECRET_GENERATORS = {
 """The field that names the Secret which an object generates. It defaults to the object's name."""
 
 
+DataReference: TypeAlias = tuple[str, str, str]
+"""The kind and name of a ConfigMap or Secret, and the key that Flux reads, or "" for any key."""
+
+
 def find_provided_data(data: object) -> tuple[str, str] | None:
     """Return the kind and name of the ConfigMap or Secret that an object is or generates."""
     kind, name = get_str(data, "kind"), get_str(data, "metadata", "name")
@@ -362,16 +366,20 @@ def find_provided_data(data: object) -> tuple[str, str] | None:
     return (kind, name) if kind in ("ConfigMap", "Secret") else None
 
 
-def iter_data_references(data: object) -> Iterator[tuple[str, str]]:
-    """Yield (kind, name) of each `valuesFrom` and `substituteFrom` entry of an object."""
+def iter_data_references(data: object) -> Iterator[DataReference]:
+    """Yield each `valuesFrom` and `substituteFrom` entry of an object."""
     for item in as_list(get_field(data, "items")):
         yield from iter_data_references(item)
-    for field in (
-        get_field(data, "spec", "valuesFrom"),
-        get_field(data, "spec", "postBuild", "substituteFrom"),
-    ):
-        for reference in iter_mappings(field):
-            yield get_str(reference, "kind"), get_str(reference, "name")
+    for entry in iter_mappings(get_field(data, "spec", "valuesFrom")):
+        key = get_str(entry, "valuesKey") or "values.yaml"
+        yield get_str(entry, "kind"), get_str(entry, "name"), "" if "${" in key else key
+    for entry in iter_mappings(get_field(data, "spec", "postBuild", "substituteFrom")):
+        yield get_str(entry, "kind"), get_str(entry, "name"), ""
+
+
+def list_data_objects(references: Iterable[DataReference]) -> set[tuple[str, str]]:
+    """Return the kind and name of each referenced object."""
+    return {(kind, name) for kind, name, _ in references}
 
 
 _MAX_MERGE_DEPTH = 200

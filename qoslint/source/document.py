@@ -19,7 +19,7 @@ from qoslint.source.loader import AliasBudget, LoadResult, YamlError
 from qoslint.source.paths import PathSet
 from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import CRD_KIND, is_plain_crd, scan_kind, split_documents
-from qoslint.source.templates import load_template, mask_expressions
+from qoslint.source.templates import has_template_syntax, load_template, mask_expressions
 from qoslint.source.worktree import SkipReason
 
 MAX_DOCUMENT_MARKERS = 250_000
@@ -246,10 +246,20 @@ def load_yaml(text: str) -> object:
     return loader.load_document(text).value
 
 
-@lru_cache(maxsize=1024)
+_load_first_document = lru_cache(maxsize=1024)(loader.load_document)
+
+
 def load_yaml_cached(text: str) -> object:
     """Like `load_yaml`, for texts that recur, such as chart values. Do not mutate the result."""
-    return load_yaml(text)
+    return _load_first_document(text).value
+
+
+def has_ignored_content(text: str) -> bool:
+    """Return whether `load_yaml` succeeds, but drops a repeated key or a further document."""
+    try:
+        return bool(_load_first_document(text).warnings)
+    except YamlError:
+        return False
 
 
 def parse_if_text(value: object) -> object:
@@ -387,7 +397,7 @@ def _parse_chunk(
             loaded = chunk.loaded or _load_cached(chunk.text, alias_budget.get_limit(chunk.text))
     except YamlError as error:
         span = _get_character_span(chunk, error.position)
-        has_expressions = source.is_template or "{{" in chunk.text or "{%" in chunk.text
+        has_expressions = source.is_template or has_template_syntax(chunk.text)
         if has_expressions and not source.is_applied:
             message = f"a template, not plain YAML: {error.message}"
             return InvalidDocument(source, number, span, message, chunk.kind, SkipReason.TEMPLATE)

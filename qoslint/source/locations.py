@@ -62,11 +62,14 @@ def _parse_fully(text: str) -> tuple[YamlNode, LineIndex]:
 
 
 @lru_cache(maxsize=1)  # Every item of a List asks.
-def find_overridden_keys(document: Document) -> Sequence[FieldPath]:
-    """Return the keys that repeat in a mapping and replace a different, nonempty value."""
+def find_overridden_keys(document: Document) -> Mapping[FieldPath, str]:
+    """Return the keys that repeat in a mapping, with the text of the entries that they replace.
+
+    An entry is left out if its value is empty, or equal to the next one.
+    """
     if not document.notices:
-        return ()
-    paths = []
+        return {}
+    replaced: dict[FieldPath, str] = {}
     pending: list[tuple[FieldPath, YamlNode]] = [((), parse_root(document, None))]
     while pending:
         path, node = pending.pop()
@@ -75,12 +78,12 @@ def find_overridden_keys(document: Document) -> Sequence[FieldPath]:
         for key, _, _, value in node.entries:
             if key is None:  # Overriding a merged key is deliberate.
                 continue
-            text = document.text[value.start : value.end]
+            field, text = (*path, key), document.text[value.start : value.end]
             if texts.get(key, "") not in ("", "{}", text):
-                paths.append((*path, key))
+                replaced[field] = f"{replaced.get(field, '')}{key}: {texts[key]}\n"
             texts[key] = text
-            pending.append(((*path, key), value))
-    return paths
+            pending.append((field, value))
+    return replaced
 
 
 def parse_root(document: Document, paths: Iterable[FieldPath] | None) -> YamlNode:

@@ -34,7 +34,7 @@ _EXPRESSION = re.compile(
     r"|\$[A-Za-z_]\w*|\{[A-Z]\w*\}|(?<=[:-] )#@ [^\r\n]+|" + _TOKEN
 )
 _CONTROL_FLOW = re.compile(
-    r"\{%|<%(?!=)|%\{[~ ]*+(?:if|for|else|end)"
+    r"\{%|<%(?!=)|<#(?:if|list|assign)\b|%\{[~ ]*+(?:if|for|else|end)"
     r"|\{\{[- ]*+(?:[#^]|(?:if|else|end|range|with|define|block)\b)"
     r"|^[ \t]*+\{\{[^:\n]*\}\}[ \t\r]*$"  # A whole line can add any fields.
     r"|^[ \t-]*+#@ ?(?:if|for|def|overlay)\b|#@ template\.replace"
@@ -52,6 +52,11 @@ _YTT = re.compile(r"^#@(?: ?load\(|overlay/| (?:if|for|def) )|^ *+[\w-]++: #@ ",
 _PRIVATE_RANGE = 0xF000
 _MASK = {code: _PRIVATE_RANGE + code for code in range(128)}
 _UNMASK = {masked: code for code, masked in _MASK.items()}
+
+
+def has_template_syntax(text: str) -> bool:
+    """Return whether a text has the tags of Go templates, Jinja or FreeMarker."""
+    return any(opening in text for opening in ("{{", "{%", "<#", "</#"))
 
 
 def has_bare_variable(text: str) -> bool:

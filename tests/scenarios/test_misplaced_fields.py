@@ -208,3 +208,36 @@ def test_unknown_workflow_templates_are_one_group(repository):
     )
     [group] = repository.check().coverage.unchecked
     assert (group.cause, len(group.names)) == ("template that each run completes", 2)
+
+
+@pytest.mark.parametrize(
+    ("text", "count"),
+    [
+        (f"{RELEASE}  {VALUES}    web: {{port: 80}}\n", 1),
+        (f"{RELEASE}    web: {{port: 80}}\n  {VALUES}", 0),
+        (f"{POD}{LIMITS}  containers: [{{name: other, image: app}}]\n", 1),
+    ],
+)
+def test_repeated_key_that_discards_a_setting(repository, text, count):
+    messages = [finding.message for finding in find(repository, text)]
+    assert ["is set twice" in message for message in messages] == [True] * count
+
+
+SIZED_TEXT = "values: 'resources: {limits: {cpu: 1}}'"
+SIZED_OBJECT = "valuesObject: {resources: {limits: {cpu: 1}}}"
+
+
+@pytest.mark.parametrize(
+    ("spec", "ignored"),
+    [
+        (f"source: {{helm: {{{SIZED_TEXT}, valuesObject: {{port: 80}}}}}}", ["values"]),
+        (f"sources: [{{helm: {{{SIZED_TEXT}, valuesObject: {{}}}}}}]", ["values"]),
+        (f"source: {{helm: {{{SIZED_TEXT}}}}}, sources: [{{path: a}}]", ["source"]),
+        (f"source: {{helm: {{{SIZED_TEXT}}}}}, sources: []", []),
+        (f"source: {{helm: {{{SIZED_TEXT}, {SIZED_OBJECT}}}}}", []),
+        (f"source: {{helm: {{values: 'port: 80', {SIZED_OBJECT}}}}}", []),
+    ],
+)
+def test_setting_in_a_field_that_argo_cd_ignores(repository, spec, ignored):
+    findings = find(repository, custom("argoproj.io/v1alpha1", "Application", f"{{{spec}}}"))
+    assert [finding.message.split("`")[1] for finding in findings] == ignored

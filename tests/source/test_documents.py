@@ -96,6 +96,7 @@ class TestTemplates:
             "kind: Pod\nspec: {{ .Values.spec }}\n",
             "{{- if .Values.x }}\nkind: Pod\n{{- end }}\n",
             "{% if x %}\nkind: Pod\n{% endif %}\n",
+            "<#if x>\nkind: Pod\n</#if>\n",
         ],
     )
     def test_template_is_detected(self, text):

@@ -1,4 +1,4 @@
-"""Admission results for pods that an operator modifies in unknown ways."""
+"""Admission results for pods that an operator or a placeholder leaves partly unknown."""
 
 from __future__ import annotations
 
@@ -120,10 +120,10 @@ def _get_assumed_names(gaps: Sequence[ModelGap]) -> set[str]:
     return {name for gap in gaps for name in gap.containers}
 
 
-def check_operator_fields(workload: Workload, scope: NamespaceScope) -> Iterator[WorkloadRejection]:
-    """Yield the rejections that follow from single fields of a custom resource."""
+def check_declared_fields(workload: Workload, scope: NamespaceScope) -> Iterator[WorkloadRejection]:
+    """Yield the rejections that follow from single fields, whatever else the pod gets."""
     unknown = workload.unknown_pods
-    if not (unknown or workload.built) or PATCHED in workload.tags:
+    if PATCHED in workload.tags:
         return
     assumed = _get_assumed_names((*workload.gaps, *workload.assumed_gaps))
     blocks = (

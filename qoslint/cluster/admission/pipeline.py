@@ -20,7 +20,7 @@ from qoslint.cluster.admission.effective_pod import (
     admit_without_injectors,
 )
 from qoslint.cluster.admission.partial_pods import (
-    check_operator_fields,
+    check_declared_fields,
     depends_on_defaults,
     drop_uncertain_rejections,
 )
@@ -354,12 +354,15 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
     def evaluate(workload: Workload) -> EvaluatedWorkload:
         namespace = cluster.resolve_namespace(workload.object)
         namespace_scope = cluster.get_object_scope(workload.object)
+        injection = cluster.get_webhooks(workload.object).plan_injection(workload, namespace)
+        reported: tuple[WorkloadRejection, ...]
         if unresolved := tuple(_find_unresolved_inputs(workload, namespace_scope)):
-            reported = tuple(check_operator_fields(workload, namespace_scope))
+            reported = ()
+            if workload.is_custom or not injection.changes_template:
+                reported = tuple(check_declared_fields(workload, namespace_scope))
             return EvaluatedWorkload(
                 workload, cluster.name, namespace, reported, unresolved_inputs=unresolved
             )
-        injection = cluster.get_webhooks(workload.object).plan_injection(workload, namespace)
         pod, rejections = _decode_authored_pod(workload, cluster.features, injection)
         if pod is None:
             reported = tuple(_collect_object_rejections(workload, rejections))
@@ -382,7 +385,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         reported = tuple(_collect_pod_rejections(workload, effective, rejections, namespace))
         # A missing PriorityClass ends admission before the resources are validated.
         if workload.built and reported and effective.primary_outcome.validated is None:
-            reported += tuple(check_operator_fields(workload, namespace_scope))
+            reported += tuple(check_declared_fields(workload, namespace_scope))
         alternatives = tuple(iter_alternatives(workload, rejections, effective))
         # An autoscaler of an object with several roles sizes only the pods of one.
         vertical_scalers = [] if workload.role else cluster.find_vertical_scalers(workload.object)

@@ -10,7 +10,7 @@ import posixpath
 import re
 import shlex
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
@@ -21,6 +21,7 @@ from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_and
 from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
+from qoslint.gitops.objects import DataReference, list_data_objects
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.render.parsing import UnreadReason, find_data_settings, format_revision_advice
 from qoslint.source.exclusion import format_exclude_option
@@ -65,7 +66,6 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
     UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",
     UnreadReason.JOINED: "Add a line with `---` before each further `apiVersion`",
-    UnreadReason.SHADOWED: "Make it one document that has each top-level key once",
     UnreadReason.KUSTOMIZATION: "Include it in a kustomization that builds",
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",
@@ -214,31 +214,34 @@ def group_unknown_settings(
 
 def group_data_settings(
     config_maps: Iterable[KubeObject],
-    data_references: Container[tuple[str, str]],
+    data_references: Collection[DataReference],
     ignored_fields: Container[str],
 ) -> Iterator[UncheckedGroup]:
-    """Yield the settings in the data of ConfigMaps, from which a program may build pods.
-
-    `data_references` has the kind and name of each object that Flux reads.
-    """
+    """Yield the settings in the data of ConfigMaps, from which a program may build pods."""
+    referenced = list_data_objects(data_references)
     unknown: dict[str, tuple[KubeObject, FieldPath]] = {}
+    unnamed: dict[str, tuple[KubeObject, FieldPath]] = {}
     renamed: dict[str, tuple[KubeObject, FieldPath]] = {}
     for obj in config_maps:
-        if (obj.kind, obj.name) in data_references:
-            continue
         is_generated = posixpath.basename(obj.origin_file) in KUSTOMIZATION_FILE_NAMES
         # With the hash, any edit to the ConfigMap would look like a new gap.
         stem = _HASH_SUFFIX.sub("", obj.name) if is_generated else obj.name
         name = f"{obj.namespace}/{stem}" if obj.namespace else stem
-        is_renamed = (obj.kind, stem) in data_references
+        if (obj.kind, obj.name) in referenced:
+            found = unnamed
+        else:
+            found = renamed if (obj.kind, stem) in referenced else unknown
         for key, is_workload in find_data_settings(obj.data).items():
             path = "data", key
+            if any((obj.kind, obj.name, read) in data_references for read in (key, "")):
+                continue
             if is_generated and is_workload:
                 continue  # `discovery.accounting` decides about the file that was copied.
-            if _name_field(obj, path) in ignored_fields and not is_renamed:
-                continue
-            found = renamed if is_renamed else unknown
-            found.setdefault(_name_setting(obj, path, name), (obj, path))
+            if found is renamed or _name_field(obj, path) not in ignored_fields:
+                found.setdefault(_name_setting(obj, path, name), (obj, path))
+    if unnamed:
+        remedy = f"Name it in `valuesFrom`, or {_offer_ignoring(*next(iter(unnamed.values())))}"
+        yield UncheckedGroup("setting", "no `valuesKey` names it", tuple(unnamed), remedy)
     if renamed:
         obj, _ = next(iter(renamed.values()))
         remedy = (

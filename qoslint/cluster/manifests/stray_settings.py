@@ -34,7 +34,7 @@ from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.render.parsing import has_setting
+from qoslint.render.parsing import has_embedded_setting
 
 _PRIORITY = "priorityClassName"
 _BLOCK_FIELDS = (*RESOURCE_LISTS, "claims")
@@ -97,18 +97,23 @@ def _list_pod_fields(workload: Workload) -> list[FieldPath]:
     return [(*workload.spec_path, name) for name in (*CONTAINER_LISTS, "resources", _PRIORITY)]
 
 
+def is_setting(path: FieldPath, value: object) -> bool:
+    """Return whether a field is a CPU or memory request or limit, or a `priorityClassName`."""
+    if path[-1] == _PRIORITY:
+        return isinstance(value, str) and value != ""
+    is_amount = path[-1] in (CPU, MEMORY) and len(path) > 1 and path[-2] in RESOURCE_LISTS
+    return is_amount and is_numeric(value)
+
+
 def _iter_settings(obj: KubeObject) -> Iterator[FieldPath]:
     for path, value in walk_fields({**obj.data, "status": None}):
-        is_amount = path[-1] in (CPU, MEMORY) and len(path) > 1 and path[-2] in RESOURCE_LISTS
-        is_class = path[-1] == _PRIORITY and isinstance(value, str) and value
         # The annotations can hold a copy of the object.
-        is_text = path[0] != "metadata" and _has_text_settings(value)
-        if is_class or is_text or (is_amount and is_numeric(value)):
+        if is_setting(path, value) or (path[0] != "metadata" and _has_text_settings(value)):
             yield path
 
 
 def _has_text_settings(value: object) -> bool:
-    return isinstance(value, str) and "\n" in value and has_setting(value)
+    return isinstance(value, str) and "\n" in value and has_embedded_setting(value)
 
 
 def _list_prefixes(path: FieldPath) -> list[FieldPath]:

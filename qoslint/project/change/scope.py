@@ -26,7 +26,7 @@ from qoslint.core.span import split_lines
 from qoslint.discovery.path_filter import PathFilter
 from qoslint.discovery.plan import Part, Plan
 from qoslint.engine.kinds import Extent
-from qoslint.gitops.objects import find_provided_data
+from qoslint.gitops.objects import find_provided_data, list_data_objects
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
 from qoslint.project.selection import Selector
@@ -360,11 +360,12 @@ def _find_reach(
     indexes = []
     for revision in (before, after):
         selector, discovery = _build_selector(revision), revision.discovery
+        referenced = list_data_objects(discovery.plan.data_references)
         context, data = [], []
         for document in discovery.documents:
             if not (change.has_source_of(document) and selector.has_document(document)):
                 continue
-            if find_provided_data(document.data) in discovery.plan.data_references:
+            if find_provided_data(document.data) in referenced:
                 data.append(document)
             elif selector.reader.is_context(document):
                 context.append(document)

@@ -184,9 +184,6 @@ def test_source(repository, check, source):
 def test_message(repository, check, values, message):
     dependency = {"name": "db", "alias": "cache", "version": "1.0.0"}
     files = chart(dependencies=[dependency]) | chart("web/charts/db")
-    if values.startswith("db"):
-        files["web/templates/pod.yaml"] = ""
-        files["web/values.yaml"] = ""
     repository.write(files | {"web/values-prod.yaml": values})
     [found] = list_messages(check())
     assert message in found

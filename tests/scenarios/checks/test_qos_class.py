@@ -251,3 +251,12 @@ def test_message_mentions_feature_gates(repository):
         "apply) and Guaranteed on 1.37 (pod-level resources are defaulted after LimitRanges). "
         "help: Move `resources` into container 'app', beside `image`."
     )
+
+
+@pytest.mark.parametrize(("limit", "rules"), [("1Gi", ["QOS201"]), ("2Gi", []), ("${MAX}", [])])
+def test_placeholder_does_not_hide_a_request_above_its_limit(repository, limit, rules):
+    resources = {"requests": {"memory": "2Gi", "cpu": "${CPU}"}, "limits": {"memory": limit}}
+    spec = {"containers": [{"name": "app", "image": "app", "resources": resources}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec}
+    findings = repository.write({"web.yaml": json.dumps(pod)}).check().findings
+    assert [finding.rule for finding in findings] == rules

@@ -199,6 +199,19 @@ def test_values_are_listed_only_if_flux_misses_them(repository, options, is_list
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("key", "is_listed"), [("values.yaml", True), ("prod.yaml", False)])
+def test_key_that_no_release_names_is_listed(repository, key, is_listed):
+    references = [{"kind": "ConfigMap", "name": "web", "valuesKey": key}]
+    data = {"values.yaml": "port: 80", "prod.yaml": SIZED}
+    files = sources.chart("charts/web") | {
+        "app/release.yaml": sources.helm_release("web", valuesFrom=references),
+        "app/values.yaml": sources.manifest("v1", "ConfigMap", "web", "shop", data=data),
+    }
+    gaps = list_gaps(repository, files)
+    assert ("no `valuesKey` names it" in gaps.values()) == is_listed
+
+
+@pytest.mark.slow
 def test_change_reports_only_its_own_config_map_keys(history):
     history.commit({"web.yaml": f"{WEB}\n---\n{config_map(SIZED)}"})
     history.commit({"web.yaml": f"{MINER}\n---\n{config_map(SIZED)}"})
@@ -228,17 +241,35 @@ def test_workload_that_a_missing_separator_hides_is_listed(repository, text, is_
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("text", "is_listed"),
+    ("text", "lines"),
     [
-        (f"{SIZED}port: 80\nagent: {{debug: true}}\n", True),
-        (f"port: 80\n---\n{SIZED}", True),
-        (f"agent: {{debug: true}}\nport: 80\nport: 81\n{SIZED}", False),
-        (f"# Production\n---\n{SIZED}", False),
+        (f"{SIZED}port: 80\nagent: {{debug: true}}\n", [5]),
+        (f"{SIZED}  resources: {{}}\n", [4]),
+        ("resources:\n  limits:\n    memory: 1Gi\n    memory: 2Gi\n", [4]),
+        (f"port: 80\n---\n{SIZED}", [2]),
+        (f"agent: {{debug: true}}\nport: 80\nport: 81\n{SIZED}", []),
+        (f"{SIZED}{SIZED}", []),
+        (f"{SIZED}vm:\n  memory: 1Gi\n  memory: 2Gi\n", []),
+        ("a: &a {limits: {cpu: 1}}\nresources: {<<: *a, limits: {cpu: 2}}\n", []),
+        (f"# Production\n---\n{SIZED}", []),
     ],
 )
-def test_setting_that_a_values_file_drops_is_listed(repository, text, is_listed):
-    gaps = list_gaps(repository, sources.chart("web") | {"web/values-prod.yaml": text})
-    assert gaps == ({"web/values-prod.yaml": UnreadReason.SHADOWED} if is_listed else {})
+def test_setting_that_a_values_file_drops_is_listed(repository, text, lines):
+    repository.write(sources.chart("web") | {"web/values-prod.yaml": text})
+    notices = [item for item in repository.check().notices if item.kind is NoticeKind.UNCHECKED]
+    assert [(item.file, item.line) for item in notices] == [
+        ("web/values-prod.yaml", line) for line in lines
+    ]
+
+
+@pytest.mark.slow
+def test_change_reports_only_the_settings_that_it_drops(history):
+    repeated = "resources: {limits: {memory: 1Gi}}\nresources: {limits: {memory: 2Gi}}\n"
+    history.commit(sources.chart("web") | sources.chart("api"))
+    history.commit({"web/values.yaml": repeated})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
+    history.commit({"api/values.yaml": "resources: {limits: {memory: 1Gi}}\n"})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
 
 
 @pytest.mark.slow

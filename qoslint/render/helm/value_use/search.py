@@ -246,8 +246,11 @@ class _Suggester:
 
         main_charts = [chart] if has_manifests(chart) else chart.subcharts
         chart_names = [item.name for item in main_charts]
+        destinations = _list_aliased_keys(chart, scope, name) or suggest_keys(
+            key, name, candidates, is_declared=key in self._declared
+        )
         suggestions, alternatives = [], []
-        for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
+        for other in destinations:
             occupant = self._find_occupant(name, other)
             if occupant is None:
                 suggestions.append(other)
@@ -274,6 +277,16 @@ class _Suggester:
             if is_moved and (*destination, *key[len(name) :]) in self._declared:
                 return destination
         return None
+
+
+def _list_aliased_keys(chart: ChartTree, scope: FieldPath, key: FieldPath) -> list[FieldPath]:
+    """Return where a key belongs if it starts with the name of a dependency that has aliases."""
+    inner = key[len(scope) :]
+    return [
+        (*scope, dependency.alias, *inner[1:])
+        for dependency in parse_dependencies(chart.metadata)
+        if dependency.alias and inner[:1] == (dependency.name,)
+    ]
 
 
 def _has_key(values: HelmValues, key: FieldPath) -> bool:

@@ -19,10 +19,9 @@ import posixpath
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import partial
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import format_field_path
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosing_chart
 from qoslint.discovery.other_tools import is_other_format, is_vendored
@@ -76,33 +75,32 @@ class FileAccounts:
 
     def find_gaps(self, files: Mapping[str, ParsedFile]) -> dict[str, UnreadReason]:
         """Return the reason for each gap among `files`, which the user has not excluded."""
-        used, data = self._inputs
+        used, data = self._split_inputs()
         is_manifest = partial(_is_manifest, kind_filter=self.kind_filter)
         only_data = sorted(files.keys() & (data - used))
         hidden = self.tree.search_texts("manifest", only_data, is_manifest)
 
-        used = used.union(data, self._iter_listed_inputs())
+        used.update(data, self._iter_listed_inputs())
         unused = [file for file in files if file not in used and _is_unclaimed(file, files)]
         sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
         gaps = dict.fromkeys(hidden, UnreadReason.ONLY_DATA)
+        gaps |= dict.fromkeys(self._find_shadowing(files, used), UnreadReason.SHADOWED)
         for file in sizing:
             if not self._is_accounted_for(file, files[file], used):
                 gaps[file] = self._name_reason(file)
         # Other values than settings can add pods, and these files are meant for a local chart.
         return gaps | dict.fromkeys(files.keys() & self.batch.pairings, UnreadReason.UNPAIRED)
 
-    def iter_dropped_settings(self, files: Iterable[str]) -> Iterator[Notice]:
-        """Yield the settings that the parser drops from the values files and kustomizations."""
-        used = set[str]().union(*self._inputs, self._iter_listed_inputs())
+    def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
+        """Return the values files and kustomizations of which a part with settings is dropped."""
         candidates = []
         for file in files:
             if file in used and (
                 file in self.layout.kustomization_files or "values" in posixpath.basename(file)
             ):
                 candidates.append(file)
-        for file in self.tree.search_texts("dropped", candidates, _has_dropped_setting):
-            if not self._is_example(file):
-                yield from _iter_dropped_settings(file, read_text(self.tree, file) or "")
+        found = self.tree.search_texts("shadowed", candidates, advise_on_shadowing)
+        return [file for file in found if not self._is_example(file)]
 
     def _name_reason(self, file: str) -> UnreadReason:
         if file in self.layout.kustomization_files:
@@ -112,9 +110,8 @@ class FileAccounts:
         is_patch = self.tree.search_texts("JSON patch", [file], _is_json_patch)
         return UnreadReason.JSON_PATCH if is_patch else UnreadReason.NO_TARGET
 
-    @cached_property
-    def _inputs(self) -> tuple[set[str], set[str]]:
-        """The inputs that count as checked, and those whose objects are only data."""
+    def _split_inputs(self) -> tuple[set[str], set[str]]:
+        """Return the inputs that count as checked, and those whose objects are only data."""
         used: set[str] = set()
         data: set[str] = set()
         for result in self.batch.results:
@@ -201,26 +198,20 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
         return ""
 
 
-def _has_dropped_setting(text: str) -> bool:
-    return any(_iter_dropped_settings("", text))
-
-
-def _iter_dropped_settings(file: str, text: str) -> Iterator[Notice]:
-    """Yield a notice for each repeated key, and each further document, that loses a setting."""
+def advise_on_shadowing(text: str) -> str:
+    """Return how to keep a setting that a repeated key or a `---` hides, or "" if none does."""
     if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text) or not has_ignored_content(text):
-        return
-    for document in parse_valid_documents(file, text):
+        return ""
+    for document in parse_valid_documents("values", text):
         if document.number and has_setting(document.text):
-            message = "Pod settings after `---` are not read. Merge the documents."
-            yield Notice(message, file, document.line, NoticeKind.UNCHECKED)
+            return f"Merge the document at line {document.line} into the first"
         for path, entries in find_overridden_keys(document).items():
+            # An amount is a setting only under `requests` or `limits`.
             parent = path[-2] if len(path) > 1 else ""
             if has_setting(f"{parent}:\n{entries}"):
-                message = (
-                    f"`{format_field_path(path)}` is set twice, so the pod settings of the first "
-                    "have no effect. Merge the two entries."
-                )
-                yield Notice(message, file, find_field_line(document, path), NoticeKind.UNCHECKED)
+                key, line = format_field_path(path), find_field_line(document, path)
+                return f"Merge `{key}` at line {line} with the earlier entry of that name"
+    return ""
 
 
 def _is_json_patch(text: str) -> bool:

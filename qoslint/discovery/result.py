@@ -124,6 +124,8 @@ class Discovery(NamedTuple):
     """Whether the project has any target, selected or not."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
     """For each values file whose chart is unclear, the setting that pairs it with the likeliest."""
+    advice: Mapping[str, str] = MappingProxyType({})
+    """By file, a remedy that is more precise than the one for its reason."""
     enclosing_charts: Mapping[str, str] = MappingProxyType({})
     """For each file that no target reads, the chart around it, if that reads its settings."""
 
@@ -197,11 +199,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
     return discovery._replace(
         plan=plan,
         invalid=(*discovery.invalid, *failures, *batch.failures),
-        assumptions=(
-            *discovery.assumptions,
-            *batch.notices,
-            *_iter_encryption_notices(batch.results),
-        ),
+        assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=(*batch.values, *files.values),
         raw_inputs=frozenset(batch.raw_inputs),
         pairings=batch.pairings,

@@ -28,7 +28,7 @@ from qoslint.core.findings import Notice
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.accounting import FileAccounts
+from qoslint.discovery.accounting import FileAccounts, advise_on_shadowing
 from qoslint.discovery.failures import mark_unreached
 from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import (
@@ -58,6 +58,7 @@ from qoslint.render.parsing import (
 )
 from qoslint.render.target import RenderResult
 from qoslint.source.document import Route
+from qoslint.source.encoding import read_text
 from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
 from qoslint.source.paths import PathSet
@@ -212,9 +213,7 @@ class Scanner:
         tools = _find_other_tools(tree, entries, layout, files, batch)
         for file in tools:
             files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
-        accounts = FileAccounts(tree, layout, batch, self._filter, self._list_template_data)
-        included = self._drop_excluded(files)
-        for file, reason in accounts.find_gaps(included).items():
+        for file, reason in self._find_unaccounted_files(files, batch).items():
             files[file] = ParsedFile(reason=reason)
 
         walked = {item.path.rpartition("/")[0] for item in entries}
@@ -230,24 +229,29 @@ class Scanner:
         )
         unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
         enclosing = self._work_list.find_enclosing_charts(unread) if self._work_list else {}
-        return discovery.add_notices(accounts.iter_dropped_settings(included))._replace(
+        shadowed = discovery.not_understood.get(UnreadReason.SHADOWED, ())
+        return discovery._replace(
             enclosing_charts=enclosing,
+            advice={file: advise_on_shadowing(read_text(tree, file) or "") for file in shadowed},
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,
         )
 
-    def _list_template_data(self, chart: str) -> Collection[str]:
-        return self._work_list.list_template_data(chart) if self._work_list else ()
+    def _find_unaccounted_files(
+        self, files: Mapping[str, ParsedFile], batch: RenderBatch
+    ) -> Mapping[str, UnreadReason]:
+        def list_template_data(chart: str) -> Collection[str]:
+            return self._work_list.list_template_data(chart) if self._work_list else ()
 
-    def _drop_excluded(self, files: Mapping[str, ParsedFile]) -> dict[str, ParsedFile]:
         included = {
             item.path: files[item.path]
             for item in self._entries
             if isinstance(item, ManifestFile) or item.reason is SkipReason.NOT_YAML
         }
         included.pop(STDIN, None)
-        return included
+        accounts = FileAccounts(self._tree, self._layout, batch, self._filter, list_template_data)
+        return accounts.find_gaps(included)
 
     def _iter_parts(
         self, files: Mapping[str, ParsedFile], rendered: Container[str], values: Iterable[str]

@@ -42,6 +42,7 @@ class UnreadReason(StrEnum):
     NO_TARGET = "pod settings that no target reads"
     FRAGMENT = "document with pod settings but no kind"
     JOINED = "objects without `---` between them"
+    SHADOWED = "pod settings under a repeated key or after `---`"
     JSON_PATCH = "JSON patch that nothing applies"
     UNPAIRED = "values whose chart is unclear"
     ONLY_DATA = "manifest that is read only as data or values"

@@ -104,7 +104,9 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
             files = tuple(file for file in files if not components.contains(file))
         # The line about a helmfile covers its charts.
         if files and not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
-            advice = _format_file_advice(cause, files[0], discovery)
+            advice = discovery.advice.get(files[0]) or _format_file_advice(
+                cause, files[0], discovery
+            )
             remedy = _offer_exclusion(advice, _find_path_to_exclude(cause, files[0]))
             setting = discovery.pairings.get(files[0], {})
             yield UncheckedGroup("file", cause, files, remedy, setting=setting)

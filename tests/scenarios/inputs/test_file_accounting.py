@@ -256,10 +256,10 @@ def test_workload_that_a_missing_separator_hides_is_listed(repository, text, is_
 )
 def test_setting_that_a_values_file_drops_is_listed(repository, text, lines):
     repository.write(sources.chart("web") | {"web/values-prod.yaml": text})
-    notices = [item for item in repository.check().notices if item.kind is NoticeKind.UNCHECKED]
-    assert [(item.file, item.line) for item in notices] == [
-        ("web/values-prod.yaml", line) for line in lines
-    ]
+    groups = repository.check().coverage.unchecked
+    assert [group.cause for group in groups] == [UnreadReason.SHADOWED] * len(lines)
+    for group, line in zip(groups, lines, strict=True):
+        assert f" at line {line} " in group.remedy
 
 
 @pytest.mark.slow

@@ -139,7 +139,8 @@ def iter_unserved_objects(inventory: Inventory) -> Iterator[DeclaredObject]:
     for obj in inventory.non_workloads:
         if not has_unserved_type(obj) or is_scope_object(obj):
             continue
-        if is_prerelease(obj) and _is_chart_output(obj):
+        # Without a cluster, Helm's `.Capabilities` claim all removed and recent versions too.
+        if is_prerelease(obj) and obj.is_chart_output:
             continue
         intended = find_intended_type(ApiType(obj.api_version, obj.kind))
         is_context = intended is not None and intended.kind in CONTEXT_KINDS
@@ -154,7 +155,7 @@ def iter_too_new_objects(
     """Yield (object, cluster name) for each type that is newer than a cluster's stated version."""
     for obj in inventory.non_workloads:
         added = find_first_version(obj)
-        if added is None or not _is_applied(obj, inventory) or _is_chart_output(obj):
+        if added is None or not _is_applied(obj, inventory) or obj.is_chart_output:
             continue
         for name in sorted(router.find_names(obj.route)):
             spec = router.find_spec(name)
@@ -170,15 +171,6 @@ def _reject_type(obj: KubeObject, message: str) -> DeclaredObject:
 
 def _is_applied(obj: KubeObject, inventory: Inventory) -> bool:
     return obj.is_rendered or inventory.graph.is_deployed(obj.route)
-
-
-def _is_chart_output(obj: KubeObject) -> bool:
-    """Without a cluster, Helm's `.Capabilities` claim all removed and recent versions too."""
-    rendered = obj.document.source.rendered
-    if rendered is None:
-        return False
-    has_chart = any(file.endswith(("Chart.yaml", ".tgz")) for file in rendered.inputs)
-    return has_chart or "templates/" in obj.origin_file
 
 
 def _build_declared_values(

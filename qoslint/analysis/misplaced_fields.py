@@ -1,4 +1,4 @@
-"""Resource and priority fields that are misspelled, at the wrong level or set twice.
+"""Resource and priority fields that are misspelled, at the wrong level, set twice or ignored.
 
 This is not schema validation. Each key that resembles one of a few field names is compared with
 the only path at which that field counts:
@@ -21,7 +21,7 @@ from qoslint.cluster.manifests.objects import CONTAINER_LISTS, RESOURCE_LISTS, K
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.stray_settings import StraySetting, find_stray_settings, is_setting
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
-from qoslint.core.fields import as_list, as_mapping, get_field
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.core.text import join_truncated
 from qoslint.render.parsing import has_setting
@@ -42,20 +42,12 @@ _UNRELATED_FIELDS = frozenset({
 })  # fmt: skip
 """Fields that hold arbitrary keys, or resources other than those of a container."""
 
+_APPLICATION = "argoproj.io", "Application"
 VALUES_FIELDS = {
     ("helm.toolkit.fluxcd.io", "HelmRelease"): (("spec",), "values"),
-    ("argoproj.io", "Application"): (("spec.source.helm", "spec.sources[].helm"), "valuesObject"),
+    _APPLICATION: (("spec.source.helm", "spec.sources[].helm"), "valuesObject"),
 }
 """By group and kind, the mappings that hold Helm values, and the field that the values go in."""
-_REPLACED_FIELDS = (
-    ("spec", "source", "sources"),
-    ("spec.source.helm", "values", "valuesObject"),
-    ("spec.sources[].helm", "values", "valuesObject"),
-)
-"""In an Application: a mapping, and the field that Argo CD ignores there if the other is set.
-
-pkg/apis/application/v1alpha1: types.go GetSources, values.go ValuesYAML.
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +78,8 @@ def find_misplaced_fields(declared: DeclaredObject) -> Iterator[MisplacedField]:
     yield from {field.path: field for field in found}.values()
     if (obj.group, obj.kind) in VALUES_FIELDS:
         yield from _check_release(obj)
-        yield from _find_replaced_fields(obj)
+    if (obj.group, obj.kind) == _APPLICATION:
+        yield from _find_replaced_fields(as_mapping(obj.data.get("spec")))
 
 
 def find_duplicate_fields(obj: KubeObject) -> Iterator[FieldPath]:
@@ -186,25 +179,36 @@ def _check_release(obj: KubeObject) -> Iterator[MisplacedField]:
                 )
 
 
-def _find_replaced_fields(obj: KubeObject) -> Iterator[MisplacedField]:
-    """Find the ignored fields that have a setting which their replacement does not repeat."""
-    for pattern, field, replacement in _REPLACED_FIELDS:
-        for parent, options in match_path_pattern(obj.data, parse_path_pattern(pattern)):
-            ignored, used = get_field(options, field), get_field(options, replacement)
-            if used not in (None, []) and _list_settings(ignored) - _list_settings(used):
-                remedy = f"Argo CD reads only `{replacement}` if both are set. Move the settings."
-                yield MisplacedField((*parent, field), remedy)
+def _find_replaced_fields(spec: Fields) -> Iterator[MisplacedField]:
+    """Find the fields that Argo CD ignores in favor of another, if a setting is lost with them.
+
+    pkg/apis/application/v1alpha1: types.go GetSources, values.go ValuesYAML.
+    """
+    sources: dict[FieldPath, object] = {("spec", "source"): spec.get("source")}
+    if listed := as_list(spec.get("sources")):
+        sources = {("spec", "sources", index): item for index, item in enumerate(listed)}
+        ignored = _list_inline_settings(spec.get("source"))
+        if ignored and ignored.difference(*map(_list_inline_settings, listed)):
+            yield _describe_replaced(("spec", "source"), "sources")
+    for path, source in sources.items():
+        used = get_field(source, "helm", "valuesObject")
+        if used is not None and _list_inline_settings(source) - _list_settings(used):
+            yield _describe_replaced((*path, "helm", "values"), "valuesObject")
 
 
-def _list_settings(value: object) -> set[tuple[FieldPath, object]]:
-    """Return the last two keys and the value of each setting, also in strings of Helm values."""
-    settings: set[tuple[FieldPath, object]] = set()
-    for path, item in walk_fields(parse_if_text(value)):
-        if path[-1] == "values" and isinstance(item, str):
-            settings |= _list_settings(item)
-        elif is_setting(path, item):
-            settings.add((path[-2:], item))
-    return settings
+def _list_inline_settings(source: object) -> set[tuple[FieldPath, str]]:
+    helm = as_mapping(get_field(source, "helm"))
+    text_values = parse_if_text(helm.get("values"))
+    return _list_settings(text_values) | _list_settings(helm.get("valuesObject"))
+
+
+def _list_settings(values: object) -> set[tuple[FieldPath, str]]:
+    return {(path, str(item)) for path, item in walk_fields(values) if is_setting(path, item)}
+
+
+def _describe_replaced(path: FieldPath, replacement: str) -> MisplacedField:
+    remedy = f"If both are set, Argo CD reads only `{replacement}`. Copy the settings there."
+    return MisplacedField(path, remedy)
 
 
 def _describe_move(path: FieldPath, name: str, destination: FieldPath | None) -> MisplacedField:

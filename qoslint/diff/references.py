@@ -34,7 +34,12 @@ from qoslint.diff.coverage import pair_alike
 from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
 from qoslint.gitops.flux.variable_uses import iter_variable_uses
-from qoslint.gitops.objects import SECRET_GENERATORS, GitOpsObject, find_provided_data
+from qoslint.gitops.objects import (
+    SECRET_GENERATORS,
+    GitOpsObject,
+    find_provided_data,
+    get_values_key,
+)
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
 from qoslint.render.kustomize.documents import split_build_output
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route, parse_if_text
@@ -172,7 +177,7 @@ class ReferenceReader:
                 provider = self._find_provider(candidates, obj.route)
                 yield Reference(_DATA, f"{kind} {name}", label, cluster, provider, ref)
                 if provider and obj.kind == "HelmRelease":
-                    key = get_str(entry, "valuesKey") or "values.yaml"
+                    key = get_values_key(entry)
                     holders = (item for item in candidates if _may_have_key(item, key))
                     provider = self._find_provider(holders, obj.route)
                     title = f"key {key} of {kind} {name}"

@@ -99,7 +99,7 @@ class FileAccounts:
                 file in self.layout.kustomization_files or "values" in posixpath.basename(file)
             ):
                 candidates.append(file)
-        found = self.tree.search_texts("shadowed", candidates, advise_on_shadowing)
+        found = self.tree.search_texts("shadowed", candidates, format_shadowing_advice)
         return [file for file in found if not self._is_example(file)]
 
     def _name_reason(self, file: str) -> UnreadReason:
@@ -198,7 +198,7 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
         return ""
 
 
-def advise_on_shadowing(text: str) -> str:
+def format_shadowing_advice(text: str) -> str:
     """Return how to keep a setting that a repeated key or a `---` hides, or "" if none does."""
     if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text) or not has_ignored_content(text):
         return ""

@@ -29,6 +29,7 @@ from qoslint.gitops.objects import (
     DataReference,
     GitOpsObject,
     Place,
+    list_data_objects,
 )
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.options import RenderOptions
@@ -131,6 +132,7 @@ class Builds:
         self.declarers: dict[str, PartKey] = {}
         """The part that each rendered text with GitOps objects belongs to, by its source id."""
         self.needs = DiscoveryNeeds()
+        self._referenced: set[tuple[str, str]] = set()
 
     def add_needs(self, results: Iterable[RenderResult], objects: Iterable[ObjectHandle]) -> None:
         """Record what the results of a round and their GitOps objects need from other targets."""
@@ -138,6 +140,7 @@ class Builds:
             self.needs.has_api_tests or any(result.output.tested_groups for result in results),
             self.needs.data_references.union(*(obj.outline.data_references for obj in objects)),
         )
+        self._referenced = list_data_objects(needs.data_references)
         if needs != self.needs:
             self.needs = needs
             for build in self.by_id.values():
@@ -256,7 +259,7 @@ class Builds:
             return False
         if isinstance(target.spec, Overlay):
             return True
-        names = sorted({name for _, name, _ in needs.data_references})
+        names = sorted({item.name for item in needs.data_references})
         key = "mentions", part.digest, names
         return self._recorder.get_row(key, partial(self._mentions_any, part.build, names))
 
@@ -315,10 +318,7 @@ class Builds:
         if part.rendered is None:
             return False
         output = part.rendered.output
-        is_read = any(
-            (kind, name) in output.redacted for kind, name, _ in self.needs.data_references
-        )
-        return output.has_operator_config or is_read
+        return output.has_operator_config or bool(output.redacted & self._referenced)
 
     def _unredact(self, parts: Iterable[BuildPart]) -> None:
         pending = {part: part.rendered for part in parts if part.rendered and not part.unredacted}

@@ -172,7 +172,7 @@ def _iter_read_links(data: object, kind: str, name: str) -> Iterator[str]:
     yield f"{kind}/{name}"  # Another definition of the same object.
     yield f"controller of {name}"
     yield from (f"name {other}" for other in _iter_controlled_names(data))
-    yield from (f"{other}/{data_name}" for other, data_name, _ in iter_data_references(data))
+    yield from (f"{item.kind}/{item.name}" for item in iter_data_references(data))
     if kind == "ConfigMap" and any(read_heap_settings(as_mapping(data)).values()):
         yield f"user of {name}"  # QOS504 asks which of them the heap is meant for.
     if kind == "PodDisruptionBudget":

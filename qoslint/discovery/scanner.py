@@ -28,7 +28,7 @@ from qoslint.core.findings import Notice
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.accounting import FileAccounts, advise_on_shadowing
+from qoslint.discovery.accounting import FileAccounts, format_shadowing_advice
 from qoslint.discovery.failures import mark_unreached
 from qoslint.discovery.graph import DeploymentGraph
 from qoslint.discovery.layout import (
@@ -230,9 +230,10 @@ class Scanner:
         unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
         enclosing = self._work_list.find_enclosing_charts(unread) if self._work_list else {}
         shadowed = discovery.not_understood.get(UnreadReason.SHADOWED, ())
+        advice = {file: format_shadowing_advice(read_text(tree, file) or "") for file in shadowed}
         return discovery._replace(
             enclosing_charts=enclosing,
-            advice={file: advise_on_shadowing(read_text(tree, file) or "") for file in shadowed},
+            advice=advice,
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,

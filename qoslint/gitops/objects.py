@@ -7,6 +7,7 @@ from typing import Generic, NamedTuple, NoReturn, Protocol, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.findings import FieldPart, Notice
+from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
@@ -354,10 +355,6 @@ SECRET_GENERATORS = {
 """The field that names the Secret which an object generates. It defaults to the object's name."""
 
 
-DataReference: TypeAlias = tuple[str, str, str]
-"""The kind and name of a ConfigMap or Secret, and the key that Flux reads, or "" for any key."""
-
-
 def find_provided_data(data: object) -> tuple[str, str] | None:
     """Return the kind and name of the ConfigMap or Secret that an object is or generates."""
     kind, name = get_str(data, "kind"), get_str(data, "metadata", "name")
@@ -366,20 +363,36 @@ def find_provided_data(data: object) -> tuple[str, str] | None:
     return (kind, name) if kind in ("ConfigMap", "Secret") else None
 
 
+class DataReference(NamedTuple):
+    """A ConfigMap or Secret that Flux reads."""
+
+    kind: str
+    name: str
+    key: str | None = None
+    """The only key that is read, or None if any may be."""
+
+
+register_types(DataReference)
+
+
 def iter_data_references(data: object) -> Iterator[DataReference]:
     """Yield each `valuesFrom` and `substituteFrom` entry of an object."""
     for item in as_list(get_field(data, "items")):
         yield from iter_data_references(item)
     for entry in iter_mappings(get_field(data, "spec", "valuesFrom")):
-        key = get_str(entry, "valuesKey") or "values.yaml"
-        yield get_str(entry, "kind"), get_str(entry, "name"), "" if "${" in key else key
+        yield DataReference(get_str(entry, "kind"), get_str(entry, "name"), get_values_key(entry))
     for entry in iter_mappings(get_field(data, "spec", "postBuild", "substituteFrom")):
-        yield get_str(entry, "kind"), get_str(entry, "name"), ""
+        yield DataReference(get_str(entry, "kind"), get_str(entry, "name"))
+
+
+def get_values_key(entry: object) -> str:
+    """Return the key that an entry of `valuesFrom` reads."""
+    return get_str(entry, "valuesKey") or "values.yaml"
 
 
 def list_data_objects(references: Iterable[DataReference]) -> set[tuple[str, str]]:
     """Return the kind and name of each referenced object."""
-    return {(kind, name) for kind, name, _ in references}
+    return {(item.kind, item.name) for item in references}
 
 
 _MAX_MERGE_DEPTH = 200

@@ -129,17 +129,8 @@ _DATA_SETTING = re.compile(
     """,
     re.VERBOSE,
 )
+"""Stricter than `has_setting`, because most data configures applications, with their own limits."""
 _WORKLOAD_FIELDS = re.compile(r"""\b(apiVersion|containers)["']?:""")
-
-
-def has_embedded_setting(text: str) -> bool:
-    """Return whether a string in an object has a setting.
-
-    This is stricter than `has_setting`, because most such strings configure applications, which
-    have limits of their own.
-    """
-    has_word = any(word in text for word in _DATA_WORDS)
-    return has_word and _DATA_SETTING.search(_COMMENT.sub("", text)) is not None
 
 
 def find_data_settings(config_map: Fields) -> dict[str, bool]:
@@ -147,7 +138,9 @@ def find_data_settings(config_map: Fields) -> dict[str, bool]:
     stored = as_mapping(config_map.get(DATA_SETTINGS_FIELD))
     found = {key: bool(is_workload) for key, is_workload in stored.items()}
     for key, text in as_string_map(config_map.get("data")).items():
-        if has_embedded_setting(text):
+        if any(word in text for word in _DATA_WORDS) and _DATA_SETTING.search(
+            _COMMENT.sub("", text)
+        ):
             found[key] = set(_WORKLOAD_FIELDS.findall(text)) == {"apiVersion", "containers"}
     return found
 

@@ -63,27 +63,29 @@ def _parse_fully(text: str) -> tuple[YamlNode, LineIndex]:
 
 @lru_cache(maxsize=1)  # Every item of a List asks.
 def find_overridden_keys(document: Document) -> Mapping[FieldPath, str]:
-    """Return the keys that repeat in a mapping, with the text of the entries that they replace.
+    """Return the keys that repeat in a mapping, with the text of the entries that they discard.
 
-    An entry is left out if its value is empty, or equal to the next one.
+    An entry is left out if its value is empty, or equal to the last one.
     """
     if not document.notices:
         return {}
-    replaced: dict[FieldPath, str] = {}
+    repeated = {}
     pending: list[tuple[FieldPath, YamlNode]] = [((), parse_root(document, None))]
     while pending:
         path, node = pending.pop()
         pending += [((*path, index), item) for index, item in enumerate(node.items)]
-        texts: dict[str, str] = {}
+        values: defaultdict[str, list[YamlNode]] = defaultdict(list)
         for key, _, _, value in node.entries:
-            if key is None:  # Overriding a merged key is deliberate.
-                continue
-            field, text = (*path, key), document.text[value.start : value.end]
-            if texts.get(key, "") not in ("", "{}", text):
-                replaced[field] = f"{replaced.get(field, '')}{key}: {texts[key]}\n"
-            texts[key] = text
-            pending.append((field, value))
-    return replaced
+            if key is not None:  # Overriding a merged key is deliberate.
+                values[key].append(value)
+                pending.append(((*path, key), value))
+        for key, nodes in values.items():
+            if len(nodes) > 1:
+                *earlier, final = (document.text[item.start : item.end] for item in nodes)
+                lost = [f"{key}: {text}\n" for text in earlier if text not in ("", "{}", final)]
+                if lost:
+                    repeated[*path, key] = "".join(lost)
+    return repeated
 
 
 def parse_root(document: Document, paths: Iterable[FieldPath] | None) -> YamlNode:

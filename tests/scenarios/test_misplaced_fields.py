@@ -235,6 +235,8 @@ SIZED_OBJECT = "valuesObject: {resources: {limits: {cpu: 1}}}"
         (f"source: {{helm: {{{SIZED_TEXT}}}}}, sources: [{{path: a}}]", ["source"]),
         (f"source: {{helm: {{{SIZED_TEXT}}}}}, sources: []", []),
         (f"source: {{helm: {{{SIZED_TEXT}, {SIZED_OBJECT}}}}}", []),
+        (f"source: {{helm: {{{SIZED_TEXT}, {SIZED_OBJECT.replace('1', repr('1'))}}}}}", []),
+        (f"source: {{helm: {{values: 'a: {{limits: {{cpu: 1}}}}', {SIZED_OBJECT}}}}}", ["values"]),
         (f"source: {{helm: {{values: 'port: 80', {SIZED_OBJECT}}}}}", []),
     ],
 )

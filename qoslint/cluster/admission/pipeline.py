@@ -355,11 +355,9 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         namespace = cluster.resolve_namespace(workload.object)
         namespace_scope = cluster.get_object_scope(workload.object)
         injection = cluster.get_webhooks(workload.object).plan_injection(workload, namespace)
-        reported: tuple[WorkloadRejection, ...]
         if unresolved := tuple(_find_unresolved_inputs(workload, namespace_scope)):
-            reported = ()
-            if workload.is_custom or not injection.changes_template:
-                reported = tuple(check_declared_fields(workload, namespace_scope))
+            is_final = _has_final_amounts(workload, injection)
+            reported = tuple(check_declared_fields(workload, namespace_scope)) if is_final else ()
             return EvaluatedWorkload(
                 workload, cluster.name, namespace, reported, unresolved_inputs=unresolved
             )
@@ -413,6 +411,14 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         return replace(evaluated, expectations=expectations) if expectations else evaluated
 
     return map(evaluate_with_expectations, cluster.workloads)
+
+
+def _has_final_amounts(workload: Workload, injection: InjectionPlan) -> bool:
+    """Return whether the literal amounts of an otherwise unknown pod are validated as they are."""
+    if workload.is_custom:
+        return True
+    # A chart may have computed an amount from a placeholder, which counts as 0.
+    return not (injection.changes_template or workload.object.is_chart_output)
 
 
 def _can_affect(obj: KubeObject, pod: Pod) -> bool:

@@ -229,20 +229,23 @@ def group_data_settings(
         # With the hash, any edit to the ConfigMap would look like a new gap.
         stem = _HASH_SUFFIX.sub("", obj.name) if is_generated else obj.name
         name = f"{obj.namespace}/{stem}" if obj.namespace else stem
-        if (obj.kind, obj.name) in referenced:
-            found = unnamed
-        else:
-            found = renamed if (obj.kind, stem) in referenced else unknown
         for key, is_workload in find_data_settings(obj.data).items():
             path = "data", key
-            if any((obj.kind, obj.name, read) in data_references for read in (key, "")):
+            readers = DataReference(obj.kind, obj.name, key), DataReference(obj.kind, obj.name)
+            if any(reader in data_references for reader in readers):
                 continue
             if is_generated and is_workload:
                 continue  # `discovery.accounting` decides about the file that was copied.
-            if found is renamed or _name_field(obj, path) not in ignored_fields:
-                found.setdefault(_name_setting(obj, path, name), (obj, path))
+            label = _name_setting(obj, path, name)
+            is_referenced = (obj.kind, obj.name) in referenced
+            if not is_referenced and (obj.kind, stem) in referenced:
+                renamed.setdefault(label, (obj, path))
+            elif _name_field(obj, path) not in ignored_fields:
+                found = unnamed if is_referenced else unknown
+                found.setdefault(label, (obj, path))
     if unnamed:
-        remedy = f"Name it in `valuesFrom`, or {_offer_ignoring(*next(iter(unnamed.values())))}"
+        first = next(iter(unnamed.values()))
+        remedy = f"Name it in `valuesFrom`, or {_offer_ignoring(*first)}"
         yield UncheckedGroup("setting", "no `valuesKey` names it", tuple(unnamed), remedy)
     if renamed:
         obj, _ = next(iter(renamed.values()))

@@ -112,6 +112,15 @@ class KubeObject:
         return TargetKey(self.file.rpartition("/")[0])
 
     @property
+    def is_chart_output(self) -> bool:
+        """Whether a Helm chart may have rendered the object, even within a Kustomize build."""
+        rendered = self.document.source.rendered
+        if rendered is None:
+            return False
+        has_chart = any(file.endswith(("Chart.yaml", ".tgz")) for file in rendered.inputs)
+        return has_chart or "templates/" in self.origin_file
+
+    @property
     def is_rendered(self) -> bool:
         """Whether the object is renderer output rather than written in its file."""
         return self.document.source.rendered is not None

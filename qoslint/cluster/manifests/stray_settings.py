@@ -34,7 +34,7 @@ from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.render.parsing import has_embedded_setting
+from qoslint.render.parsing import has_setting
 
 _PRIORITY = "priorityClassName"
 _BLOCK_FIELDS = (*RESOURCE_LISTS, "claims")
@@ -113,7 +113,7 @@ def _iter_settings(obj: KubeObject) -> Iterator[FieldPath]:
 
 
 def _has_text_settings(value: object) -> bool:
-    return isinstance(value, str) and "\n" in value and has_embedded_setting(value)
+    return isinstance(value, str) and "\n" in value and has_setting(value)
 
 
 def _list_prefixes(path: FieldPath) -> list[FieldPath]:

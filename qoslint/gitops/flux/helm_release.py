@@ -48,7 +48,12 @@ from qoslint.gitops.flux.references import (
     is_missing_directory,
     parse_source_ref,
 )
-from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError, collect_layers
+from qoslint.gitops.objects import (
+    GitOpsObject,
+    UnresolvedTargetError,
+    collect_layers,
+    get_values_key,
+)
 from qoslint.gitops.repository import ReferencedPath, find_vendored_chart, format_vendoring_advice
 from qoslint.remote.references import RemoteChart, build_flux_source
 from qoslint.render.helm.values import merge_maps
@@ -94,18 +99,18 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
         data_object = find_data_object(
             get_str(reference, "kind"), get_str(reference, "name"), obj, context
         )
-        name = get_str(reference, "valuesKey") or "values.yaml"
+        name = get_values_key(reference)
         target_path = get_str(reference, "targetPath")
 
         if data_object is None or name not in data_object.entries:
-            # An encrypted key exists, so it is used even if the entry is optional.
-            is_encrypted = data_object is not None and name in data_object.encrypted
-            if is_true(reference, "optional") and not is_encrypted:
+            # Flux may find a key that is encrypted or named by a variable, so it is not skipped.
+            may_exist = data_object is not None and (name in data_object.encrypted or "${" in name)
+            if is_true(reference, "optional") and not may_exist:
                 continue
-            if data_object and not is_encrypted and _has_final_keys(data_object, obj):
+            if data_object and not may_exist and _has_final_keys(data_object, obj):
                 keys = join_truncated(data_object.entries)
                 message = f"{data_object.object.title} has no key '{name}', only {keys}"
-                obj.fail(message, "spec", "valuesFrom", number, is_certain="${" not in name + keys)
+                obj.fail(message, "spec", "valuesFrom", number, is_certain="${" not in keys)
             notices.append(_build_missing_values_notice(obj, reference, name, number))
             if target_path:
                 parameter = HelmParameter(target_path, UNKNOWN_VALUE, force_string=True)

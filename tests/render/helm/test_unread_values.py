@@ -189,6 +189,15 @@ def test_message(repository, check, values, message):
     assert message in found
 
 
+def test_alias_is_suggested_even_if_the_defaults_set_it(repository, check):
+    dependency = {"name": "db", "alias": "cache", "version": "1.0.0"}
+    files = chart(values=DEFAULTS + nest("cache:", DEFAULTS), dependencies=[dependency])
+    override = nest("db:", DEFAULTS.replace("1Gi", "2Gi"))
+    repository.write(files | chart("web/charts/db") | {"web/values-prod.yaml": override})
+    [found] = list_messages(check())
+    assert found.endswith("did you mean `cache.server.resources`?")
+
+
 def test_suggestion_in_a_loop_and_one_finding_for_a_part(repository, check):
     template = POD.replace("toJson .Values.server.resources", "toJson .Values.resources.web")
     template += "{{ range .Values.jobs }}# {{ toJson .resources }}{{ end }}"

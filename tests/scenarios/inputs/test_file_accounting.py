@@ -199,7 +199,9 @@ def test_values_are_listed_only_if_flux_misses_them(repository, options, is_list
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("key", "is_listed"), [("values.yaml", True), ("prod.yaml", False)])
+@pytest.mark.parametrize(
+    ("key", "is_listed"), [("values.yaml", True), ("${ENV}.yaml", True), ("prod.yaml", False)]
+)
 def test_key_that_no_release_names_is_listed(repository, key, is_listed):
     references = [{"kind": "ConfigMap", "name": "web", "valuesKey": key}]
     data = {"values.yaml": "port: 80", "prod.yaml": SIZED}

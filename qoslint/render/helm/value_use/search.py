@@ -35,7 +35,7 @@ from qoslint.render.helm.sourcemap.scopes import (
     iter_scopes,
 )
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
-from qoslint.render.helm.value_use.suggestions import is_meant_for, suggest_keys
+from qoslint.render.helm.value_use.suggestions import MAX_SUGGESTIONS, is_meant_for, suggest_keys
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
 from qoslint.render.records import RenderedTemplate
 
@@ -217,6 +217,11 @@ class _Suggester:
         self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
         self._own_charts = dict(iter_own_charts(self._tree))
         self._declared = dict(_iter_declared_settings(self._tree, self._own_charts))
+        self._aliases: dict[FieldPath, list[str]] = {}
+        for prefix, node in iter_scopes(self._tree):
+            for item in parse_dependencies(node.metadata):
+                if item.alias:
+                    self._aliases.setdefault((*prefix, item.name), []).append(item.alias)
 
         self._overridden: set[FieldPath] = set()
         """The settings with an effect that a user of their chart has set, and their parents."""
@@ -246,11 +251,10 @@ class _Suggester:
 
         main_charts = [chart] if has_manifests(chart) else chart.subcharts
         chart_names = [item.name for item in main_charts]
-        destinations = _list_aliased_keys(chart, scope, name) or suggest_keys(
-            key, name, candidates, is_declared=key in self._declared
-        )
-        suggestions, alternatives = [], []
-        for other in destinations:
+        suggestions, alternatives = self._list_aliased_keys(scope, name), []
+        if suggestions:
+            candidates = []  # They belong to other charts than the one that the key names.
+        for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
             occupant = self._find_occupant(name, other)
             if occupant is None:
                 suggestions.append(other)
@@ -263,6 +267,12 @@ class _Suggester:
         return UnreadKey(
             key, name, tuple(suggestions), tuple(alternatives), has_own_templates, template
         )
+
+    def _list_aliased_keys(self, scope: FieldPath, key: FieldPath) -> list[FieldPath]:
+        """Return where a key belongs if it starts with the name of a dependency with aliases."""
+        depth = len(scope) + 1
+        aliases = self._aliases.get(key[:depth], [])[:MAX_SUGGESTIONS]
+        return [(*scope, alias, *key[depth:]) for alias in aliases]
 
     def _find_occupant(self, name: FieldPath, destination: FieldPath) -> FieldPath | None:
         """Return the user's key that moving `name` would overwrite or be overridden by, if any."""
@@ -277,16 +287,6 @@ class _Suggester:
             if is_moved and (*destination, *key[len(name) :]) in self._declared:
                 return destination
         return None
-
-
-def _list_aliased_keys(chart: ChartTree, scope: FieldPath, key: FieldPath) -> list[FieldPath]:
-    """Return where a key belongs if it starts with the name of a dependency that has aliases."""
-    inner = key[len(scope) :]
-    return [
-        (*scope, dependency.alias, *inner[1:])
-        for dependency in parse_dependencies(chart.metadata)
-        if dependency.alias and inner[:1] == (dependency.name,)
-    ]
 
 
 def _has_key(values: HelmValues, key: FieldPath) -> bool:

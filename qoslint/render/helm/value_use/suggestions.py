@@ -18,7 +18,7 @@ from qoslint.render.helm.resource_settings import (
     split_words,
 )
 
-_MAX_SUGGESTIONS = 3
+MAX_SUGGESTIONS = 3
 _MIN_SIMILARITY = 0.75
 _RESOURCES = {
     "cpu": "cpu",
@@ -56,7 +56,7 @@ def suggest_keys(
         for other in candidates
         if ranks[other] == best
     }
-    return sorted(suggestions, key=str)[:_MAX_SUGGESTIONS]
+    return sorted(suggestions, key=str)[:MAX_SUGGESTIONS]
 
 
 def is_meant_for(key: FieldPath, other: FieldPath, chart_names: Collection[str]) -> bool:

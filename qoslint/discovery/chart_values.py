@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from qoslint.core.fields import Fields
+from qoslint.core.serialization import compute_digest
 from qoslint.discovery.failures import downgrade_failures, is_broken_file
 from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.variants import DEFAULT_VARIANT, is_production
@@ -32,6 +33,7 @@ from qoslint.targets.checkout import Checkout
 
 _VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
 _TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
+_IMAGE_TAG_KEY = re.compile(r"(?:(?<![^._])tag|Tag)$")
 _CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
 """The files that chart-testing installs a chart with."""
 
@@ -99,13 +101,17 @@ class StandaloneCharts:
         clusters = self._options.path_clusters
         working = [result for result in alternatives if not result.errors]
         is_blank = default.target.file in self._blank_defaults
+        if default.errors and not working:
+            # This failure stands for all, so an edit to any of the values concerns it.
+            digests = [result.digest for result in (default, *alternatives)]
+            yield default._replace(digest=compute_digest(digests))
+            yield from filter(_has_invalid_values, alternatives)
+            return
         if not (working and (is_blank or _is_base(default, alternatives, clusters))):
             yield default
-        # If every render fails, the failure with the defaults stands for all.
-        if working or not default.errors:
-            # A values file may be meant to be combined with others, but it must parse.
-            for result in alternatives:
-                yield result if _has_invalid_values(result) else downgrade_failures(result)
+        # A values file may be meant to be combined with others, but it must parse.
+        for result in alternatives:
+            yield result if _has_invalid_values(result) else downgrade_failures(result)
 
     def suggest_pairings(self) -> dict[str, Fields]:
         """Return a `charts` setting for each values file that more than one chart may read."""
@@ -223,8 +229,10 @@ def _is_base(
 ) -> bool:
     """Return whether the chart's defaults are only a base for the values of `variants`."""
     names = {result.target.variant for result in variants}
-    # A value that an environment lacks too is set by the pipeline, also for the defaults.
+    # The pipeline sets the values that an environment lacks too. It usually sets production's image
+    # tag, even if the other environments state theirs.
     deploy_time = {key for result in variants for key in result.missing_values}
+    deploy_time.update(filter(_IMAGE_TAG_KEY.search, default.missing_values))
     if default.errors or not deploy_time.issuperset(default.missing_values):
         return True
     if any(map(_has_shared_values, variants)):
@@ -233,12 +241,15 @@ def _is_base(
 
 
 def _has_shared_values(result: RenderResult) -> bool:
+    return not result.target.variant or len(_get_layers(result)) > 1
+
+
+def _get_layers(result: RenderResult) -> Sequence[ValuesLayer]:
     spec = result.target.spec
-    return not result.target.variant or (isinstance(spec, ChartSpec) and len(spec.layers) > 1)
+    return spec.layers if isinstance(spec, ChartSpec) else ()
 
 
 def _has_invalid_values(result: RenderResult) -> bool:
     """Return whether a values file has a syntax error, and is no template for another tool."""
-    layers = result.target.spec.layers if isinstance(result.target.spec, ChartSpec) else ()
-    plain = {item.file for item in layers if not _TEMPLATE_SYNTAX.search(item.text)}
+    plain = {item.file for item in _get_layers(result) if not _TEMPLATE_SYNTAX.search(item.text)}
     return any(item.file in plain and is_broken_file(item.message) for item in result.errors)

@@ -130,7 +130,7 @@ class ChartMatcher:
             return None
         relative = path.removeprefix(f"{home}/")
         is_in_chart = home in self._charts
-        if is_in_chart and relative.startswith(CHART_TESTS):
+        if is_in_chart and relative.startswith((*CHART_TESTS, "charts/")):
             return None
         # A name such as `eu-west.yaml` says nothing, so the content must leave no doubt.
         is_unnamed = not _is_values_path(relative)

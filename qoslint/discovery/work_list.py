@@ -415,7 +415,8 @@ class WorkList:
     ) -> Iterator[Part]:
         for result, status in zip(results, statuses, strict=False):
             for part in self._builds.by_id[result.target.id].parts:
-                yield Part(part.key, status, part.digest, part.summary, part.is_loaded)
+                digest = part.digest if part.file else status.digest
+                yield Part(part.key, status, digest, part.summary, part.is_loaded)
         for target, status in zip(unresolved, statuses[len(results) :], strict=True):
             data: object = target.digest or (target.message, [item.text for item in target.layers])
             if target.is_certain:  # An edit to one of its inputs is not deployed.

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import json
 import posixpath
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cached_property, partial
@@ -49,6 +50,8 @@ _CHART_PATHS = (
     *("Chart.yaml", "Chart.lock", "requirements.yaml", "requirements.lock"),
     *("values.yaml", "values.schema.json", "templates/", "crds/", "charts/"),
 )
+_SUBCHART_ENVIRONMENT = re.compile(r"(?:charts/[^/]+/)+values[-._][^/]+\.ya?ml")
+"""Matches a file such as `charts/api/values-prod.yaml`, which Helm does not read by itself."""
 _REWRITTEN_FILES = (*DEPENDENCY_FILES, *KUSTOMIZATION_FILE_NAMES)
 
 
@@ -144,6 +147,7 @@ class Checkout:
             for chart in self._find_chart_directories(directory)
             for file in self.list_files(chart)
             if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
+            and not _SUBCHART_ENVIRONMENT.fullmatch(file.removeprefix(f"{chart}/"))
         )
 
     def list_chart_inputs(self, directory: str) -> list[str]:

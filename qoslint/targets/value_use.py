@@ -9,8 +9,10 @@ from qoslint.core.cache import Cache, CachedJson
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, load_chart
-from qoslint.render.helm.sourcemap.data_flow import trace_reads
+from qoslint.render.helm.resource_settings import find_block
+from qoslint.render.helm.sourcemap.data_flow import ValueReads, trace_reads
 from qoslint.render.helm.sourcemap.probes import RenderedRelease, search_releases
+from qoslint.render.helm.sourcemap.scopes import find_scope
 from qoslint.render.helm.value_use import search
 from qoslint.render.helm.value_use.search import SearchResult, UnreadKey, is_under_any_key
 from qoslint.render.helm.value_use.settings import (
@@ -153,7 +155,11 @@ class ValueUseFinder:
                 continue
             if is_under_any_key(key, hidden) or reads.has_setting(key):
                 continue
-            if is_under_any_key(key, disabled) or get_at_path(merged, key) != setting.value:
+            outer = _find_unindented_key(setting, settings, tree, reads)
+            if (
+                is_under_any_key(outer or key, disabled)
+                or get_at_path(merged, key) != setting.value
+            ):
                 inactive.append(key)
             else:
                 candidates.append(key)
@@ -170,6 +176,25 @@ class ValueUseFinder:
             [*estimates],
             lambda prober: search.confirm_unread(prober, estimates[prober.release].candidates),
         )
+
+
+def _find_unindented_key(
+    setting: Setting, settings: Mapping[FieldPath, Setting], tree: ChartTree, reads: ValueReads
+) -> FieldPath | None:
+    """Return the key one level higher, if an unread setting seems to be indented too far.
+
+    `autoscaling.resources` seems so if the templates read `autoscaling` and `resources`, and its
+    file does not set `resources`. It is then lost whether or not autoscaling is enabled.
+    """
+    key = setting.key
+    depth = len(find_block(key)) - 1
+    scope, _ = find_scope(tree, key)
+    if depth <= len(scope) or reads.count_named_steps(key) != depth:
+        return None
+    outer = (*key[: depth - 1], *key[depth:])
+    if outer in settings and settings[outer].source == setting.source:
+        return None
+    return outer if reads.has_setting(outer) else None
 
 
 def _decode_unread_key(data: CachedJson) -> UnreadKey:

@@ -9,6 +9,9 @@ would silently be empty once `image` exists. A value that the templates test or 
 is optional. It stays unset, unless the line that uses it fails even so:
 
     {{ .Values.db.migrationUrl | default .Values.db.url | b64enc }}    db.url gets a placeholder
+
+Helm does not notice every missing value. An output such as `image: web:` or `name: web-` counts as
+a failure too, if an unset value explains it.
 """
 
 from __future__ import annotations
@@ -16,14 +19,19 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
-from qoslint.core.span import FileLine, get_at_path
+from qoslint.core.span import FileLine, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree, walk_charts
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues, coalesce_values
+from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import HelmParameter
 
-EMPTY_IMAGE_ERROR = "an image is incomplete"
+_EMPTY_IMAGE_ERROR = "an image is incomplete"
+_INCOMPLETE_NAME_ERROR = "a name or label is incomplete"
+_EMPTY_IMAGE = re.compile(r' image: (?:\S*:|"")?$', re.MULTILINE)
+_DANGLING_HYPHEN = re.compile(r""": ["']?-|\w-["']?(?: *$|[,}])""", re.MULTILINE)
 _MAX_KEYS = 200
 _REFERENCE = re.compile(r"\.Values((?:\.\w+){1,20})")
 _OPTIONAL = re.compile(r"^[- ]*(?:else )?(?:if|with|range)\b|\b(?:default|coalesce|ternary)\b")
@@ -51,6 +59,22 @@ class _Reference:
     """The text between the braces."""
     location: FileLine
     is_in_image: bool
+    is_hyphenated: bool
+    """Whether a hyphen joins the action to other text, as in `web-{{ .Values.env }}`."""
+
+
+def iter_incomplete_fields(output: str) -> Iterator[str]:
+    """Yield an error message for each kind of blank in the workloads of a rendered template."""
+    if _EMPTY_IMAGE.search(output):
+        yield _EMPTY_IMAGE_ERROR
+    if "containers:" not in output or not _DANGLING_HYPHEN.search(output):
+        return
+    for document in parse_valid_documents("output", output):
+        for path, value in walk_fields(document.data):
+            is_name = path == ("metadata", "name") or path[-3:-1] == ("metadata", "labels")
+            if is_name and isinstance(value, str) and value != value.strip("-"):
+                yield _INCOMPLETE_NAME_ERROR
+                return
 
 
 def find_missing_values(
@@ -69,8 +93,14 @@ def find_missing_values(
         # Creating the parents of a key may be all that the line needs.
         if all(_find_unset_parent(values, key) == key for key in named):
             named = required = _find_blocking_keys(failing)
-    elif cause == EMPTY_IMAGE_ERROR or "yaml: " in cause:  # An empty tag leaves `image: web:`.
+    elif cause == _EMPTY_IMAGE_ERROR or "yaml: " in cause:  # An empty tag leaves `image: web:`.
         named = {item.key for item in unset if item.is_in_image} - optional
+    elif cause == _INCOMPLETE_NAME_ERROR:
+        joined = [
+            item for item in unset if item.is_hyphenated and item.location.file == location.file
+        ]
+        unguarded = {item.key for item in joined if not _OPTIONAL.search(item.action)}
+        named = required = (unguarded - optional) or unguarded
     else:
         named = required = _find_required_keys(unset, cause, location)
 
@@ -144,10 +174,13 @@ def _iter_references(tree: ChartTree) -> Iterator[_Reference]:
 def _scan_template(text: str, file: str, scope: str) -> Iterator[_Reference]:
     for number, line in enumerate(text.split("\n"), start=1):
         is_image = line.lstrip(" -").startswith("image:")
-        for part in line.split("{{")[1:]:
-            action = part.partition("}}")[0][:1000]
+        for before, part in pairwise(line.split("{{")):
+            action, _, after = part[:1000].partition("}}")
+            is_hyphenated = before.endswith("-") or after.startswith("-")
             for key in _REFERENCE.findall(action):
-                yield _Reference(scope + key[1:], action, FileLine(file, number), is_image)
+                yield _Reference(
+                    scope + key[1:], action, FileLine(file, number), is_image, is_hyphenated
+                )
 
 
 def _is_set(values: HelmValues, key: str) -> bool:

@@ -17,9 +17,9 @@ from qoslint.render.helm import renderers
 from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
 from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
 from qoslint.render.helm.missing_values import (
-    EMPTY_IMAGE_ERROR,
     find_missing_properties,
     find_missing_values,
+    iter_incomplete_fields,
 )
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
@@ -44,7 +44,6 @@ _ERROR_CAUSE = re.compile(
     r"|YAML parse error on \S+: (?P<yaml>.*)",
     re.DOTALL,
 )
-_EMPTY_IMAGE = re.compile(r' image: (?:\S*:|"")?$', re.MULTILINE)
 _SCHEMA_ERROR_PREFIX = "values don't meet the specifications of the schema"
 
 
@@ -289,7 +288,7 @@ def _build_render_result(
             return prepared.omitted[0]
         return error
     templates = tuple(collect_templates(prepared, response.templates))
-    return _find_missing_image(prepared, templates) or RenderedChart(
+    return _find_blank_value(prepared, templates) or RenderedChart(
         templates,
         prepared.assumptions,
         prepared.omitted,
@@ -297,21 +296,20 @@ def _build_render_result(
     )
 
 
-def _find_missing_image(
+def _find_blank_value(
     prepared: PreparedChart, templates: Sequence[RenderedTemplate]
 ) -> MissingValueError | None:
-    """Return an error if an unset value leaves an image incomplete, which Helm may not notice."""
-    file = next((item.file for item in templates if _EMPTY_IMAGE.search(item.text)), None)
-    if file is None:
-        return None
-    error = MissingValueError(
-        f"chart {prepared.tree.name}: {EMPTY_IMAGE_ERROR}",
-        file,
-        cacheable=True,
-        depends_on_values=True,
-    )
-    error.placeholders = _find_placeholders(prepared, EMPTY_IMAGE_ERROR, FileLine(file, 1))
-    return error if error.placeholders else None
+    """Return an error if an unset value leaves a field incomplete, which Helm may not notice."""
+    for template in templates:
+        for cause in iter_incomplete_fields(template.text):
+            if placeholders := _find_placeholders(prepared, cause, FileLine(template.file, 1)):
+                message = f"chart {prepared.tree.name}: {cause}"
+                error = MissingValueError(
+                    message, template.file, cacheable=True, depends_on_values=True
+                )
+                error.placeholders = placeholders
+                return error
+    return None
 
 
 def _try_prepare_chart(

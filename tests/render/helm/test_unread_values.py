@@ -457,3 +457,33 @@ def test_a_third_partys_default_for_its_own_dependency_is_not_the_users(reposito
     repository.write(files | chart("web/charts/db/charts/cache"))
     [message] = list_messages(check())
     assert message.endswith("did you mean `db.cache.server.resources`?")
+
+
+WITH_SIDECAR = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: web}
+spec:
+  containers:
+    - {name: api, image: api, resources: {{ toJson .Values.resources }}}
+    - {name: proxy, image: proxy}
+# {{ if .Values.autoscaling.enabled }}{{ end }}
+"""
+SIZED = "resources: {limits: {memory: 64Mi}}\n"
+
+
+@pytest.mark.parametrize(
+    ("values", "expected"),
+    [
+        (nest("api:", SIZED), ["; did you mean `resources`?"]),
+        (nest("proxy:", SIZED), [", because no template reads it."]),
+        (nest("autoscaling:", SIZED), ["; did you mean `resources`?"]),
+        (nest("autoscaling:", SIZED) + SIZED, []),
+        (nest("redis:", "enabled: false\n" + SIZED), []),
+    ],
+)
+def test_nested_block_moves_only_to_its_own_container(repository, check, values, expected):
+    defaults = "resources: {limits: {memory: 2Gi}}\nautoscaling: {enabled: false}\n"
+    files = chart(template=WITH_SIDECAR, values=defaults)
+    repository.write(files | {"web/values-prod.yaml": values})
+    assert [text.partition("release web")[2] for text in list_messages(check())] == expected

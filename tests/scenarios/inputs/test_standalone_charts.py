@@ -4,6 +4,9 @@ import json
 import re
 
 import pytest
+from click.testing import CliRunner
+
+from qoslint.cli.main import cli
 
 pytestmark = pytest.mark.slow
 
@@ -75,9 +78,10 @@ def test_defaults_are_an_environment_unless_they_are_a_base(repository, variants
     assert ("default web 1Gi" in list_pods(repository.write(chart() | files))) == has_defaults
 
 
-@pytest.mark.parametrize(("values", "has_defaults"), [("", True), ("image: {tag: v1}", False)])
+@pytest.mark.parametrize(("values", "has_defaults"), [("", True), ("app: web", False)])
 def test_defaults_may_lack_only_what_the_pipeline_sets(repository, values, has_defaults):
-    repository.write({**chart(image=TAGGED), "deploy/web/values-dev.yaml": LIMIT % "2Gi" + values})
+    files = chart(image='{{ required "Set the app." .Values.app }}')
+    repository.write({**files, "deploy/web/values-dev.yaml": LIMIT % "2Gi" + values})
     assert ("default web 1Gi" in list_pods(repository)) == has_defaults
 
 
@@ -208,6 +212,64 @@ def test_deploy_time_value_gets_a_placeholder(repository, files):
     report = repository.write(files).check()
     assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
     assert "unset values: image.tag." in join_notices(report)
+
+
+def chart_with_metadata(metadata):
+    template = (POD % "web").replace("{name: {{ .Chart.Name }}}", metadata)
+    return chart(values="env: ''") | {"deploy/web/templates/pod.yaml": template}
+
+
+@pytest.mark.parametrize(
+    "metadata",
+    [
+        "\n  name: web-{{ .Values.env }}",
+        '{name: "{{ .Values.env }}-web"}',
+        "{name: web, labels: {env: 'k8s-{{ .Values.env }}'}} {{ if .Values.env }}{{ end }}",
+    ],
+)
+def test_blank_in_a_name_or_label_gets_a_placeholder(repository, metadata):
+    report = repository.write(chart_with_metadata(metadata)).check()
+    assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
+    assert "unset values: env." in join_notices(report)
+
+
+def test_harmless_blank_gets_no_placeholder(repository):
+    files = chart_with_metadata("{name: web, annotations: {env: 'k8s-{{ .Values.env }}'}}")
+    assert "unset values" not in join_notices(repository.write(files).check())
+
+
+def test_invalid_literal_name_is_rejected_despite_a_blank(repository):
+    files = chart_with_metadata("{name: web-, annotations: {env: 'k8s-{{ .Values.env }}'}}")
+    assert [item.rule for item in repository.write(files).check().findings] == ["QOS213"]
+
+
+def test_defaults_that_lack_only_an_image_tag_are_checked(repository):
+    files = chart(image=TAGGED) | {"deploy/web/values-dev.yaml": "image: {tag: latest}"}
+    assert list_pods(repository.write(files)) == {"default web 1Gi", "dev web 1Gi"}
+
+
+def test_environment_file_of_a_subchart_is_listed(repository):
+    file = "deploy/web/charts/api/values-prod.yaml"
+    repository.write(chart() | chart("deploy/web/charts/api") | {file: LIMIT % "2Gi"})
+    assert list_pods(repository) == {"default web 1Gi", "default api 1Gi"}
+    assert [[*group.names] for group in repository.check().coverage.unchecked] == [[file]]
+
+
+@pytest.mark.parametrize(
+    ("values", "status", "expected"),
+    [("a: [", 1, "cannot parse values"), ("a: 2", 0, "Not checked: deploy/web (remote source)")],
+)
+def test_edit_to_the_values_of_an_unfetched_chart(repository, values, status, expected):
+    files = chart(image='{{ include "common.image" . }}') | {"deploy/web/values-prod.yaml": "a: 1"}
+    files["deploy/web/Chart.yaml"] += (
+        "dependencies: [{name: common, version: 1.0.0, repository: 'https://example.com'}]"
+    )
+    repository.write(files).commit().write({"deploy/web/values-prod.yaml": values})
+    command = ["check", "--since=HEAD", str(repository.root)]
+    for _ in ("cold", "warm"):
+        result = CliRunner().invoke(cli, command, standalone_mode=False)
+        assert result.return_value == status
+        assert expected in result.output
 
 
 def chart_with_secret(*expressions, values="db: {url: null, readUrl: null}"):

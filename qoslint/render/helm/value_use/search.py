@@ -35,6 +35,7 @@ from qoslint.render.helm.sourcemap.scopes import (
     iter_scopes,
 )
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
+from qoslint.render.helm.value_use.containers import ContainerIndex
 from qoslint.render.helm.value_use.suggestions import MAX_SUGGESTIONS, is_meant_for, suggest_keys
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
 from qoslint.render.records import RenderedTemplate
@@ -206,13 +207,17 @@ def _add_suggestions(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[lis
     probes = [*(yield from prober.probe_resource_keys()), *(yield from prober.probe_item_keys())]
     effective = [item.key for probe in probes for item in probe.sentinels.values()]
     effective += _iter_read_presets(prober)
-    return _Suggester(prober, keys).describe_keys(effective)
+    containers = ContainerIndex(prober.release.rendered.templates, probes)
+    return _Suggester(prober, keys, containers).describe_keys(effective)
 
 
 class _Suggester:
     """The description of a release's unread keys, given those that have an effect."""
 
-    def __init__(self, prober: Prober, keys: Sequence[FieldPath]) -> None:
+    def __init__(
+        self, prober: Prober, keys: Sequence[FieldPath], containers: ContainerIndex
+    ) -> None:
+        self._containers = containers
         self._tree, self._keys, self._reads = prober.prepared.tree, keys, prober.reads
         self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
         self._own_charts = dict(iter_own_charts(self._tree))
@@ -255,6 +260,8 @@ class _Suggester:
         if suggestions:
             candidates = []  # They belong to other charts than the one that the key names.
         for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
+            if self._containers.is_misdirected(name, other):
+                continue
             occupant = self._find_occupant(name, other)
             if occupant is None:
                 suggestions.append(other)

@@ -71,7 +71,7 @@ def test_long_piped_prose_is_broken_between_clauses() -> None:
     clauses = [
         f"  help: Check {'all ' * 25}(first; second);",
         f"run `kubectl get pods; qoslint check {'apps ' * 10}-`,",
-        f"or pass `--exclude {'x' * 40}`.",
+        f"or pass `--exclude {'x' * 80}`. (staging and production)",
     ]
     lines = render([" ".join(clauses)], Style()).splitlines()
     assert lines == [clauses[0], *(f"        {clause}" for clause in clauses[1:])]

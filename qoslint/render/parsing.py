@@ -255,9 +255,13 @@ def _find_separator_mistake(item: AnyDocument) -> UnreadReason | None:
         return None
     if not _is_object(item.data):
         return UnreadReason.FRAGMENT if has_setting(item.text) else None
-    # Of two objects in one document, kubectl applies only the last.
-    lost = "".join(_TOP_LEVEL_KIND.split(item.text)[1:-1])
-    return UnreadReason.JOINED if "containers" in lost or has_setting(lost) else None
+    return UnreadReason.JOINED if has_joined_workload(item.text) else None
+
+
+def has_joined_workload(document: str) -> bool:
+    """Return whether another object follows pods or settings without `---`, and replaces them."""
+    lost = "".join(_TOP_LEVEL_KIND.split(document)[1:-1])
+    return "containers" in lost or has_setting(lost)
 
 
 def _is_hidden_by_encryption(document: Document, kinds: Container[str]) -> bool:

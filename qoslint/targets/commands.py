@@ -22,7 +22,7 @@ from qoslint.render.target import (
 )
 from qoslint.source.document import LocationQuery
 from qoslint.targets.context import RenderContext
-from qoslint.targets.post_rendering import post_render_and_parse
+from qoslint.targets.post_rendering import post_render_and_parse, report_joined_workloads
 
 _ERROR_END_LENGTH = 250
 _HELP = "Under `commands`, give it the arguments, `directory` and `env` that you deploy with."
@@ -67,7 +67,8 @@ def render_command_target(
     text = process.stdout.decode(errors="replace")
     with suppress(ValueError, RecursionError):
         text = "\n---\n".join(_iter_json_objects(json.loads(text)))
-    output = RenderOutput(spec.inputs, (RenderedText("", text),))
+    notices = tuple(report_joined_workloads(target.name, text, target.file))
+    output = RenderOutput(spec.inputs, (RenderedText("", text),), notices)
     result = post_render_and_parse(target, output, _CommandSourceMap(target.file), context)
     if any(file.documents or file.unparsed or file.invalid for file in result.parsed_files):
         return result

@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 import posixpath
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from qoslint.core.findings import Location
+from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path, get_line_span
 from qoslint.core.text import join_truncated
@@ -23,7 +23,7 @@ from qoslint.render.kustomize import documents
 from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.renderers import KustomizeRenderer
-from qoslint.render.parsing import ParsedFile, parse_source
+from qoslint.render.parsing import ParsedFile, has_joined_workload, parse_source
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import (
     DirectorySpec,
@@ -43,6 +43,7 @@ from qoslint.source.document import (
     load_yaml,
 )
 from qoslint.source.loader import YamlError
+from qoslint.source.stream import split_documents
 from qoslint.targets.context import RenderContext
 
 _VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
@@ -198,6 +199,16 @@ def _is_exempt(text: str) -> bool:
         return is_substitution_disabled(load_yaml(text))
     except YamlError:
         return False
+
+
+def report_joined_workloads(name: str, text: str, file: str) -> Iterator[Notice]:
+    """Yield a notice at `file` if the output of a template or command lacks a `---`."""
+    if any(has_joined_workload(document.text) for document in split_documents(text)):
+        message = (
+            f"{name} renders objects without `---` between them, so only the last is applied. "
+            "Add a line with `---` before each `apiVersion`."
+        )
+        yield Notice(message, file, kind=NoticeKind.UNCHECKED)
 
 
 _STREAM_FILE = "stream.yaml"

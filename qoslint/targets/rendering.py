@@ -33,7 +33,7 @@ from qoslint.render.target import (
 from qoslint.source.locations import FileSourceMap
 from qoslint.targets.checkout import Checkout, CopyLimitError
 from qoslint.targets.context import RenderContext
-from qoslint.targets.post_rendering import post_render_and_parse
+from qoslint.targets.post_rendering import post_render_and_parse, report_joined_workloads
 from qoslint.targets.source_maps import (
     ChartSourceMap,
     InlineSourceMap,
@@ -297,13 +297,15 @@ def _parse_chart_output(
 ) -> RenderResult:
     target = prepared.target
     release = RenderedRelease(prepared.chart, rendered)
+    notices = [*prepared.assumptions, *rendered.assumptions]
     for template in rendered.templates:
+        notices += report_joined_workloads(template.name, template.text, template.file)
         source_map.outputs[target.get_source_id(template.name)] = TemplateOutput(release, template)
     texts = tuple(RenderedText(template.name, template.text) for template in rendered.templates)
     output = RenderOutput(
         prepared.inputs,
         texts,
-        (*prepared.assumptions, *rendered.assumptions),
+        tuple(notices),
         rendered.omitted,
         tested_groups=rendered.tested_groups,
         missing_values=tuple(

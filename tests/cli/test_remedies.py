@@ -228,3 +228,12 @@ def test_printed_command_shows_what_to_repair(
     assert explanation in qoslint(*arguments).stdout
     repository.write(repair)
     assert_complete(qoslint)
+
+
+def test_separator_completes_the_output_of_a_command(repository, qoslint):
+    pods = [WEB, POD % ("api", "1Gi")]
+    setting = "commands: [{run: [cat, pods.txt], file: pods.txt}]"
+    repository.write({".qoslint.yaml": setting, "pods.txt": "\n".join(pods)}).commit()
+    assert "without `---`" in qoslint("check", "--allow-exec").stdout
+    repository.write({"pods.txt": "\n---\n".join(pods)})
+    assert_complete(qoslint, "--allow-exec")

@@ -241,6 +241,39 @@ def test_workload_that_a_missing_separator_hides_is_listed(repository, text, is_
     assert list_gaps(repository, {"a.yaml": text}) == expected
 
 
+LOOP = "{{- range .Values.workers }}\n" + POD.replace("name: a", "name: {{ . }} ") + "{{- end }}\n"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "is_listed"),
+    [
+        (LOOP, True),
+        (POD + SERVICE, True),
+        (LOOP.replace("apiVersion", "---\napiVersion"), False),
+        (LOOP.replace("apiVersion", "---apiVersion"), False),
+        (SERVICE + POD, False),
+    ],
+)
+def test_template_that_lacks_a_separator_is_listed(repository, text, is_listed):
+    files = {"web/templates/a.yaml": text, "web/values-prod.yaml": "workers: [a, b]"}
+    repository.write(sources.chart("web") | files)
+    for _ in ("cold", "warm"):
+        notices = repository.check().notices
+        gaps = [item.file for item in notices if item.kind is NoticeKind.UNCHECKED]
+        assert gaps == (["web/templates/a.yaml"] if is_listed else [])
+
+
+@pytest.mark.slow
+def test_value_that_joins_workloads_is_a_new_gap(history):
+    files = {"web/templates/a.yaml": LOOP, "web/values-prod.yaml": "workers: [a]"}
+    history.commit(sources.chart("web") | files)
+    history.commit({"web/values-prod.yaml": "workers: [b, a]"})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
+    history.commit({"miner.yaml": MINER})
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "lines"),

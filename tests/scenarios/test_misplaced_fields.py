@@ -243,3 +243,28 @@ SIZED_OBJECT = "valuesObject: {resources: {limits: {cpu: 1}}}"
 def test_setting_in_a_field_that_argo_cd_ignores(repository, spec, ignored):
     findings = find(repository, custom("argoproj.io/v1alpha1", "Application", f"{{{spec}}}"))
     assert [finding.message.split("`")[1] for finding in findings] == ignored
+
+
+PROXY = "    - {name: proxy, image: proxy}\n"
+SETUP = "  initContainers: [{name: setup, image: setup, resources: {limits: {cpu: 3}}}]\n"
+
+
+@pytest.mark.parametrize(
+    ("containers", "section", "usable"),
+    [
+        (LIMITS, "requests", 1),
+        (LIMITS, "limits", 1),
+        (f"{LIMITS}    - name: proxy\n      image: proxy\n{LIMITS}", "requests", 2),
+        (f"{LIMITS}    - name: proxy\n      image: proxy\n{LIMITS}", "limits", None),
+        (LIMITS + PROXY, "requests", None),
+        (LIMITS + SETUP, "limits", None),
+        (LIMITS.replace("1", "3"), "limits", None),
+        (LIMITS.replace("1", "0"), "limits", None),
+        (LIMITS.replace("cpu: 1", "memory: 1Gi"), "limits", None),
+        ("", "limits", None),
+    ],
+)
+def test_pod_level_amount_that_no_container_can_use(repository, containers, section, usable):
+    text = f"{POD}{containers}  resources: {{{section}: {{cpu: 3}}}}\n"
+    amounts = [item.message.split("use only ")[-1] for item in find(repository, text, "QOS210")]
+    assert amounts == ([f"{usable} of its pod-level 3 cpu."] if usable else [])

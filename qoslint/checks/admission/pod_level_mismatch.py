@@ -10,9 +10,12 @@ from qoslint.analysis.rejections import report_rejection
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import locate_defaults
 from qoslint.k8s.api.admission_outcome import AdmissionStage
+from qoslint.k8s.api.pod_resources import aggregate_container_limits
+from qoslint.k8s.api.quantity import ZERO
 from qoslint.plugin import (
     OBJECT,
     FieldPart,
+    PodView,
     Problem,
     RejectionReason,
     Severity,
@@ -23,15 +26,23 @@ from qoslint.plugin import (
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
-    """Report pod-level rejections, or LimitRange defaults for resources set at pod level."""
+    """Report pod-level rejections, and container values that defeat the pod-level ones."""
     defaults = list(_iter_container_defaults(workload))
     for rejection in workload.find_rejections(RejectionReason.POD_LEVEL):
         steps = (step for step in defaults if step.path[-1] == rejection.path[-1])
         problem = report_rejection(workload.evaluated, rejection, steps)
         yield replace(problem, severity=rejection.severity or Severity.ERROR)
-    if not defaults or workload.pod is None:
+    if workload.pod is None:
         return
     limits = [step for step in defaults if step.path[-2] == "limits"]
+    if not limits and (unusable := join_with_and(list(_iter_unusable_amounts(workload.pod)))):
+        yield Problem(
+            workload.spec_ref("resources", part=FieldPart.KEY),
+            f"Container limits let {OBJECT} use only {unusable}.",
+            help=f"Move `resources` into {workload.pod.main_container.label}, beside `name`.",
+        )
+    if not defaults:
+        return
     pod_requests = list(_iter_derived_pod_requests(workload))
     consequence = ""
     if pod_requests and not limits:
@@ -43,6 +54,21 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         related=tuple(locate_defaults(defaults)),
         severity=None if limits else Severity.NOTE,
     )
+
+
+def _iter_unusable_amounts(pod: PodView) -> Iterator[str]:
+    """Describe each pod-level amount that exceeds the total of the containers' own limits."""
+    effective, block = pod.effective, pod.effective.authored.resources
+    if block is None or effective.pod.resources is None or effective.has_unknown_containers:
+        return
+    # A limit reserves nothing, so a generous one around several containers is only a ceiling.
+    has_one_container = sum(not item.is_init for item in pod.containers) == 1
+    amounts = block.requests.with_items(block.limits if has_one_container else {})
+    for resource, total in aggregate_container_limits(effective.pod).items():
+        amount = amounts.get(resource, ZERO)
+        is_capped = all(item.limits.get(resource, ZERO).nanos for item in pod.containers)
+        if is_capped and total.nanos < amount.nanos:
+            yield f"{total} of its pod-level {amount} {resource}"
 
 
 def _iter_derived_pod_requests(workload: WorkloadView) -> Iterator[AdmissionStep]:

@@ -113,6 +113,18 @@ def _check_pod_template(workload: Workload) -> Iterator[MisplacedField]:
             yield from _check_block(get_at_path(data, path), path, spec)
         elif UNKNOWN_KIND not in workload.tags or path[len(spec)] in CONTAINER_LISTS:
             yield _describe_move(path, name, _find_home(workload, path, name))
+    yield from _check_string_maps(workload)
+
+
+def _check_string_maps(workload: Workload) -> Iterator[MisplacedField]:
+    """Find a class among arbitrary keys. Another tool may read the key, so there is no fix."""
+    parents = [(*workload.spec_path, "nodeSelector")]
+    if workload.metadata_path is not None:
+        parents += [(*workload.metadata_path, key) for key in ("annotations", "labels")]
+    for parent in parents:
+        name = get_at_path(workload.data, (*parent, _PRIORITY))
+        if name and name != workload.pod_spec.get(_PRIORITY):
+            yield _describe_move((*parent, _PRIORITY), _PRIORITY, None)
 
 
 def _check_built_template(workload: Workload) -> Iterator[MisplacedField]:
@@ -123,8 +135,8 @@ def _check_built_template(workload: Workload) -> Iterator[MisplacedField]:
         origin, destination = workload.data_ref(field.path).path, field.destination or ()
         if destination[:-1] == field.path[:-1]:
             yield MisplacedField(origin, field.remedy, (*origin[:-1], destination[-1]))
-        elif destination[-1:] == (_PRIORITY,) and workload.is_settable((_PRIORITY,)):
-            yield _describe_stray(StraySetting(origin, (workload.data_ref(destination).path,)))
+        elif (destination or field.path)[-1] == _PRIORITY and workload.is_settable((_PRIORITY,)):
+            yield _describe_stray(StraySetting(origin, (workload.field_ref((_PRIORITY,)).path,)))
         else:
             yield MisplacedField(origin, field.remedy)
 

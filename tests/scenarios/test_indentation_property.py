@@ -113,6 +113,11 @@ MANIFESTS = {
         "ceph.rook.io/v1", "CephCluster", nest("resources", RESOURCES.replace("resources", "mon"))
     ),
 }
+# Indented under a mapping of strings, `priorityClassName` is valid for the API server.
+for kind in ("Deployment", "Rollout", "unknown kind", "Elasticsearch", "Grafana", "Prometheus"):
+    MANIFESTS[f"{kind} with nodeSelector"] = re.sub(
+        f"( +){PRIORITY}", r"\1nodeSelector:\n\1  pool: a\n\g<0>", MANIFESTS[kind]
+    )
 CHART = {
     "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
     "web/values.yaml": "server: {resources: {}}\n",

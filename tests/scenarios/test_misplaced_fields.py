@@ -268,3 +268,23 @@ def test_pod_level_amount_that_no_container_can_use(repository, containers, sect
     text = f"{POD}{containers}  resources: {{{section}: {{cpu: 3}}}}\n"
     amounts = [item.message.split("use only ")[-1] for item in find(repository, text, "QOS210")]
     assert amounts == ([f"{usable} of its pod-level 3 cpu."] if usable else [])
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        POD.replace("cpu: arm", "priorityClassName: high"),
+        POD.replace("memory", "priorityClassName"),
+        POD.replace("labels: {memory", "annotations: {priorityClassName"),
+    ],
+)
+def test_class_among_arbitrary_keys_is_reported_unless_the_pod_has_it(repository, text):
+    [finding] = find(repository, text)
+    assert not finding.fixes
+    assert find(repository, text + PRIORITY) == []
+
+
+def test_class_in_a_node_selector_is_sent_to_the_field_of_the_operator(repository):
+    spec = "{nodeSelector: {priorityClassName: high}}"
+    [finding] = find(repository, custom("monitoring.coreos.com/v1", "Prometheus", spec))
+    assert finding.help == "Move it to `spec.priorityClassName`."

@@ -288,3 +288,14 @@ def test_class_in_a_node_selector_is_sent_to_the_field_of_the_operator(repositor
     spec = "{nodeSelector: {priorityClassName: high}}"
     [finding] = find(repository, custom("monitoring.coreos.com/v1", "Prometheus", spec))
     assert finding.help == "Move it to `spec.priorityClassName`."
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_reported"),
+    [("name: kb", True), ("name: kibana", False), ("name: proxy, image: proxy", False)],
+)
+def test_misnamed_container_of_an_operator_lacks_an_image(repository, fields, is_reported):
+    spec = "{podTemplate: {spec: {containers: [{%s, resources: {limits: {cpu: 1}}}]}}}"
+    text = custom("kibana.k8s.elastic.co/v1", "Kibana", spec % fields)
+    messages = [item.message for item in find(repository, text, "QOS904")]
+    assert any("containers[0].image is required" in item for item in messages) == is_reported

@@ -45,6 +45,12 @@ kinds:
                   resources: =named(pod.initContainers, it.name).resources or it.resources or resources
                 containers: [{name: =container}]
               - =pod
+              # A misnamed main container is added beside the real one, and gets no image.
+              - $if: =not named(pod.containers, container) and not spec.monitoring
+                containers:
+                  $each: =[other for other in pod.containers if other.resources]
+                  name: =it.name
+                  image: =required(it.image)
               - containers: [{name: =container, resources: =resources}]
           partial:
             - $if: =spec.monitoring

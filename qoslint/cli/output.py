@@ -25,6 +25,7 @@ from qoslint.output.formats.summary import (
     MAX_CAVEAT_LINES,
     describe_unchecked,
     format_notice,
+    format_unchecked_names,
     join_remedy,
 )
 from qoslint.project.api import Result
@@ -77,6 +78,9 @@ class Output(NamedTuple):
             lines = _add_notices(lines, notes)
         for line in lines:
             print_stderr(f"qoslint: {line}")
+        if coverage is not None and verbosity > 0:
+            for line in format_unchecked_names(coverage):
+                print_stderr(line)
 
 
 def _add_notices(lines: Sequence[str], notices: Sequence[Notice]) -> list[str]:

@@ -394,6 +394,7 @@ class PodSummary:
     priority: int | None = None
     scores: Mapping[str, tuple[ContainerScore, ...]] = dataclasses.field(default_factory=dict)
     """Scores of the long-running containers for each node profile that can run the pod."""
+    target: str = ""
 
 
 @dataclass(frozen=True, slots=True)

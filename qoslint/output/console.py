@@ -13,6 +13,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
+from itertools import accumulate
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from rich.cells import cell_len
@@ -59,6 +60,8 @@ class Column:
     """The width below which it is shortened only as a last resort."""
     wraps: bool = False
     """Whether a cell continues on the next lines instead of being cut. For the last column."""
+    overflows: bool = False
+    """Whether a long cell takes the rest of its line, and moves the next cells to a new line."""
 
 
 @dataclass(frozen=True)
@@ -173,17 +176,28 @@ def _lay_out_table(table: Table, style: Style) -> Iterator[Text]:
         for row, parts in zip(rows, continued, strict=True):
             row[-1], *rest = _fold_cell(row[-1], widths[-1])
             parts.extend(rest)
-    margin = table.indent + sum(widths[:-1]) + len(_GAP) * (len(widths) - 1)
+    starts = list(accumulate((width + len(_GAP) for width in widths[:-1]), initial=table.indent))
     for index, width in enumerate(widths):
-        _fit_cells([row[index] for row in rows], columns[index], width)
+        room = max(style.width - starts[index], width) if columns[index].overflows else width
+        _fit_cells([row[index] for row in rows], columns[index], width, room)
     numbered = enumerate(zip(rows, continued, strict=True), start=-1 if has_header else 0)
     for index, (row, parts) in numbered:
         if index in table.headings:
             yield from _lay_out(table.headings[index], style)
-        yield Text.assemble(" " * table.indent, Text(_GAP).join(row))
-        yield from (Text.assemble(" " * margin, part) for part in parts)
+        yield from _join_cells(row, starts)
+        yield from (Text.assemble(" " * starts[-1], part) for part in parts)
         if index in table.details:
             yield from _lay_out(table.details[index], style)
+
+
+def _join_cells(cells: Sequence[Text], starts: Sequence[int]) -> Iterator[Text]:
+    line = Text()
+    for cell, start in zip(cells, starts, strict=True):
+        if line and line.cell_len + len(_GAP) > start:
+            yield line
+            line = Text()
+        line = Text.assemble(line, " " * (start - line.cell_len), cell)
+    yield line
 
 
 def _fold_cell(cell: Text, width: int) -> Iterator[Text]:
@@ -202,11 +216,11 @@ def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int)
         widths[index] = max(widths[index] - 1, 1)
 
 
-def _fit_cells(cells: Sequence[Text], column: Column, width: int) -> None:
+def _fit_cells(cells: Sequence[Text], column: Column, width: int, room: int) -> None:
     if column.has_names:
-        shortened = shorten_names((cell.plain for cell in cells), width)
+        shortened = shorten_names((cell.plain for cell in cells), room)
         for cell in cells:
             cell.plain = shortened[cell.plain]
     for cell in cells:
-        cell.truncate(width, overflow="ellipsis")
-        cell.align(column.justify, width)
+        cell.truncate(room, overflow="ellipsis")
+        cell.align(column.justify, max(width, cell.cell_len))

@@ -259,7 +259,8 @@ class Project:
         if scenario != "peak" and not any(len(owner.kubelets) == 1 for _, owner in matches):
             raise UsageError("--scenario requires --node")
         query, notices = _build_query(clusters, signal, scenario, self._load_usage(whole.values()))
-        document = build_explain_document(matches, assignments, query)
+        targets = self.state.discovery.plan.targets
+        document = build_explain_document(matches, assignments, query, targets)
         # What is assumed about other workloads does not concern this answer.
         general = set(report_assumptions(self.state.clusters))
         shared = (item for item in self.state.notices if item not in general)

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from qoslint.cluster.admission.summary import summarize_pods
 from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.core.findings import Finding, Notice, NoticeKind, Report, RuleInfo
+from qoslint.core.findings import Notice, NoticeKind, Report
 from qoslint.discovery.result import UnreadValue
 from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.kinds import Filter
@@ -45,9 +44,6 @@ from qoslint.source.locations import locate_refs
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
 
 _NO_CHANGE = ChangeInput()
-_ADVICE_TO_MEASURE = re.compile(r"for (?:a number|numbers), run `qoslint snapshot`[^.]*")
-_ADVICE_IF_MEASURED = "QOS412 gives the number for each container that was measured"
-_Advised = TypeVar("_Advised", Finding, RuleInfo)
 
 
 @dataclass(frozen=True, slots=True)
@@ -288,18 +284,7 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
         ),
         stale_baseline=stale,
     )
-    if state.config.usage or state.config.snapshots:
-        report = replace(
-            report,
-            findings=tuple(map(_refer_to_measurements, report.findings)),
-            rules=tuple(map(_refer_to_measurements, report.rules)),
-        )
     return CheckResult(report, _collect_file_texts(report, state))
-
-
-def _refer_to_measurements(item: _Advised) -> _Advised:
-    """Replace the advice to measure usage, which the user has followed."""
-    return replace(item, help=_ADVICE_TO_MEASURE.sub(_ADVICE_IF_MEASURED, item.help))
 
 
 def _collect_file_texts(report: Report, state: ProjectState) -> Mapping[str, str]:

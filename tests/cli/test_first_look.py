@@ -64,13 +64,13 @@ def test_findings_about_pods_precede_unsupported_targets(qoslint, repository):
     assert re.findall(r"(?m)^warning (\w+)", qoslint("check").stdout) == ["QOS103", "QOS901"]
 
 
-def test_advice_does_not_ask_for_usage_that_was_given(qoslint, repository):
+def test_advice_for_a_request_holds_with_and_without_usage(qoslint, repository):
     top = "NAMESPACE NAME CPU(cores) MEMORY(bytes)\nshop web-5d8f7c9b6d-x7k2p 10m 200Mi\n"
     repository.write({"web.yaml": UNSIZED, "top.txt": top})
-    assert "--usage FILE" in qoslint("check").stdout
+    advice = "QOS412 gives the number from `qoslint snapshot` or `--usage FILE`."
+    assert advice in qoslint("check").stdout
     output = qoslint("check", "--usage", "top.txt").stdout
-    assert "--usage" not in output
-    assert "QOS412 gives the number" in output
+    assert advice in output
     assert "warning QOS412" in output
 
 
@@ -117,3 +117,74 @@ def test_encrypted_values_are_listed_until_they_are_unlocked(qoslint, repository
     repository.write({file: f"resources: {REQUESTS}"})
     [pod] = json.loads(qoslint("pods", "-o", "json").stdout)["pods"]
     assert (pod["cluster"], pod["qos"]) == ("prod", "Burstable")
+
+
+@pytest.mark.parametrize("command", ["pods", "check -v"])
+def test_narrow_pod_table_has_whole_names_and_targets(qoslint, repository, monkeypatch, command):
+    name = "a-release-with-a-long-name-and-its-metrics-exporter"
+    repository.write(
+        {"one/a.yaml": DEPLOYMENT % (name, "{}"), "two/a.yaml": DEPLOYMENT % (name, REQUESTS)}
+    )
+    monkeypatch.setenv("COLUMNS", "80")
+    output = qoslint(*command.split()).stdout
+    rows = re.findall(rf"/{name}\n +(\w+) .*\n(?:   .*\n)*  target=(\w+)", output)
+    assert rows == [("BestEffort", "one"), ("Burstable", "two")]
+
+
+@pytest.mark.parametrize("command", ["check -v", "check -v -o concise", "pods -v"])
+@pytest.mark.parametrize("count", [2, 5])
+def test_verbose_output_names_every_unchecked_file(qoslint, repository, command, count):
+    files = [f"a-directory-with-a-long-name/settings-{index}.yaml" for index in range(count)]
+    repository.write({"web.yaml": UNSIZED, **dict.fromkeys(files, f"resources: {REQUESTS}")})
+    result = qoslint(*command.split())
+    output = result.stdout + result.stderr
+    assert re.findall(r"(?m)^  - (.*)", output) == files
+    assert re.findall(r"--exclude /([^ `]+)", output) == (files if count == 2 else files[:1])
+    assert ("exclude each" in output) == (count == 5)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["pods", "rank", "explain web"])
+def test_remedies_for_a_render_failure_can_be_followed(qoslint, repository, command):
+    repository.write({"web.yaml": UNSIZED, "old/kustomization.yaml": "resources: [gone.yaml]"})
+    repository.commit()
+    [arguments] = re.findall(r"`qoslint (check .*?)`", qoslint(*command.split()).stderr)
+    output = qoslint(*arguments.split()).stdout
+    assert "gone.yaml does not exist" in output
+    assert "skip its directory with `--exclude`" in output
+    assert qoslint("check", "--require-complete", "--exclude", "old").returncode == 0
+
+
+def test_explain_names_the_key_of_a_custom_resource_once(qoslint, repository):
+    header = "apiVersion: ceph.rook.io/v1\nkind: CephCluster\nmetadata: {name: ceph}\n"
+    repository.write(
+        {
+            "ceph.yaml": header + "spec: {mgr: {count: 1}}",
+            "high.yaml": "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, "
+            "metadata: {name: high}, value: 10}",
+            "web.yaml": DEPLOYMENT % ("web", "{limits: {memory: 1Gi}}"),
+        }
+    )
+    output = qoslint("explain", "ceph:mgr").stdout
+    assert "(init) and mgr: spec.resources.mgr: {limits: {cpu: <value>, memory: <value>}}" in output
+    assert "spec.priorityClassNames.mgr=high" in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", [".", "overlays/stage"])
+def test_explain_says_that_a_base_is_shared(qoslint, repository, path):
+    overlay = "{namespace: %s, resources: [../../base]}"
+    repository.write(
+        {
+            "base/kustomization.yaml": "resources: [web.yaml]",
+            "base/web.yaml": UNSIZED,
+            "overlays/stage/kustomization.yaml": overlay % "stage",
+        }
+    ).commit()
+    result = qoslint("explain", "stage/web", path)
+    assert "base/web.yaml" in result.stdout, result.stderr
+    assert "shared" not in result.stdout
+    repository.write({"overlays/prod/kustomization.yaml": overlay % "prod"})
+    output = qoslint("explain", "stage/web", path).stdout
+    assert "note: base/web.yaml is shared with overlays/prod.\n" in output
+    assert qoslint("explain", "stage/web", path).stdout == output  # with a stored plan

@@ -66,7 +66,7 @@ def command(directory: str | None, options: Options, write: bool, schema: bool) 
 def _write_schema(directory: Path) -> None:
     file = directory / _SCHEMA_FILE_NAME
     write_output(dump_json(bundle_schema("config")), str(file))
-    print_stderr(f"qoslint: wrote {file}")
+    print_stderr(f"qoslint: wrote {file}, for completion in editors; commit it too")
 
 
 def _create_file(file: Path, text: str) -> None:

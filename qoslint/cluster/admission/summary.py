@@ -165,6 +165,7 @@ def _summarize_pod(evaluated: EvaluatedWorkload, evaluation: PodEvaluation | Non
         classes=classes,
         priority=effective.pod.priority if effective and status != REJECTED else None,
         scores=_group_scores_by_node(evaluation),
+        target=evaluated.workload.object.target.name or evaluated.workload.object.file,
     )
 
 

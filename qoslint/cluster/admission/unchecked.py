@@ -29,6 +29,7 @@ from qoslint.source.paths import PathSet
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason
 
 _HASH_SUFFIX = re.compile(r"-[a-z0-9]{10}$")
+_MAX_OPTIONS_LENGTH = 150
 _SHOW_CAUSE = "Run `qoslint check -v --select QOS901` to see why."
 _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
@@ -43,7 +44,11 @@ _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
         "Pass --fetch, put helm and kustomize on the PATH, or install qoslint[embedded].",
         "QOS901",
     ),
-    UnreadReason.RENDER_FAILED: ("rendering failed", "Fix the reported cause.", "QOS901"),
+    UnreadReason.RENDER_FAILED: (
+        "rendering failed",
+        "Fix the cause that `qoslint check {file}` reports.",
+        "QOS901",
+    ),
     UnreadReason.STANDALONE: (
         "does not render on its own",
         "Run `qoslint check {file}` to see why.",
@@ -107,7 +112,8 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
             advice = discovery.advice.get(files[0]) or _format_file_advice(
                 cause, files[0], discovery
             )
-            remedy = _offer_exclusion(advice, _find_path_to_exclude(cause, files[0]))
+            paths = [_find_path_to_exclude(cause, file) for file in files]
+            remedy = _offer_exclusion(advice, *paths)
             setting = discovery.pairings.get(files[0], {})
             yield UncheckedGroup("file", cause, files, remedy, setting=setting)
 
@@ -163,7 +169,7 @@ def _group_targets(targets: Sequence[TargetStatus], *, can_fetch: bool) -> Unche
 def group_unassigned_files(files: Sequence[str]) -> Iterator[UncheckedGroup]:
     """Yield the files with workloads that no configured cluster has, if there are any."""
     if files:
-        remedy = _offer_exclusion("Add it to a cluster's `paths`", files[0])
+        remedy = _offer_exclusion("Add it to a cluster's `paths`", *files)
         yield UncheckedGroup("file", "in no cluster", tuple(dict.fromkeys(files)), remedy)
 
 
@@ -304,5 +310,8 @@ def group_run_templates(pods: Sequence[EvaluatedWorkload]) -> Iterator[Unchecked
         yield UncheckedGroup("pod", "template that each run completes", names, remedy)
 
 
-def _offer_exclusion(advice: str, path: str) -> str:
-    return f"{advice}, or pass `{format_exclude_option(path)}`."
+def _offer_exclusion(advice: str, *paths: str) -> str:
+    options = [format_exclude_option(path) for path in dict.fromkeys(paths)]
+    if len(options) > 1 and len(" ".join(options)) > _MAX_OPTIONS_LENGTH:
+        return f"{advice}, or exclude each, as in `{options[0]}`."
+    return f"{advice}, or pass `{' '.join(options)}`."

@@ -107,6 +107,8 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
     """Yield the unchecked input for formats without a summary; nothing if all was checked."""
     for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0):
         yield f"Not checked: {join_remedy(*gap)}"
+    if style.verbosity > 0:
+        yield from format_unchecked_names(report.coverage)
     if _is_incomplete(report) and not _count_checked_pods(report):
         yield _describe_empty_run(report)
 
@@ -254,8 +256,14 @@ def format_details(report: Report) -> Iterator[str]:
     for notice in report.notices:
         if notice.kind is not NoticeKind.COVERAGE:
             yield f"note: {format_notice(notice)}"
+    yield from format_unchecked_names(coverage)
+
+
+def format_unchecked_names(coverage: Coverage) -> Iterator[str]:
+    """Yield all names of each group that `describe_unchecked` has no room to list in full."""
     for group in coverage.unchecked:
-        if len(names := dict.fromkeys(group.names)) > _MAX_LISTED:
+        names = list(dict.fromkeys(group.names))
+        if _join_fitting(names, len(names)) != ", ".join(names):
             yield f"Unchecked {group.kind}s ({group.cause}):"
             yield from (f"  - {sanitize_text(name)}" for name in names)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
@@ -143,7 +144,7 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
         yield ""
     if style.verbosity > 0:
         if report.pods:
-            yield from (_build_pod_table(report.pods), "")
+            yield from (_build_pod_table(report.pods, style), "")
         yield from (*format_details(report), "")
         if settings := list(format_settings(report)):
             yield from (join(line, wrap=False) for line in (*settings, ""))
@@ -216,24 +217,28 @@ def _format_source(
     )
 
 
-def _build_pod_table(pods: Sequence[PodSummary]) -> Table:
-    rows = [
-        (
-            pod.cluster,
-            f"{pod.namespace}/{pod.kind}/{pod.name}",
-            " or ".join(pod.classes) or pod.status,
-            "-" if pod.priority is None else str(pod.priority),
-            pod.reason
-            or ", ".join(
-                f"{max(score.oom_score_adj for score in scores)} on {node}"
-                for node, scores in pod.scores.items()
-            ),
-        )
-        for pod in pods
-    ]
-    workload = Column("WORKLOAD", shrink=1, has_names=True)
-    outcome = Column("OOM_SCORE_ADJ / REASON", shrink=2, min_width=15, wraps=True)
-    columns = ("CLUSTER", workload, "QOS", "PRIORITY", outcome)
-    if not any(row[-1] for row in rows):
-        return Table(columns[:-1], [[*map(sanitize_text, row[:-1])] for row in rows])
-    return Table(columns, [[*map(sanitize_text, row)] for row in rows])
+def _build_pod_table(pods: Sequence[PodSummary], style: Style) -> Table:
+    identities = [(pod.cluster, f"{pod.namespace}/{pod.kind}/{pod.name}") for pod in pods]
+    counts = Counter(identities)
+    rows = []
+    for pod, identity in zip(pods, identities, strict=True):
+        priority = "-" if pod.priority is None else str(pod.priority)
+        details = [" or ".join(pod.classes), pod.reason or _format_scores(pod)]
+        if counts[identity] > 1:
+            details.append(f"target={pod.target}")
+        cells = (*identity, pod.status, priority, "; ".join(filter(None, details)))
+        rows.append([*map(sanitize_text, cells)])
+    workload = Column("WORKLOAD", shrink=1, has_names=True, overflows=True)
+    table = Table(("CLUSTER", workload, "QOS", "PRIO", "DETAILS"), rows)
+    below = {index: f"  {row[-1]}" for index, row in enumerate(rows) if row[-1]}
+    if not below or (style.is_terminal and table.measure_width() > style.width):
+        return Table(table.columns[:-1], [row[:-1] for row in rows], details=below)
+    return table
+
+
+def _format_scores(pod: PodSummary) -> str:
+    text = ", ".join(
+        f"{max(score.oom_score_adj for score in scores)} on {node}"
+        for node, scores in pod.scores.items()
+    )
+    return f"oom_score_adj {text}" if text else ""

@@ -73,7 +73,7 @@ def _iter_lines(
     yield from _iter_list("nodes", shared, "")
     if not any(hint.key == "nodes" for hint in hints):
         yield AnnotatedLine(
-            "nodes: [eks/m6i.2xlarge]", "needed for OOM scores and eviction ranks", enabled=False
+            "nodes: [eks/m6i.2xlarge]", "adds OOM scores and ranks per node", enabled=False
         )
     if injectors := find_requested_injectors(clusters):
         yield AnnotatedLine(

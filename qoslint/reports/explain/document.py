@@ -25,12 +25,13 @@ from qoslint.cluster.admission.what_if import (
 )
 from qoslint.cluster.assembly.cluster import list_priority_class_names
 from qoslint.cluster.manifests.autoscalers import VPA_KIND, ScaledAmounts
-from qoslint.cluster.manifests.objects import RESOURCE_LISTS
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.errors import find_closest_match
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath, format_field_path
+from qoslint.discovery.plan import TargetStatus
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.eviction.node_ranking import RankingQuery
 from qoslint.eviction.workload_rank import replace_workload, retarget_query
@@ -380,12 +381,15 @@ class ExplainDocument(TypedDict):
     schemaVersion: Literal[1]
     pods: list[PodExplanation]
     """One entry per pod template and cluster."""
+    sharedFiles: dict[str, list[str]]
+    """The other targets that read a manifest from which Kustomize builds the pods, by file."""
 
 
 def build_explain_document(
     matches: Sequence[tuple[EvaluatedWorkload, EvaluatedCluster]],
     assignments: Sequence[WhatIfAssignment],
     query: RankingQuery,
+    targets: Sequence[TargetStatus],
 ) -> ExplainDocument:
     """Build the derivation of each matching pod template.
 
@@ -397,7 +401,22 @@ def build_explain_document(
     pods = [
         _serialize_pod(evaluated, cluster, assignments, query) for evaluated, cluster in matches
     ]
-    return {"schemaVersion": SCHEMA_VERSION, "pods": pods}
+    shared = _find_shared_files([evaluated.workload.object for evaluated, _ in matches], targets)
+    return {"schemaVersion": SCHEMA_VERSION, "pods": pods, "sharedFiles": shared}
+
+
+def _find_shared_files(
+    objects: Sequence[KubeObject], targets: Sequence[TargetStatus]
+) -> dict[str, list[str]]:
+    explained = {(obj.target.name, obj.route) for obj in objects}
+    others = [target for target in targets if (target.name, target.route) not in explained]
+    shared = {}
+    for obj in objects:
+        readers = {target.name for target in others if obj.origin_file in target.inputs}
+        rendered = obj.document.source.rendered
+        if readers and rendered and rendered.origins:
+            shared[obj.origin_file] = sorted(readers)
+    return shared
 
 
 def _serialize_pod(

@@ -36,6 +36,8 @@ class EditJson(TypedDict):
     at: LocationJson
     helmValue: HelmValueJson | None
     """The Helm value that controls the field; None if there is none."""
+    objectField: str | None
+    """The field of a custom resource that sets it, if an operator builds the pod."""
 
 
 class ProposedEditJson(EditJson):
@@ -74,6 +76,7 @@ def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
         container = get_at_path(workload.pod_spec, (*edit.path[:2], "name"))
         field = edit.path[3:] if edit.path[2] == "resources" else edit.path[2:]
     ref = workload.field_ref(edit.path)
+    has_object_field = workload.built is not None and workload.is_settable(edit.path)
     return {
         "container": container if isinstance(container, str) else None,
         "field": format_field_path(field),
@@ -81,6 +84,7 @@ def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
         "after": edit.value,
         "at": defer_location(ref),
         "helmValue": defer_helm_value(ref),
+        "objectField": format_field_path(ref.path) if has_object_field else None,
     }
 
 

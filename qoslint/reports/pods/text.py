@@ -6,6 +6,7 @@ import csv
 import io
 from collections import Counter
 from dataclasses import replace
+from operator import itemgetter
 
 from qoslint.cluster.admission.cluster_evaluation import SHORT_KIND_NAMES
 from qoslint.core.escaping import escape_hidden
@@ -20,6 +21,7 @@ _OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "TARGET", "CPU", "MEMO
 _TEMPLATE_KINDS = ("WorkflowTemplate", "ClusterWorkflowTemplate", "Task", "ClusterTask", "Pipeline")
 """The kinds that have a pod for each step, which only a run completes."""
 _REASON = Column("REASON", shrink=3, min_width=len("no requests or limits"), wraps=True)
+_get_identity = itemgetter("cluster", "namespace", "kind", "name")
 
 
 def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> str:
@@ -32,7 +34,7 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     if not wide and style.verbosity == 0:
         pods = _fold_unknown_templates(pods)
     rows = [_build_cells(pod, wide=wide) for pod in pods]
-    identities = {(pod["cluster"], pod["namespace"], pod["kind"], pod["name"]) for pod in pods}
+    identities = Counter(map(_get_identity, pods))
     if len(identities) < len(pods):
         rows = _prepend_column("TARGET", [pod["target"] for pod in pods], rows)
     if any(pod["memoryPeak"] for pod in pods):
@@ -46,6 +48,9 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
         rows = _prepend_column(header, [pod["cluster"] for pod in pods], rows)
     hidden = _choose_hidden_columns(pods, rows, style.width) if style.is_terminal else []
     details = _describe_hidden_cells(rows, hidden) if wide else {}
+    for index, pod in enumerate(pods):
+        if "TARGET" in hidden and identities[_get_identity(pod)] > 1:
+            details.setdefault(index, styled(f"  target={pod['target']}", "faint"))
     blocks: list[Block] = [replace(_build_table(rows, hidden), headings=headings, details=details)]
     if style.verbosity >= 0:
         totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
@@ -127,7 +132,7 @@ def _build_cells(pod: PodRow, *, wide: bool) -> dict[Column, Cell]:
     name = f"{SHORT_KIND_NAMES.get(kind, kind)}/{pod['name']}"
     cells: dict[Column, Cell] = {
         Column("NAMESPACE", shrink=1, has_names=True): pod["namespace"],
-        Column("WORKLOAD", shrink=1, has_names=True): name,
+        Column("WORKLOAD", shrink=2, has_names=True, min_width=20, overflows=True): name,
         Column("QOS"): styled(pod["qos"], _ROLES.get(pod["qos"], "")),
         Column("PRIO", "right"): _format_optional(pod["priority"]),
         Column("OOM", "right"): _format_optional(low) if low == high else f"{low}..{high}",

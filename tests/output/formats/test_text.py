@@ -87,7 +87,7 @@ def test_verbose_output_lists_every_pod(report, texts):
     pods.append(replace(make_pod("a"), status="rejected", reason="over quota"))
     report = replace(report, pods=tuple(pods))
     rows = [" ".join(line.split()) for line in render_lines(report, texts, Style(verbosity=1))]
-    assert "prod shop/Deployment/p29 Burstable 0 29 on n1" in rows
+    assert "prod shop/Deployment/p29 Burstable 0 oom_score_adj 29 on n1" in rows
     assert "prod shop/Deployment/a rejected 0 over quota" in rows
     assert "p29" not in render_report("text", report, texts)
 

@@ -27,18 +27,23 @@ def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[str]
         group = groups.get((edit["container"], _get_file(edit)))
         if group and edit["helmValue"]:
             group.append(edit)
+    # One key can size several containers.
+    labels: dict[str, list[str]] = {}
     for (container, _), edits in groups.items():
         assignments = _format_resources_value(edits) or ", ".join(map(format_assignment, edits))
-        yield f"{label_container(pod, container)}: {assignments} ({format_source(edits[0])})"
+        advice = f"{assignments} ({format_source(edits[0])})"
+        labels.setdefault(advice, []).append(label_container(pod, container))
+    for advice, containers in labels.items():
+        yield f"{join_with_and(containers)}: {advice}"
 
 
 def _format_resources_value(edits: Sequence[EditJson]) -> str:
-    """Format the edits as one YAML mapping, or return "" unless one Helm value holds them all."""
+    """Format the edits as one YAML mapping, or return "" unless one key holds them all."""
     parents = set()
     sections: dict[str, list[str]] = {section: [] for section in RESOURCE_LISTS}
     for edit in sorted(edits, key=itemgetter("field")):
         section, _, resource = edit["field"].partition(".")
-        key, suffix = edit["helmValue"]["key"] if edit["helmValue"] else "", f".{edit['field']}"
+        key, suffix = _get_key(edit), f".{edit['field']}"
         if section not in sections or not key.endswith(suffix):
             return ""
         parents.add(key.removesuffix(suffix))
@@ -46,7 +51,14 @@ def _format_resources_value(edits: Sequence[EditJson]) -> str:
     if len(parents) > 1:
         return ""
     parts = [f"{section}: {{{', '.join(pairs)}}}" for section, pairs in sections.items() if pairs]
-    return f"Helm value {parents.pop()}: {{{', '.join(parts)}}}"
+    prefix = "Helm value " if edits[0]["helmValue"] else ""
+    return f"{prefix}{parents.pop()}: {{{', '.join(parts)}}}"
+
+
+def _get_key(edit: EditJson) -> str:
+    if edit["helmValue"]:
+        return edit["helmValue"]["key"]
+    return edit["objectField"] or edit["field"]
 
 
 def _get_file(edit: EditJson) -> str | None:
@@ -54,9 +66,8 @@ def _get_file(edit: EditJson) -> str | None:
 
 
 def format_assignment(edit: EditJson, placeholder: str = _CHOSEN_BY_USER) -> str:
-    """Format `KEY=VALUE`, with the key of the Helm value if one controls the field."""
-    key = edit["helmValue"]["key"] if edit["helmValue"] else edit["field"]
-    return f"{key}={edit['after'] or placeholder}"
+    """Format `KEY=VALUE`, with the key of the Helm value or custom resource if there is one."""
+    return f"{_get_key(edit)}={edit['after'] or placeholder}"
 
 
 def format_source(edit: EditJson) -> str:

@@ -66,11 +66,13 @@ def render_explanation(document: ExplainDocument, style: Style) -> str:
         + body
         for (_, body), pods in groups.items()
     )
-    return (
-        text
-        if style.verbosity
-        else text + render([styled("Add -v for each step.", "faint")], style)
-    )
+    footer: list[Block] = [
+        f"note: {file} is shared with {join_truncated(targets)}."
+        for file, targets in document["sharedFiles"].items()
+    ]
+    if not style.verbosity:
+        footer.append(styled("Add -v for each step.", "faint"))
+    return text + render(footer, style)
 
 
 def _format_headline(pod: PodExplanation, clusters: str) -> Block:

@@ -8,6 +8,7 @@ Kustomize fails if a patch without a `target` matches nothing, but skips one tha
 
 A target may name an object as it is written, or as a base has renamed it (api/resmap/reswrangler.go
 Select). Only literal groups, kinds and names are compared, so a doubtful patch counts as matched.
+A namespace is compared only if no object can have it when the patch is applied.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ def iter_unmatched_patches(
     # An object that the build lacks may be the target.
     if not all(item.is_secret for item in inputs.omissions):
         return
-    patches = list(_iter_targeted_settings(_iter_own_entries(overlay, inputs, read), read))
+    patches = list(_iter_targeted_settings(_iter_own_entries(overlay, inputs, read), inputs, read))
     if not patches:
         return
     objects = {scan_built_id(text) for text in output.split(DOCUMENT_SEPARATOR)}
@@ -81,7 +82,7 @@ def _iter_own_entries(
 
 
 def _iter_targeted_settings(
-    entries: Iterable[tuple[Document, FieldPath]], read: TextReader
+    entries: Iterable[tuple[Document, FieldPath]], inputs: BuildInputs, read: TextReader
 ) -> Iterator[tuple[dict[str, str], Notice]]:
     """Yield the literal fields of each target, with the notice to give if it selects nothing."""
     for document, field in entries:
@@ -93,17 +94,42 @@ def _iter_targeted_settings(
         path = get_str(entry, "path")
         text = read(join_path(posixpath.dirname(file), path)) if path else get_str(entry, "patch")
         if text and has_setting(text):
+            advice = "Correct its `target`"
+            if namespace := _find_absent_namespace(document, field, inputs, read):
+                target["namespace"] = namespace
+                advice = "Remove `namespace` from its `target`"
             described = ", ".join(f"{name}: {value}" for name, value in target.items())
             entry_name = f"Kustomization.patches.{'.'.join(target.values())}"
             message = (
                 f"A patch with pod settings selects no object ({described}). "
-                f'Correct its `target`, or configure `ignoreFields: ["{entry_name}"]`.'
+                f'{advice}, or configure `ignoreFields: ["{entry_name}"]`.'
             )
             line = find_value_line(document, (*field, "target"))
             yield (
                 target,
                 Notice(message, file, line, NoticeKind.UNCHECKED, unknown_field=entry_name),
             )
+
+
+def _find_absent_namespace(
+    document: Document, field: FieldPath, inputs: BuildInputs, read: TextReader
+) -> str:
+    """Return the namespace of a patch's target if no input can give it to an object, or else "".
+
+    A kustomization applies its own `namespace` after its `patches`, so that one does not count
+    (api/internal/target/kusttarget_configplugin.go configureBuiltinTransformers).
+    """
+    namespace = get_str(get_at_path(document.data, field), "target", "namespace")
+    if field[0] != "patches" or inputs.charts or not _LITERAL.fullmatch(namespace):
+        return ""
+    if namespace == "default":  # This selects the objects without a namespace.
+        return ""
+    mention = re.compile(rf"namespace\W++{re.escape(namespace)}(?![\w-])")
+    for file, role in inputs.files.items():
+        is_source = file != document.source.path and role is not InputRole.PATCH
+        if is_source and mention.search(read(file) or ""):
+            return ""
+    return namespace
 
 
 def _iter_former_identities(
@@ -124,4 +150,6 @@ def _iter_former_identities(
 
 
 def _selects(target: dict[str, str], objects: Collection[ResourceId]) -> bool:
+    if "namespace" in target:  # Only an absent namespace is kept.
+        return False
     return any(all(getattr(item, key) == target[key] for key in target) for item in objects)

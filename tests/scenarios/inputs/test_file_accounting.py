@@ -401,3 +401,22 @@ def test_patch_of_a_deployer_that_names_no_object_is_listed(
     assert report.coverage.workloads == 1
     gaps = [item.file for item in report.notices if item.kind is NoticeKind.UNCHECKED]
     assert gaps == (["root.yaml"] if is_listed else [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("base", "namespace", "is_applied"),
+    [("", "prod", False), ("namespace: prod", "prod", True), ("", "default", True)],
+)
+def test_patch_for_a_namespace_that_is_set_later(repository, base, namespace, is_applied):
+    pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: a, %s}]}"
+    files = {
+        "base/kustomization.yaml": f"resources: [web.yaml]\n{base}",
+        "base/web.yaml": pod % "image: a",
+        "prod/patch.yaml": pod % "resources: {limits: {cpu: 1, memory: 1Gi}}",
+        "prod/kustomization.yaml": "resources: [../base]\nnamespace: prod\n"
+        f"patches: [{{path: patch.yaml, target: {{name: web, namespace: {namespace}}}}}]",
+    }
+    report = repository.write(files).check()
+    assert ("Guaranteed" in report.coverage.pods) == is_applied
+    assert any("Remove `namespace`" in item.message for item in report.notices) != is_applied

@@ -23,7 +23,7 @@ from qoslint.core.fields import Fields
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.failures import downgrade_failures, is_broken_file
 from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
-from qoslint.discovery.variants import DEFAULT_VARIANT, is_production
+from qoslint.discovery.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
@@ -229,10 +229,11 @@ def _is_base(
 ) -> bool:
     """Return whether the chart's defaults are only a base for the values of `variants`."""
     names = {result.target.variant for result in variants}
-    # The pipeline sets the values that an environment lacks too. It usually sets production's image
-    # tag, even if the other environments state theirs.
+    # A value that an environment lacks too is set by the pipeline, also for the defaults.
     deploy_time = {key for result in variants for key in result.missing_values}
-    deploy_time.update(filter(_IMAGE_TAG_KEY.search, default.missing_values))
+    if all(map(ENVIRONMENT_WORD.search, names)):
+        # The pipeline often sets the tag of production, even if dev and staging state theirs.
+        deploy_time.update(filter(_IMAGE_TAG_KEY.search, default.missing_values))
     if default.errors or not deploy_time.issuperset(default.missing_values):
         return True
     if any(map(_has_shared_values, variants)):

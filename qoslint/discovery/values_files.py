@@ -103,7 +103,8 @@ class ChartMatcher:
         found = {}
         for path in paths:
             chart = find_enclosing_chart(path, self._charts)
-            if chart is None:
+            # The values of a subchart have other keys in its parent.
+            if chart is None or path.startswith(posixpath.join(chart, "charts/")):
                 continue
             key = "reads settings", chart, path, self._charts_key
             if self._recorder.get_row(key, partial(self._reads_settings, chart, path)):

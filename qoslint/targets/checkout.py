@@ -184,7 +184,8 @@ class Checkout:
 
     def _join_prefixes(self, directory: str, prefixes: Collection[str]) -> tuple[str, ...]:
         """Return the paths that `.Files` prefixes can mean in a chart or any dependency."""
-        charts = self._find_chart_directories(directory)
+        files = map(posixpath.split, self.list_chart_files(directory))
+        charts = [parent for parent, name in files if name == "Chart.yaml"]
         return tuple(posixpath.join(chart, prefix) for chart in charts for prefix in prefixes)
 
     def _scan_file_access(self, directory: str) -> set[str]:

@@ -14,6 +14,7 @@ from qoslint.render.helm.sourcemap.data_flow import ValueReads, trace_reads
 from qoslint.render.helm.sourcemap.probes import RenderedRelease, search_releases
 from qoslint.render.helm.sourcemap.scopes import find_scope
 from qoslint.render.helm.value_use import search
+from qoslint.render.helm.value_use.containers import may_have_container
 from qoslint.render.helm.value_use.search import SearchResult, UnreadKey, is_under_any_key
 from qoslint.render.helm.value_use.settings import (
     ChartDefaults,
@@ -155,11 +156,10 @@ class ValueUseFinder:
                 continue
             if is_under_any_key(key, hidden) or reads.has_setting(key):
                 continue
-            outer = _find_unindented_key(setting, settings, tree, reads)
-            if (
-                is_under_any_key(outer or key, disabled)
-                or get_at_path(merged, key) != setting.value
-            ):
+            is_disabled = is_under_any_key(key, disabled)
+            if is_disabled and (outer := _find_unindented_key(setting, settings, tree, reads)):
+                is_disabled = is_under_any_key(outer, disabled)
+            if is_disabled or get_at_path(merged, key) != setting.value:
                 inactive.append(key)
             else:
                 candidates.append(key)
@@ -183,18 +183,21 @@ def _find_unindented_key(
 ) -> FieldPath | None:
     """Return the key one level higher, if an unread setting seems to be indented too far.
 
-    `autoscaling.resources` seems so if the templates read `autoscaling` and `resources`, and its
-    file does not set `resources`. It is then lost whether or not autoscaling is enabled.
+    `autoscaling.resources` seems so if the templates read `autoscaling` and `resources`, its file
+    does not set `resources`, and `autoscaling` is no container. The setting is then lost whether or
+    not autoscaling is enabled.
     """
     key = setting.key
     depth = len(find_block(key)) - 1
-    scope, _ = find_scope(tree, key)
+    scope, chart = find_scope(tree, key)
     if depth <= len(scope) or reads.count_named_steps(key) != depth:
         return None
     outer = (*key[: depth - 1], *key[depth:])
     if outer in settings and settings[outer].source == setting.source:
         return None
-    return outer if reads.has_setting(outer) else None
+    if not reads.has_setting(outer) or may_have_container(chart, str(key[depth - 1])):
+        return None
+    return outer
 
 
 def _decode_unread_key(data: CachedJson) -> UnreadKey:

@@ -39,7 +39,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         yield Problem(
             workload.spec_ref("resources", part=FieldPart.KEY),
             f"Container limits let {OBJECT} use only {unusable}.",
-            help=f"Move `resources` into {workload.pod.main_container.label}, beside `name`.",
+            help=_advise(workload.pod),
         )
     if not defaults:
         return
@@ -56,14 +56,23 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     )
 
 
+def _has_one_container(pod: PodView) -> bool:
+    return sum(not item.is_init for item in pod.containers) == 1
+
+
+def _advise(pod: PodView) -> str:
+    if _has_one_container(pod):
+        return f"Move `resources` into {pod.main_container.label}, in place of its own."
+    return "Raise the limits of the containers, or lower the pod-level request."
+
+
 def _iter_unusable_amounts(pod: PodView) -> Iterator[str]:
     """Describe each pod-level amount that exceeds the total of the containers' own limits."""
     effective, block = pod.effective, pod.effective.authored.resources
     if block is None or effective.pod.resources is None or effective.has_unknown_containers:
         return
     # A limit reserves nothing, so a generous one around several containers is only a ceiling.
-    has_one_container = sum(not item.is_init for item in pod.containers) == 1
-    amounts = block.requests.with_items(block.limits if has_one_container else {})
+    amounts = block.requests.with_items(block.limits if _has_one_container(pod) else {})
     for resource, total in aggregate_container_limits(effective.pod).items():
         amount = amounts.get(resource, ZERO)
         is_capped = all(item.limits.get(resource, ZERO).nanos for item in pod.containers)

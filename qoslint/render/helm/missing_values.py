@@ -96,11 +96,8 @@ def find_missing_values(
     elif cause == _EMPTY_IMAGE_ERROR or "yaml: " in cause:  # An empty tag leaves `image: web:`.
         named = {item.key for item in unset if item.is_in_image} - optional
     elif cause == _INCOMPLETE_NAME_ERROR:
-        joined = [
-            item for item in unset if item.is_hyphenated and item.location.file == location.file
-        ]
-        unguarded = {item.key for item in joined if not _OPTIONAL.search(item.action)}
-        named = required = (unguarded - optional) or unguarded
+        joined = _find_hyphenated_keys(unset, location.file)
+        named = required = (joined - optional) or joined
     else:
         named = required = _find_required_keys(unset, cause, location)
 
@@ -149,6 +146,15 @@ def _find_required_keys(unset: Sequence[_Reference], message: str, location: Fil
         if is_call or ("." in item.key and item.key in words):
             keys.add(item.key)
     return keys
+
+
+def _find_hyphenated_keys(unset: Sequence[_Reference], file: str) -> set[str]:
+    """Find the values that a template joins with a hyphen, on a line that does not test them."""
+    own = [item for item in unset if item.location.file == file]
+    tested = {(item.key, item.location) for item in own if _OPTIONAL.search(item.action)}
+    return {
+        item.key for item in own if item.is_hyphenated and (item.key, item.location) not in tested
+    }
 
 
 def _find_blocking_keys(references: Sequence[_Reference]) -> set[str]:

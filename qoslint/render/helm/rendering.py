@@ -300,15 +300,16 @@ def _find_blank_value(
     prepared: PreparedChart, templates: Sequence[RenderedTemplate]
 ) -> MissingValueError | None:
     """Return an error if an unset value leaves a field incomplete, which Helm may not notice."""
+    first_files: dict[str, str] = {}
     for template in templates:
         for cause in iter_incomplete_fields(template.text):
-            if placeholders := _find_placeholders(prepared, cause, FileLine(template.file, 1)):
-                message = f"chart {prepared.tree.name}: {cause}"
-                error = MissingValueError(
-                    message, template.file, cacheable=True, depends_on_values=True
-                )
-                error.placeholders = placeholders
-                return error
+            first_files.setdefault(cause, template.file)
+    for cause, file in first_files.items():
+        if placeholders := _find_placeholders(prepared, cause, FileLine(file, 1)):
+            message = f"chart {prepared.tree.name}: {cause}"
+            error = MissingValueError(message, file, cacheable=True, depends_on_values=True)
+            error.placeholders = placeholders
+            return error
     return None
 
 

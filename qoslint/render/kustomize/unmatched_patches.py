@@ -37,6 +37,7 @@ from qoslint.source.paths import join_path
 from qoslint.source.remote import is_mounted
 
 _LITERAL = re.compile(r"[\w./-]{1,253}")
+_NAMESPACE_PATH = re.compile(r"metadata[./]namespace")
 _MAX_NAMES = 100
 _SELECTOR_FIELDS = ("group", "kind", "name")
 
@@ -97,7 +98,8 @@ def _iter_targeted_settings(
             advice = "Correct its `target`"
             if namespace := _find_absent_namespace(document, field, inputs, read):
                 target["namespace"] = namespace
-                advice = "Remove `namespace` from its `target`"
+                if namespace == get_str(document.data, "namespace"):
+                    advice = "Remove `namespace` from its `target`"
             described = ", ".join(f"{name}: {value}" for name, value in target.items())
             entry_name = f"Kustomization.patches.{'.'.join(target.values())}"
             message = (
@@ -127,7 +129,9 @@ def _find_absent_namespace(
     mention = re.compile(rf"namespace\W++{re.escape(namespace)}(?![\w-])")
     for file, role in inputs.files.items():
         is_source = file != document.source.path and role is not InputRole.PATCH
-        if is_source and mention.search(read(file) or ""):
+        text = read(file) or ""
+        may_rewrite = role is not InputRole.BASE and _NAMESPACE_PATH.search(text)
+        if may_rewrite or (is_source and mention.search(text)):
             return ""
     return namespace
 

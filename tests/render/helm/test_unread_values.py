@@ -467,6 +467,7 @@ spec:
   containers:
     - {name: api, image: api, resources: {{ toJson .Values.resources }}}
     - {name: proxy, image: proxy}
+    {{ if (.Values.metrics).enabled }}- {name: metrics, image: exporter}{{ end }}
 # {{ if .Values.autoscaling.enabled }}{{ end }}
 """
 SIZED = "resources: {limits: {memory: 64Mi}}\n"
@@ -479,6 +480,7 @@ SIZED = "resources: {limits: {memory: 64Mi}}\n"
         (nest("proxy:", SIZED), [", because no template reads it."]),
         (nest("autoscaling:", SIZED), ["; did you mean `resources`?"]),
         (nest("autoscaling:", SIZED) + SIZED, []),
+        (nest("metrics:", "enabled: false\n" + SIZED), []),
         (nest("redis:", "enabled: false\n" + SIZED), []),
     ],
 )

@@ -20,6 +20,11 @@ PLAYBOOK = """\
             containers: [{name: a, image: a}]
 """
 GENERATOR = "configMapGenerator: [{name: a, files: [miner.yaml]}]\n"
+SET_NAMESPACE = """\
+patches:
+  - target: {name: web}
+    patch: '[{"op": "add", "path": "/metadata/namespace", "value": "prod"}]'
+"""
 HELMFILE = "releases: [{name: web, chart: charts/web, values: [k8s/miner.yaml]}]\n"
 
 
@@ -406,7 +411,12 @@ def test_patch_of_a_deployer_that_names_no_object_is_listed(
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("base", "namespace", "is_applied"),
-    [("", "prod", False), ("namespace: prod", "prod", True), ("", "default", True)],
+    [
+        ("", "prod", False),
+        ("namespace: prod", "prod", True),
+        ("", "default", True),
+        (SET_NAMESPACE, "prod", True),
+    ],
 )
 def test_patch_for_a_namespace_that_is_set_later(repository, base, namespace, is_applied):
     pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: a, %s}]}"

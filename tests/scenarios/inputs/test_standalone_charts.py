@@ -224,7 +224,7 @@ def chart_with_metadata(metadata):
     [
         "\n  name: web-{{ .Values.env }}",
         '{name: "{{ .Values.env }}-web"}',
-        "{name: web, labels: {env: 'k8s-{{ .Values.env }}'}} {{ if .Values.env }}{{ end }}",
+        "{name: web, labels: {env: 'k8s-{{ .Values.env }}'}}\n{{ if .Values.env }}{{ end }}",
     ],
 )
 def test_blank_in_a_name_or_label_gets_a_placeholder(repository, metadata):
@@ -241,6 +241,25 @@ def test_harmless_blank_gets_no_placeholder(repository):
 def test_invalid_literal_name_is_rejected_despite_a_blank(repository):
     files = chart_with_metadata("{name: web-, annotations: {env: 'k8s-{{ .Values.env }}'}}")
     assert [item.rule for item in repository.write(files).check().findings] == ["QOS213"]
+
+
+def test_optional_suffix_does_not_repair_a_name(repository):
+    files = chart_with_metadata("\n  name: web-{{ if .Values.env }}-{{ .Values.env }}{{ end }}")
+    assert [item.rule for item in repository.write(files).check().findings] == ["QOS213"]
+
+
+def test_values_file_that_a_subchart_reads_is_an_input(repository):
+    directory = "deploy/web/charts/api"
+    template = (POD % "api").replace(".Values", '(.Files.Get "values-size.yaml" | fromYaml)')
+    repository.write(chart() | chart(directory) | {f"{directory}/templates/pod.yaml": template})
+    for size in ("2Gi", "3Gi"):
+        repository.write({f"{directory}/values-size.yaml": LIMIT % size})
+        assert size in CliRunner().invoke(cli, ["facts", str(repository.root)]).stdout
+
+
+def test_defaults_without_the_tag_of_each_region_are_a_base(repository):
+    files = chart(image=TAGGED) | {"deploy/web/values-eu.yaml": "image: {tag: v1}"}
+    assert list_pods(repository.write(files)) == {"eu web 1Gi"}
 
 
 def test_defaults_that_lack_only_an_image_tag_are_checked(repository):

@@ -7,16 +7,20 @@ worker's amounts.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from qoslint.core.fields import get_str
 from qoslint.core.span import FieldPath, walk_fields
+from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import split_words
 from qoslint.render.helm.sourcemap.probes import Probe
 from qoslint.render.helm.sourcemap.sentinels import find_tokens
 from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import RenderedTemplate
+
+_NAME_OR_IMAGE = re.compile(rb"\b(?:name|image):")
 
 
 class ContainerIndex:
@@ -40,6 +44,17 @@ class ContainerIndex:
         """Return whether `key` names a container, and `destination` sizes a different one."""
         names = self._words.intersection(split_words(key)).difference(split_words(destination))
         return bool(names) and any(names.isdisjoint(words) for words in self._by_key[destination])
+
+
+def may_have_container(chart: ChartTree, component: str) -> bool:
+    """Return whether a name or image in a pod template mentions a component, in any branch."""
+    word = component.lower().encode(errors="replace")
+    for name, content in chart.files.items():
+        if name.startswith("templates/") and b"image:" in content:
+            for line in content.lower().splitlines():
+                if word in line and _NAME_OR_IMAGE.search(line):
+                    return True
+    return False
 
 
 def _iter_containers(texts: Iterable[str]) -> Iterator[tuple[set[str], object]]:

@@ -289,8 +289,7 @@ class RulePage(NamedTuple):
 
     def parse_sections(self) -> Mapping[str, str]:
         """Return the text of each `##` section, keyed by heading."""
-        parts = _split_at_headings(_SECTION, self.text, 0, len(self.text))
-        return {title: self.text[start:end].strip() for title, start, end in parts}
+        return _parse_sections(self.text)
 
     def parse_examples(self) -> Iterator[RuleExample]:
         """Yield one example for each `###` heading in the Examples section."""
@@ -349,6 +348,12 @@ class RulePack:
             prefix = max(filter(page.code.startswith, self.help_urls), key=len, default="")
             pages.append(page._replace(help_url=self.help_urls.get(prefix, "")))
         return tuple(pages)
+
+
+@lru_cache(maxsize=1024)  # Each report describes every rule, and `--fix` builds many reports.
+def _parse_sections(text: str) -> Mapping[str, str]:
+    parts = _split_at_headings(_SECTION, text, 0, len(text))
+    return {title: text[start:end].strip() for title, start, end in parts}
 
 
 def _split_at_headings(

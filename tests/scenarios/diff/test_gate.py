@@ -9,6 +9,8 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from tests.scenarios.diff_helpers import make_limit_range
 
+pytestmark = pytest.mark.slow
+
 POD = """\
 apiVersion: v1
 kind: Pod
@@ -200,7 +202,6 @@ spec: {url: "https://git.example/fleet.git"}
 """
 
 
-@pytest.mark.slow
 def test_ignoring_an_input_of_a_flux_build_fails(history):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
     apps = {"apps/kustomization.yaml": "resources: [api.yaml]", "apps/api.yaml": POD}
@@ -273,7 +274,6 @@ FLUX_PROJECT = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("project", "file", "old", "new", "message"),
     [
@@ -340,7 +340,6 @@ INCOMPLETE_RELEASES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("deployer", INCOMPLETE_RELEASES)
 def test_deleted_values_file_of_a_local_chart_fails_after_an_unavailable_one(history, deployer):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
@@ -354,7 +353,6 @@ def test_deleted_values_file_of_a_local_chart_fails_after_an_unavailable_one(his
     assert "still needs web/size.yaml" in error["message"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["ConfigMap", "Pod"])
 @pytest.mark.parametrize("text", ["plain", "{{ $labels.pod }}"])
 def test_chart_that_renders_invalid_yaml_fails_for_any_kind(history, kind, text):
@@ -376,7 +374,6 @@ def test_invalid_yaml_of_any_kind_fails_in_a_deployed_directory(history, value):
     assert not list_errors(history, "--since", "HEAD~2")
 
 
-@pytest.mark.slow
 def test_invalid_yaml_may_be_due_to_a_subchart_that_was_not_fetched(history):
     dependency = "{name: db, version: 1.0.0, repository: 'https://charts.example'}"
     chart = f"{{apiVersion: v2, name: web, version: 1.0.0, dependencies: [{dependency}]}}"
@@ -422,7 +419,6 @@ def test_excluded_class_is_lost_coverage_unless_it_changes_too(history):
     assert list_errors(history, "--since", "HEAD~2")
 
 
-@pytest.mark.slow
 def test_class_in_a_chart_is_named_by_its_path(history):
     template = "charts/platform/templates/class.yaml"
     project = {
@@ -438,7 +434,6 @@ def test_class_in_a_chart_is_named_by_its_path(history):
     assert f"which {template} no longer provides" in error["message"]
 
 
-@pytest.mark.slow
 def test_deletion_inside_path_reports_the_target_outside_it(history):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
     history.commit(ARGO_PROJECT)
@@ -448,7 +443,6 @@ def test_deletion_inside_path_reports_the_target_outside_it(history):
     assert not list_errors(history, "classes", "--since", "HEAD~1")
 
 
-@pytest.mark.slow
 def test_command_that_the_change_adds_is_not_run(history, tmp_path_factory):
     marker = tmp_path_factory.mktemp("outside") / "ran"
     history.commit({".qoslint.yaml": "rules: {}\n", "api.yaml": POD})

@@ -4,6 +4,8 @@ import os
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 API = """
     apiVersion: v1
     kind: Pod
@@ -214,7 +216,6 @@ def sparse_history(history, request):
     return history
 
 
-@pytest.mark.slow
 def test_reads_files_outside_sparse_checkout_from_index(sparse_history):
     assert list_changes(sparse_history.changes("HEAD")) == []
     assert list_changes(sparse_history.changes("HEAD~1")) == [("other", "retained")]

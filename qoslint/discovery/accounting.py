@@ -27,7 +27,6 @@ from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosi
 from qoslint.discovery.other_tools import is_other_format, is_vendored
 from qoslint.discovery.plain_files import may_affect_pods
 from qoslint.discovery.result import RenderBatch
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.parsing import (
     KindFilter,
     ParsedFile,
@@ -38,7 +37,7 @@ from qoslint.render.parsing import (
 )
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult
-from qoslint.source.document import Route, has_ignored_content
+from qoslint.source.document import Route, has_ignored_content, parse_valid_documents
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import find_field_line, find_overridden_keys
 from qoslint.source.paths import iter_parents

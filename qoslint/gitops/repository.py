@@ -22,11 +22,10 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo_url
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ArgoCluster, DocumentOrigin
 from qoslint.render.target import UnresolvedTarget, has_blank_word
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml, parse_valid_documents
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.recorder import Recorder

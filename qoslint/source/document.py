@@ -305,6 +305,12 @@ def parse_all_documents(file: str, text: str) -> Iterator[Document | InvalidDocu
             yield item
 
 
+def parse_valid_documents(file: str, content: str, name: str = "") -> tuple[Document, ...]:
+    """Parse the documents of a file, dropping invalid ones. `name` becomes `Source.name`."""
+    items = parse_documents(Source(file, file, content, name=name))
+    return tuple(item for item in items if isinstance(item, Document))
+
+
 def preload_documents(texts: Iterable[str]) -> None:
     """Parse large inputs in worker processes, so that `parse_documents` finds them cached.
 

@@ -27,10 +27,10 @@ from qoslint.render.helm.charts import (
     iter_available_dependencies,
     iter_readable_prefixes,
 )
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.encoding import NotTextError, decode_text, read_text
 from qoslint.source.locations import find_field_line, locate_query
 from qoslint.source.remote import is_mounted, split_mount

@@ -21,7 +21,7 @@ from qoslint.gitops.repository import (
 )
 from qoslint.remote.references import RemoteChart
 from qoslint.render.helm.charts import FILE_SCHEME, MAX_CHARTS
-from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.locations import find_field_line
 
 DEPENDENCY_FILES = ("Chart.yaml", "requirements.yaml")

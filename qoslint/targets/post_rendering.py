@@ -21,7 +21,6 @@ from qoslint.gitops.skipped_objects import drop_skipped_objects
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.kustomize import documents
 from qoslint.render.kustomize.build import build_overlay
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.parsing import ParsedFile, has_joined_workload, parse_source
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
@@ -41,6 +40,7 @@ from qoslint.source.document import (
     Source,
     SourceMap,
     load_yaml,
+    parse_valid_documents,
 )
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents

@@ -14,7 +14,7 @@ from qoslint.render.helm.sourcemap.locations import HelmFieldOrigin, trace_chart
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
-from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.documents import read_checkout_file
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.kustomize.sourcemap import locations as kustomize_locations
 from qoslint.render.records import (
@@ -24,7 +24,7 @@ from qoslint.render.records import (
     RenderedTemplate,
     ValuesLayer,
 )
-from qoslint.source.document import Document, LocationQuery
+from qoslint.source.document import Document, LocationQuery, parse_valid_documents
 from qoslint.source.locations import FileSourceMap, locate_field, locate_queries
 from qoslint.targets.checkout import Checkout
 

@@ -13,7 +13,7 @@ from itertools import chain
 from qoslint.core.fields import Fields, get_field, get_str, iter_mappings, iter_strings
 from qoslint.gitops.argocd.application import ApplicationSource
 from qoslint.gitops.repository import LocalRepository
-from qoslint.render.kustomize.documents import parse_valid_documents
+from qoslint.source.document import parse_valid_documents
 
 _SHELL = re.compile(r"^(?:/bin/)?(?:ba)?sh -c ")
 _INIT = re.compile(r"(?:helm dep(?:endency)? (?:build|update))?")

@@ -73,7 +73,6 @@ from qoslint.remote.references import (
     format_remedy,
     normalize_repo_url,
 )
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
@@ -83,7 +82,7 @@ from qoslint.render.records import (
 )
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
-from qoslint.source.document import RemoteDependency
+from qoslint.source.document import RemoteDependency, parse_valid_documents
 from qoslint.source.locations import locate_query
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url

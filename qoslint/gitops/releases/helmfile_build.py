@@ -19,8 +19,7 @@ from qoslint.core.fields import Fields, as_mapping, get_field
 from qoslint.core.process import run_process
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.helm.values import merge_maps
-from qoslint.render.kustomize.documents import parse_valid_documents
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml, parse_valid_documents
 from qoslint.source.loader import YamlError
 
 DEFAULT_ENVIRONMENT = "default"

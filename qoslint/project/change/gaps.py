@@ -15,9 +15,8 @@ from qoslint.discovery.plan import TargetStatus
 from qoslint.project.change.files import ChangedFiles
 from qoslint.project.selection_types import get_route
 from qoslint.project.state import ProjectState
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.parsing import UnreadReason
-from qoslint.source.document import InvalidDocument, Route
+from qoslint.source.document import InvalidDocument, Route, parse_valid_documents
 from qoslint.source.locations import locate_field
 
 _TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED)

@@ -25,8 +25,8 @@ from qoslint.core.span import FileLine, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree, walk_charts
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.values import HelmValues, coalesce_values
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import HelmParameter
+from qoslint.source.document import parse_valid_documents
 
 _EMPTY_IMAGE_ERROR = "an image is incomplete"
 _INCOMPLETE_NAME_ERROR = "a name or label is incomplete"

@@ -27,7 +27,7 @@ from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult, r
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
-from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.documents import read_checkout_file
 from qoslint.render.kustomize.helm_command import (
     ChartInflater,
     InflatedTemplate,
@@ -50,7 +50,7 @@ from qoslint.render.kustomize.renderers import KUBECTL_ENVIRONMENT, KustomizeRen
 from qoslint.render.kustomize.sandbox import BuildSandbox, reject_alias_bombs, reject_symlinks
 from qoslint.render.parsing import ResourceId
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
-from qoslint.source.document import InvalidDocument, parse_all_documents
+from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.paths import join_path
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 

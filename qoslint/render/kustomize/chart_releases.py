@@ -14,12 +14,11 @@ from qoslint.core.fields import as_mapping, get_str, iter_strings
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.remote.references import build_chart_source
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.helm_command import DEFAULT_RELEASE
 from qoslint.render.kustomize.kustomization import iter_chart_entries
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import Document
+from qoslint.source.document import Document, parse_valid_documents
 from qoslint.source.paths import join_path
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 

@@ -9,7 +9,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.render.parsing import ResourceId
-from qoslint.source.document import Document, Source, load_yaml, parse_documents
+from qoslint.source.document import (
+    load_yaml,
+)
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import scan_kind
@@ -125,12 +127,6 @@ def read_checkout_file(checkout: Path, file: str) -> str | None:
     except (OSError, ValueError, NotTextError):
         # A NUL byte in the name raises ValueError.
         return None
-
-
-def parse_valid_documents(file: str, content: str, name: str = "") -> tuple[Document, ...]:
-    """Parse the documents of a file, dropping invalid ones. `name` becomes `Source.name`."""
-    items = parse_documents(Source(file, file, content, name=name))
-    return tuple(item for item in items if isinstance(item, Document))
 
 
 _SPECIAL_IN_YAML = re.compile("[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")

@@ -11,7 +11,6 @@ from typing import NamedTuple
 
 from qoslint.core.fields import as_list, as_mapping
 from qoslint.render.kustomize import documents
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader
 from qoslint.render.kustomize.kustomization import (
     GENERATED_KINDS,
@@ -20,6 +19,7 @@ from qoslint.render.kustomize.kustomization import (
     is_inline_config,
     iter_generator_files,
 )
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.paths import join_path
 
 _REPLACEMENT_ROLES = (InputRole.REPLACEMENT, InputRole.PLUGIN_CONFIG, InputRole.BASE)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, iter_mappings, iter_strings
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.inputs import BuildInputs, Omission, TextReader
 from qoslint.render.kustomize.kustomization import GENERATED_KINDS, InputRole
 from qoslint.render.kustomize.origins import iter_source_objects
 from qoslint.render.parsing import get_resource_id
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.paths import join_path
 
 _LOCAL_CONFIG = {"config.kubernetes.io/local-config": "true"}

@@ -12,9 +12,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from qoslint.core.span import FieldPath
-from qoslint.render.kustomize.documents import parse_valid_documents, scan_source_id
+from qoslint.render.kustomize.documents import scan_source_id
 from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import DocumentOrigin
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.stream import split_documents
 
 _SAMPLE_SIZE = 100

@@ -25,7 +25,6 @@ from qoslint.core.span import FieldPath
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.documents import (
     dump_document,
-    parse_valid_documents,
     read_checkout_file,
 )
 from qoslint.render.kustomize.inputs import BuildInputs, FetchedInput, Omission
@@ -33,7 +32,7 @@ from qoslint.render.kustomize.kustomization import InputRole, merge_additions
 from qoslint.render.kustomize.omissions import build_placeholders, remove_entries
 from qoslint.render.kustomize.plugin_configs import normalize_configs, normalize_inline_configs
 from qoslint.render.records import Overlay
-from qoslint.source.document import InvalidDocument, parse_all_documents
+from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _PLACEHOLDERS_FILE = f"placeholders-{uuid4().hex}.yaml"

@@ -23,7 +23,6 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.kustomize.documents import (
     DOCUMENT_SEPARATOR,
-    parse_valid_documents,
     scan_built_id,
 )
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader, find_value_line
@@ -32,7 +31,7 @@ from qoslint.render.kustomize.origins import iter_source_objects
 from qoslint.render.kustomize.references import walk_paths
 from qoslint.render.parsing import ResourceId, has_setting
 from qoslint.render.records import Overlay
-from qoslint.source.document import Document
+from qoslint.source.document import Document, parse_valid_documents
 from qoslint.source.paths import join_path
 from qoslint.source.remote import is_mounted
 

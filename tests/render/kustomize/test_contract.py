@@ -13,11 +13,12 @@ from qoslint.core.process import run_process
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.kustomize.build import build_overlay, collect_overlay_inputs
-from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.documents import read_checkout_file
 from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.kustomize.references import find_root_kustomizations, is_kustomization
 from qoslint.render.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.render.records import Overlay
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 from tests.corpus import CORPUS
 

@@ -13,7 +13,6 @@ from qoslint.core.span import LineIndex, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.kustomize.build import build_overlay
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.kustomize.renderers import find_kustomize_renderer
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
@@ -22,7 +21,7 @@ from qoslint.render.kustomize.sourcemap.locations import (
     locate_overlay_fields,
 )
 from qoslint.render.records import DocumentOrigin, Overlay
-from qoslint.source.document import LocationQuery, Source, parse_documents
+from qoslint.source.document import LocationQuery, Source, parse_documents, parse_valid_documents
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import split_words
 from qoslint.render.helm.sourcemap.probes import Probe
 from qoslint.render.helm.sourcemap.sentinels import find_tokens
-from qoslint.render.kustomize.documents import parse_valid_documents
 from qoslint.render.records import RenderedTemplate
+from qoslint.source.document import parse_valid_documents
 
 _NAME_OR_IMAGE = re.compile(rb"\b(?:name|image):")
 

@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
-from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.documents import read_checkout_file
 from qoslint.render.kustomize.inputs import BuildInputs
 from qoslint.render.kustomize.kustomization import InputRole
-from qoslint.source.document import Document, Source
+from qoslint.source.document import Document, Source, parse_valid_documents
 from qoslint.source.locations import locate_field
 from qoslint.source.scalars import resolve_plain_scalar
 

@@ -32,7 +32,7 @@ from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span,
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.build import collect_overlay_inputs, run_build
-from qoslint.render.kustomize.documents import parse_valid_documents, read_checkout_file
+from qoslint.render.kustomize.documents import read_checkout_file
 from qoslint.render.kustomize.inputs import BuildInputs
 from qoslint.render.kustomize.kustomization import InputRole
 from qoslint.render.kustomize.renderers import KustomizeRenderer
@@ -55,7 +55,7 @@ from qoslint.render.kustomize.sourcemap.leaves import (
 from qoslint.render.kustomize.sourcemap.patch_removal import rank_culprit, remove_patches
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
-from qoslint.source.document import Document, LocationQuery, load_yaml
+from qoslint.source.document import Document, LocationQuery, load_yaml, parse_valid_documents
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import strip_mounts
 

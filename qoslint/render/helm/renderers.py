@@ -223,8 +223,11 @@ def _drop_warnings(stderr: str) -> str:
 
 
 def _convert_to_yaml(values: str) -> str:
-    """Unescape the surrogate pairs in JSON, which Helm's YAML parser rejects."""
-    return _SURROGATE_PAIR.sub(lambda m: json.loads(f'"{m[1]}"') if m[1] else m[0], values)
+    """Convert JSON to a values file that every supported Helm reads completely."""
+    # Helm's YAML parser rejects escaped surrogate pairs.
+    text = _SURROGATE_PAIR.sub(lambda m: json.loads(f'"{m[1]}"') if m[1] else m[0], values)
+    # Helm 4.2.0 drops an unterminated last line whose length is a multiple of 4,096 bytes.
+    return f"{text}\n"
 
 
 def _build_arguments(request: HelmRequest) -> Iterator[str]:

@@ -20,7 +20,7 @@ from qoslint.core.findings import Finding
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 
 _CONTEXT_LINES = 6
 

@@ -18,7 +18,7 @@ from qoslint.project import plugin_loader
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from qoslint.render.helm import renderers
 from qoslint.render.records import HelmRenderer
 from qoslint.source.git_metadata import CI_REVISION_VARIABLES

@@ -12,10 +12,10 @@ from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind, ObjectId
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
-from qoslint.discovery.graph import DeploymentGraph
+from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.inference.other_tools import ToolFile
 from qoslint.discovery.layout import RepositoryLayout
-from qoslint.discovery.other_tools import ToolFile
-from qoslint.discovery.plan import Part, Plan, TargetStatus
+from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.objects import DataReference, is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.records import list_values_files

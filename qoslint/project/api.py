@@ -40,7 +40,7 @@ from qoslint.project.load import load_request
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.request import RANKING_NEEDS, Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet

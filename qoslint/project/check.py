@@ -36,7 +36,7 @@ from qoslint.engine.suppression.filtering import (
     build_suppressed_findings,
 )
 from qoslint.project.guessed_values import lower_guessed_rejections
-from qoslint.project.selection_types import Selection, get_route
+from qoslint.project.selection.types import Selection, get_route
 from qoslint.project.state import ProjectState
 from qoslint.project.undeployed_values import suggest_exclusion
 from qoslint.source.document import Document, InvalidDocument

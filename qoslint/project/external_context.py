@@ -16,8 +16,8 @@ from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FileLine
 from qoslint.core.text import join_truncated
+from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.scanner import Scanner
 from qoslint.project.fetching import Fetcher
 from qoslint.remote.context import ExternalContext, RemoteContext
 from qoslint.render.options import RenderOptions

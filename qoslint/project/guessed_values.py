@@ -12,7 +12,7 @@ from dataclasses import replace
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.findings import Severity
 from qoslint.engine.runner import Violation
-from qoslint.project.selection_types import get_route
+from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.source.document import InvalidDocument, Route
 

@@ -10,9 +10,9 @@ from qoslint.cluster.assembly.cluster import assemble_clusters
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
-from qoslint.project.demand import load_needed_parts
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
+from qoslint.project.selection.demand import load_needed_parts
 from qoslint.project.state import ProjectState
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import StalePlanError
@@ -67,7 +67,7 @@ def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[Request]:
         load_needed_parts(loaders[0], loaders[0].request)
         return [loaders[0].request]
     # Most runs compare nothing.
-    from qoslint.project.change.scope import load_counterparts, narrow_to_change
+    from qoslint.project.selection.change_scope import load_counterparts, narrow_to_change
 
     requests = narrow_to_change(*loaders)
     while True:

@@ -6,9 +6,9 @@ import os
 from collections.abc import Iterable
 
 from qoslint.cluster.assembly.spec import build_kind_filter
-from qoslint.discovery.plan import Part
+from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.scanner import Scanner
+from qoslint.discovery.targets import Part
 from qoslint.project.external_context import read_external_context, replace_with_trusted_context
 from qoslint.project.fetching import Fetcher, FetchMode
 from qoslint.project.request import Request

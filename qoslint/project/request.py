@@ -9,7 +9,7 @@ from functools import cached_property
 from qoslint.config.loader import Config
 from qoslint.engine.kinds import CheckKind, Extent, Input
 from qoslint.engine.registry import Rule, filter_runnable, select_rules
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from qoslint.render.summary import TargetSummary
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import WorkTree

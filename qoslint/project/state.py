@@ -20,8 +20,8 @@ from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
-from qoslint.project.selection import Selector
-from qoslint.project.selection_types import Selection, get_route
+from qoslint.project.selection.selector import Selector
+from qoslint.project.selection.types import Selection, get_route
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import read_text

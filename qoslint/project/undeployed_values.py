@@ -13,8 +13,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.core.findings import Finding, Notice, NoticeKind, Severity
-from qoslint.discovery.plan import TargetStatus
-from qoslint.discovery.variants import is_production
+from qoslint.discovery.inference.variants import is_production
+from qoslint.discovery.targets import TargetStatus
 from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.paths import iter_parents
 

@@ -9,7 +9,7 @@ from unittest import mock
 import pytest
 
 from qoslint.core import parallel
-from qoslint.discovery.work_list import WorkList
+from qoslint.discovery.plan.work_list import WorkList
 
 pytestmark = pytest.mark.slow
 

@@ -16,8 +16,8 @@ from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_ki
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.cluster.manifests.workloads import Workload, extract_workloads
 from qoslint.core.findings import Notice
+from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.scanner import Scanner
 from qoslint.render.options import ChartEnvironment, RenderOptions
 from qoslint.render.records import RendererMode
 from qoslint.source.document import Document, Source, parse_documents

@@ -7,7 +7,7 @@ from qoslint.config.lookup import find_project
 from qoslint.fixing import draft as fixing
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 
 pytestmark = pytest.mark.slow
 

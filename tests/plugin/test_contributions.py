@@ -15,7 +15,7 @@ from qoslint.project import builtin_plugin
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 
 
 def test_hooks_match_contribution_fields():

@@ -7,7 +7,7 @@ from qoslint.config.lookup import find_project
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from tests.plugin.test_failures import PAGE
 from tests.remote.download.manifests import chart_files
 

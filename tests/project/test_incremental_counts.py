@@ -15,7 +15,7 @@ REJECTED = "2Gi"
 COUNTER = """
 import json, sys
 from qoslint.cli.main import run_command
-from qoslint.discovery.work_list import WorkList
+from qoslint.discovery.plan.work_list import WorkList
 from qoslint.git.blobs import BlobReader
 from qoslint.source import document
 

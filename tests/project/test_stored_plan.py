@@ -218,7 +218,9 @@ def check(*arguments):
 
 def check_without_rows(argument):
     """Check with --no-cache, and keep the revisions of a change from sharing their rows too."""
-    with mock.patch("qoslint.discovery.scanner._open_store", side_effect=lambda *_: PlanStore()):
+    with mock.patch(
+        "qoslint.discovery.plan.scanner._open_store", side_effect=lambda *_: PlanStore()
+    ):
         return check(argument, "--no-cache")
 
 

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
-from qoslint.discovery.scanner import Scanner
+from qoslint.discovery.plan.scanner import Scanner
 from qoslint.project import loader
 from qoslint.targets.shared_renders import SharedRenders
 from tests.scenarios.suppression_helpers import CONFIG

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from qoslint.core.findings import FieldRef, ObjectId
-from qoslint.discovery.scanner import Scanner
+from qoslint.discovery.plan.scanner import Scanner
 from qoslint.render.options import DEFAULT_RENDER_OPTIONS
 from qoslint.render.parsing import KindFilter
 from qoslint.source.locations import locate_refs

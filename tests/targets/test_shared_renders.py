@@ -10,7 +10,7 @@ from qoslint.config.lookup import find_project
 from qoslint.output.documents import iter_document_refs, resolve_document_refs
 from qoslint.project.load import load_request
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from qoslint.reports.facts.document import build_facts_document
 from qoslint.source.locations import locate_refs
 from qoslint.targets.shared_renders import SharedRenders

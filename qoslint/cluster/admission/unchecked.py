@@ -19,8 +19,8 @@ from qoslint.cluster.manifests.stray_settings import find_stray_settings
 from qoslint.core.findings import UncheckedGroup
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_and
-from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
+from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DataReference, list_data_objects
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.render.parsing import UnreadReason, find_data_settings, format_revision_advice
@@ -241,7 +241,7 @@ def group_data_settings(
             if any(reader in data_references for reader in readers):
                 continue
             if is_generated and is_workload:
-                continue  # `discovery.accounting` decides about the file that was copied.
+                continue  # `discovery.plan.accounting` decides about the file that was copied.
             label = _name_setting(obj, path, name)
             is_referenced = (obj.kind, obj.name) in referenced
             if not is_referenced and (obj.kind, stem) in referenced:

@@ -27,8 +27,8 @@ from qoslint.cluster.assembly.standalone import StandaloneTargets
 from qoslint.core.errors import format_suggestion
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
-from qoslint.discovery.graph import DeploymentGraph
-from qoslint.discovery.variants import DEFAULT_VARIANT
+from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet, iter_parents
 from qoslint.source.worktree import STDIN

@@ -55,7 +55,7 @@ from qoslint.core.fields import Fields
 from qoslint.core.findings import FieldRef, Notice, NoticeKind
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
-from qoslint.discovery.variants import DEFAULT_VARIANT
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.k8s.api.features import Features, resolve_features
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES, PriorityClass
 from qoslint.source.document import Route

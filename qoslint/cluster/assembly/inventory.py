@@ -17,8 +17,8 @@ from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, e
 from qoslint.core.fields import as_str
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.patches import PatchedObject
-from qoslint.discovery.plan import Plan
 from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import Plan
 from qoslint.source.document import Document, Route, Source
 from qoslint.source.worktree import STDIN
 

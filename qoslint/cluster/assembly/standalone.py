@@ -27,8 +27,8 @@ from qoslint.cluster.assembly.members import (
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.discovery.graph import DeploymentGraph
-from qoslint.discovery.variants import split_variant
+from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.inference.variants import split_variant
 from qoslint.source.document import Route
 
 

@@ -26,11 +26,11 @@ from qoslint.project.change.gaps import (
 from qoslint.project.change.revisions import RevisionArguments, RevisionPair, check_out_revisions
 from qoslint.project.change.submodules import report_changed_submodules
 from qoslint.project.change.upgrades import attribute_upgrades
-from qoslint.project.footprint import collect_context_paths
 from qoslint.project.load import load_request
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.request import RANKING_NEEDS
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.footprint import collect_context_paths
+from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
 from qoslint.reports.diff.document import DiffDocument, build_diff_document
 from qoslint.source.document import load_yaml

@@ -12,11 +12,11 @@ from itertools import chain, product
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FindingKey, Severity
 from qoslint.diff.matching import pair_clusters
-from qoslint.discovery.path_filter import PathFilter
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
+from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document, InvalidDocument

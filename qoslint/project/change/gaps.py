@@ -11,9 +11,9 @@ from itertools import chain
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.targets import TargetStatus
 from qoslint.project.change.files import ChangedFiles
-from qoslint.project.selection_types import get_route
+from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import InvalidDocument, Route, parse_valid_documents

@@ -49,9 +49,9 @@ from qoslint.git.revisions import (
     resolve_head,
     resolve_revision,
 )
-from qoslint.project.change.scope import has_same_settings
 from qoslint.project.request import Needs, Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.change_scope import has_same_settings
+from qoslint.project.selection.types import Selection
 from qoslint.remote.lock import read_lock
 from qoslint.render.options import ChartEnvironment, RenderOptions
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision

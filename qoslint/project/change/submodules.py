@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.globs import get_literal_prefix
 from qoslint.project.state import ProjectState
 from qoslint.render.kustomize.references import walk_includes

@@ -13,8 +13,8 @@ from qoslint.config.file import parse_config_text
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs
 from qoslint.core.errors import ConfigError
-from qoslint.discovery.scanner import Scanner
-from qoslint.discovery.variants import split_variant
+from qoslint.discovery.inference.variants import split_variant
+from qoslint.discovery.plan.scanner import Scanner
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
 from qoslint.source.worktree import WorkTree

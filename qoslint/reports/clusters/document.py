@@ -6,7 +6,7 @@ from collections.abc import Container, Iterable, Sequence
 from typing import Literal, TypedDict
 
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.targets import TargetStatus
 
 
 class TargetEntry(TypedDict):

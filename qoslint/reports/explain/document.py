@@ -31,7 +31,7 @@ from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.errors import find_closest_match
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath, format_field_path
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.targets import TargetStatus
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.eviction.node_ranking import RankingQuery
 from qoslint.eviction.workload_rank import replace_workload, retarget_query

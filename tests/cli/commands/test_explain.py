@@ -14,7 +14,7 @@ from qoslint.core.style import PLAIN_STYLE
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from qoslint.reports.rules.text import build_rule_page_document, render_rule_page
 
 POD = """

@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.discovery.variants import VariantIndex
+from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.source.document import Route
 
 

@@ -14,7 +14,7 @@ from qoslint.k8s.api.qos import QOSClass
 from qoslint.project.load import load_request
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.guaranteed import propose_guaranteed_edits
 
 pytestmark = pytest.mark.slow

@@ -20,7 +20,7 @@ from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.text.workload import render_explanation
 
 GOLDENS = Path(__file__).parent / "goldens"

@@ -5,7 +5,7 @@ from unittest import mock
 
 import pytest
 
-from qoslint.discovery import scanner
+from qoslint.discovery.plan import scanner
 from qoslint.gitops.argocd.application_set import Expander
 from qoslint.project import loader
 from tests.scenarios.diff.test_gate import INVALID_POD, POD, list_errors, make_application

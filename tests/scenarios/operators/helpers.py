@@ -6,7 +6,7 @@ from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.project.load import load_request
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection
+from qoslint.project.selection.types import Selection
 from tests.conftest import BUILTIN_PLUGINS
 
 API_VERSIONS = {

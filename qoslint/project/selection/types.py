@@ -1,4 +1,4 @@
-"""What a command selects, as plain data. `project.selection` applies it to a revision."""
+"""What a command selects, as plain data. `project.selection.selector` applies it to a revision."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def may_overlap(names: frozenset[str], others: frozenset[str]) -> bool:
 
 @dataclass(frozen=True)
 class Change:
-    """What differs between two revisions; see `project.change.scope`."""
+    """What differs between two revisions; see `project.selection.change_scope`."""
 
     targets: frozenset[TargetName]
     """The targets that were added, removed or changed."""
@@ -101,7 +101,7 @@ class Change:
 
 @dataclass(frozen=True)
 class Selection:
-    """What to report. The paths, cluster and change narrow each other; see `project.selection`."""
+    """What to report. The paths, cluster and change narrow each other; see `selector`."""
 
     paths: tuple[str, ...] = (".",)
     """Files and directories, relative to the root."""

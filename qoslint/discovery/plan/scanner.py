@@ -28,9 +28,10 @@ from qoslint.core.findings import Notice
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.accounting import FileAccounts, format_shadowing_advice
-from qoslint.discovery.failures import mark_unreached
-from qoslint.discovery.graph import DeploymentGraph
+from qoslint.discovery.inference.failures import mark_unreached
+from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.inference.other_tools import CheckedInput, ToolFile, find_tool_files
+from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.discovery.layout import (
     CHART_FILE,
     RepositoryLayout,
@@ -38,9 +39,9 @@ from qoslint.discovery.layout import (
     iter_ancestor_files,
     read_layout,
 )
-from qoslint.discovery.other_tools import CheckedInput, ToolFile, find_tool_files
-from qoslint.discovery.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
-from qoslint.discovery.plan import VALUES_SUMMARY, Part, PartKey, TargetStatus
+from qoslint.discovery.plan.accounting import FileAccounts, format_shadowing_advice
+from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
+from qoslint.discovery.plan.skipped_values import list_skipped_values, read_skipped_values
 from qoslint.discovery.result import (
     Discovery,
     RenderBatch,
@@ -48,8 +49,7 @@ from qoslint.discovery.result import (
     add_targets,
     build_discovery,
 )
-from qoslint.discovery.skipped_values import list_skipped_values, read_skipped_values
-from qoslint.discovery.variants import VariantIndex
+from qoslint.discovery.targets import VALUES_SUMMARY, Part, PartKey, TargetStatus
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import (
     KindFilter,
@@ -75,7 +75,7 @@ from qoslint.source.worktree import (
 from qoslint.targets.shared_renders import SharedRenders
 
 if TYPE_CHECKING:
-    from qoslint.discovery.work_list import WorkList
+    from qoslint.discovery.plan.work_list import WorkList
 
 _Entry: TypeAlias = ManifestFile | SkippedFile
 
@@ -133,7 +133,7 @@ class Scanner:
 
         def create_work_list() -> WorkList:
             # Plain manifests need none of the renderers and resolvers that this imports.
-            from qoslint.discovery.work_list import WorkList
+            from qoslint.discovery.plan.work_list import WorkList
 
             return WorkList(tree, layout, options, kind_filter, plain, shared, self._variants)
 

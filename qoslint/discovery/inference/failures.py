@@ -17,12 +17,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from qoslint.core.fields import get_field
 from qoslint.core.span import FileLine
-from qoslint.discovery.graph import DeploymentGraph, FailedInputs, is_sample
-from qoslint.discovery.result import RenderBatch
+from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, is_sample
 from qoslint.remote.references import is_fetchable
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
@@ -148,38 +147,56 @@ class _FailurePolicy:
         )
 
 
-def apply_failures(
-    batch: RenderBatch, failed: FailedInputs, context: RenderContext, named: frozenset[str]
-) -> RenderBatch:
+class TargetOutcomes(NamedTuple):
+    """The targets of a round, and how they are deployed."""
+
+    results: Sequence[RenderResult]
+    unresolved: Sequence[UnresolvedTarget]
+    graph: DeploymentGraph
+
+
+class ClassifiedFailures(NamedTuple):
+    """The targets after `classify_failures`. See `RenderBatch` for the fields."""
+
+    results: tuple[RenderResult, ...]
+    unresolved: tuple[UnresolvedTarget, ...]
+    failures: tuple[InvalidDocument, ...]
+    missing_sources: Mapping[RemoteSource, FileLine]
+    raw_inputs: Mapping[str, UnreadReason]
+
+
+def classify_failures(
+    outcomes: TargetOutcomes, failed: FailedInputs, context: RenderContext, named: frozenset[str]
+) -> ClassifiedFailures:
     """Decide which failures count, and drop the output that depends on a failed build.
 
     `named` holds the PATH arguments.
     """
-    has_working_target = any(not result.errors for result in batch.results)
-    policy = _FailurePolicy(batch.graph, context.checkout, named, has_working_target)
+    has_working_target = any(not result.errors for result in outcomes.results)
+    policy = _FailurePolicy(outcomes.graph, context.checkout, named, has_working_target)
 
-    results = _withhold_dependents(batch.results, failed, context)
-    pinned = _find_pinned_targets(batch)
+    results = _withhold_dependents(outcomes.results, failed, context)
+    pinned = _find_pinned_targets(outcomes)
     results = _downgrade_other_revisions(results, pinned)
-    unresolved = tuple(_confirm_errors(batch, pinned, failed))
+    unresolved = tuple(_confirm_errors(outcomes, pinned, failed))
     loaded = [target for target in unresolved if not target.digest]
-    return batch._replace(
-        results=tuple(_classify_failures(result, policy) for result in results),
+    return ClassifiedFailures(
+        results=tuple(_classify_result(result, policy) for result in results),
         unresolved=unresolved,
         failures=tuple(_report_unresolved(loaded, policy, context)),
-        missing_sources=_find_missing_sources(batch, context.checkout),
+        missing_sources=_find_missing_sources(outcomes, context.checkout),
         raw_inputs=_classify_raw_inputs(failed, policy),
     )
 
 
-def _find_pinned_targets(batch: RenderBatch) -> set[str]:
+def _find_pinned_targets(outcomes: TargetOutcomes) -> set[str]:
     """Return the ids of the targets that deploy another revision than the checked one."""
     reported = {
         (item.name, item.route)
-        for item in batch.unresolved
+        for item in outcomes.unresolved
         if item.failure_kind is UnreadReason.OTHER_REVISION
     }
-    targets = (result.target for result in batch.results)
+    targets = (result.target for result in outcomes.results)
     return {
         item.id for item in targets if item.is_other_revision or (item.name, item.route) in reported
     }
@@ -225,7 +242,7 @@ def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[s
     return reasons
 
 
-def _classify_failures(result: RenderResult, policy: _FailurePolicy) -> RenderResult:
+def _classify_result(result: RenderResult, policy: _FailurePolicy) -> RenderResult:
     target = result.target
     if not (result.parsed_files or result.failures):
         return result
@@ -244,16 +261,16 @@ def _classify_failures(result: RenderResult, policy: _FailurePolicy) -> RenderRe
 
 
 def _confirm_errors(
-    batch: RenderBatch, pinned: Collection[str], failed: FailedInputs
+    outcomes: TargetOutcomes, pinned: Collection[str], failed: FailedInputs
 ) -> Iterator[UnresolvedTarget]:
     """Keep a failure certain only if its object is deployed as it was read.
 
     `pinned` has the ids of the targets that deploy another revision.
     """
-    graph = batch.graph
+    graph = outcomes.graph
     # The source id of an output is the id of its target, followed by ": NAME" if it has several.
     pinned_outputs = tuple(f"{target_id}: " for target_id in pinned)
-    for item in batch.unresolved:
+    for item in outcomes.unresolved:
         may_differ = item.route.file in failed.patchers or graph.is_example(item.route)
         if item.declared_by:
             may_differ |= f"{item.declared_by[0]}: ".startswith(pinned_outputs)
@@ -266,11 +283,11 @@ def _confirm_errors(
 
 
 def _find_missing_sources(
-    batch: RenderBatch, checkout: Checkout
+    outcomes: TargetOutcomes, checkout: Checkout
 ) -> Mapping[RemoteSource, FileLine]:
     """Return each source that can be fetched, with the first line that refers to it."""
-    references = [(item.remote, FileLine(item.file, item.line)) for item in batch.unresolved]
-    for result in batch.results:
+    references = [(item.remote, FileLine(item.file, item.line)) for item in outcomes.unresolved]
+    for result in outcomes.results:
         for error in (*result.errors, *result.output.omitted):
             location = checkout.find_reference(result.target, FileLine(error.file, error.line))
             references.append((error.remote, location))

@@ -21,9 +21,9 @@ from functools import partial
 
 from qoslint.core.fields import Fields
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.failures import downgrade_failures, is_broken_file
-from qoslint.discovery.values_files import ChartMatcher, ValuesFile, name_variant
-from qoslint.discovery.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
+from qoslint.discovery.inference.failures import downgrade_failures, is_broken_file
+from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget

@@ -21,8 +21,8 @@ from qoslint.core.fields import get_str
 from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.span import FieldPath, format_field_path, get_line_span, walk_fields
 from qoslint.core.text import join_truncated
-from qoslint.discovery.plan import TargetStatus
 from qoslint.discovery.result import Discovery, UnreadValue
+from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, GITOPS_KINDS
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.value_use.search import UnreadKey

@@ -8,8 +8,8 @@ from contextlib import suppress
 from functools import partial
 
 from qoslint.core.span import LineIndex
-from qoslint.discovery.accounting import is_yaml_template
-from qoslint.discovery.other_tools import is_other_format
+from qoslint.discovery.inference.other_tools import is_other_format
+from qoslint.discovery.plan.accounting import is_yaml_template
 from qoslint.discovery.result import RenderBatch
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Source, parse_documents

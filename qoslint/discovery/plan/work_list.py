@@ -25,29 +25,30 @@ from typing import NamedTuple
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
 from qoslint.core.serialization import compute_digest, register_types
-from qoslint.discovery.builds import Builds, DiscoveryNeeds
-from qoslint.discovery.chart_targets import iter_root_charts, resolve_remote_releases
-from qoslint.discovery.chart_values import StandaloneCharts
-from qoslint.discovery.crds import CustomApis, list_custom_apis
-from qoslint.discovery.failures import (
-    apply_failures,
+from qoslint.discovery.inference.chart_values import StandaloneCharts
+from qoslint.discovery.inference.failures import (
+    TargetOutcomes,
+    classify_failures,
     find_deployers,
     find_failed_inputs,
     list_unresolved_inputs,
 )
-from qoslint.discovery.gitops_resolver import (
+from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, build_graph
+from qoslint.discovery.inference.variants import VariantIndex
+from qoslint.discovery.layout import CHART_FILE, RepositoryLayout
+from qoslint.discovery.plan.builds import Builds, DiscoveryNeeds
+from qoslint.discovery.plan.chart_targets import iter_root_charts, resolve_remote_releases
+from qoslint.discovery.plan.crds import CustomApis, list_custom_apis
+from qoslint.discovery.plan.gitops_resolver import (
     FileReleases,
     GitOpsResolver,
     drop_overridden_objects,
 )
-from qoslint.discovery.graph import DeploymentGraph, FailedInputs, build_graph
-from qoslint.discovery.layout import CHART_FILE, RepositoryLayout
-from qoslint.discovery.plain_files import PlainFile, PlainFiles
-from qoslint.discovery.plan import VALUES_SUMMARY, Part, PartKey, TargetStatus
-from qoslint.discovery.remote_values import build_values_documents
+from qoslint.discovery.plan.plain_files import PlainFile, PlainFiles
+from qoslint.discovery.plan.remote_values import build_values_documents
+from qoslint.discovery.plan.unread_values import UnreadValueSearch
 from qoslint.discovery.result import Discovery, RenderBatch, UnreadValue, describe_targets
-from qoslint.discovery.unread_values import UnreadValueSearch
-from qoslint.discovery.variants import VariantIndex
+from qoslint.discovery.targets import VALUES_SUMMARY, Part, PartKey, TargetStatus
 from qoslint.gitops.argocd.resolver import list_registered_clusters
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import TargetResolution
@@ -368,9 +369,15 @@ class WorkList:
         completed = dict(zip(map(id, loaded), self._gitops.rows.complete(loaded), strict=True))
         notices = self._collect_notices(results)
         notices += (item for item in self._resolutions if isinstance(item, Notice))
+        unresolved = [completed.get(id(target), target) for target in outlines]
+        outcomes = TargetOutcomes(drop_overridden_objects(results), unresolved, graph)
+        classified = classify_failures(outcomes, failed, self._runner.context, named)
         batch = RenderBatch(
-            tuple(drop_overridden_objects(results)),
-            tuple(completed.get(id(target), target) for target in outlines),
+            classified.results,
+            classified.unresolved,
+            classified.failures,
+            missing_sources=classified.missing_sources,
+            raw_inputs=classified.raw_inputs,
             notices=tuple(notices),
             values=tuple(build_values_documents(completed.values())),
             graph=graph,
@@ -379,7 +386,6 @@ class WorkList:
             paired_values=frozenset(self._standalone.iter_paired_values()),
             pairings=self._standalone.suggest_pairings(),
         )
-        batch = apply_failures(batch, failed, self._runner.context, named)
         self._runner.save_locations()
         statuses = tuple(describe_targets(batch))
         parts = self._iter_parts(batch.results, outlines, statuses)

@@ -15,7 +15,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TypeAlias
 
-from qoslint.discovery.variants import SHARED_NAMES, VariantIndex
+from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route

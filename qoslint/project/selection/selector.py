@@ -8,9 +8,9 @@ Its three parts narrow each other. `check apps/web --cluster prod --since main` 
 - it is written or rendered from a file under apps/web,
 - its route ends in prod, and
 - its own target or file changed, or another change can affect it, such as a new LimitRange in its
-  namespace; see `project.change.scope`.
+  namespace; see `project.selection.change_scope`.
 
-`project.demand` decides which targets must be loaded for that.
+`project.selection.demand` decides which targets must be loaded for that.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ from itertools import chain
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.core.findings import OBJECT, Notice, NoticeKind
-from qoslint.discovery.path_filter import PathFilter
-from qoslint.discovery.plan import Part, TargetStatus
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.variants import DEFAULT_VARIANT
+from qoslint.discovery.targets import Part, TargetStatus
 from qoslint.gitops.releases.file_names import HELMFILE
-from qoslint.project.footprint import FootprintReader
 from qoslint.project.request import Request
-from qoslint.project.selection_types import Selection, get_route
+from qoslint.project.selection.footprint import FootprintReader
+from qoslint.project.selection.path_filter import PathFilter
+from qoslint.project.selection.types import Selection, get_route
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
 from qoslint.source.paths import PathSet

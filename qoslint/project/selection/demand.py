@@ -9,7 +9,7 @@ loads the parts of prod that have:
   configuration if an operator builds pods in shop.
 
 If a rule reads whole clusters (see `engine.kinds`), it loads all of prod. It never loads staging.
-For the charts of a collection, see `project.footprint`.
+For the charts of a collection, see `project.selection.footprint`.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ import logging
 from dataclasses import dataclass
 
 from qoslint.core.progress import stage
-from qoslint.discovery.plan import Part
 from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import Part
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import DEPLOYING_KINDS
-from qoslint.project.footprint import FootprintReader, collect_context_paths
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
-from qoslint.project.selection import Selector
-from qoslint.project.selection_types import Footprint
+from qoslint.project.selection.footprint import FootprintReader, collect_context_paths
+from qoslint.project.selection.selector import Selector
+from qoslint.project.selection.types import Footprint
 from qoslint.render.parsing import get_kind
 from qoslint.render.summary import ANY_LINK
 from qoslint.source.paths import PathSet

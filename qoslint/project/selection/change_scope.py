@@ -23,14 +23,14 @@ from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.config.loader import Config
 from qoslint.core.progress import stage
 from qoslint.core.span import split_lines
-from qoslint.discovery.path_filter import PathFilter
-from qoslint.discovery.plan import Part, Plan
+from qoslint.discovery.targets import Part, Plan
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import find_provided_data, list_data_objects
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
-from qoslint.project.selection import Selector
-from qoslint.project.selection_types import (
+from qoslint.project.selection.path_filter import PathFilter
+from qoslint.project.selection.selector import Selector
+from qoslint.project.selection.types import (
     Change,
     Footprint,
     TargetName,

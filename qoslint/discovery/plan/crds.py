@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 
-from qoslint.discovery.graph import DeploymentGraph
+from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.render.helm.capabilities import iter_crd_apis, strip_crd_schemas
 from qoslint.render.parsing import ParsedFile, get_kind
 from qoslint.render.records import ChartSpec

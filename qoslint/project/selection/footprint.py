@@ -20,13 +20,13 @@ from qoslint.cluster.manifests.autoscalers import VPA_KIND
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
-from qoslint.discovery.contents import hash_links, summarize_document
-from qoslint.discovery.plan import Part
+from qoslint.discovery.inference.variants import split_variant
+from qoslint.discovery.plan.contents import hash_links, summarize_document
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.variants import split_variant
+from qoslint.discovery.targets import Part
 from qoslint.engine.kinds import Extent
 from qoslint.project.request import Request
-from qoslint.project.selection_types import CHART_NAMESPACES, Footprint, may_overlap
+from qoslint.project.selection.types import CHART_NAMESPACES, Footprint, may_overlap
 from qoslint.render.summary import ANY, ANY_LINK, TargetSummary
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument

@@ -21,13 +21,13 @@ from itertools import chain
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.discovery.roots import (
+from qoslint.discovery.inference.roots import (
     CLUSTER_DIRECTORY,
     Entries,
     name_environment_roots,
     name_separate_roots,
 )
-from qoslint.discovery.variants import SHARED_NAMES, VariantIndex
+from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME
 from qoslint.gitops.destinations import IN_CLUSTER, normalize_destination
 from qoslint.render.options import RenderOptions

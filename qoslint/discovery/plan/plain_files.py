@@ -11,13 +11,13 @@ from typing import NamedTuple
 
 from qoslint.core.fields import get_field
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.contents import (
+from qoslint.discovery.layout import RepositoryLayout, classify_by_path, read_kustomization
+from qoslint.discovery.plan.contents import (
     Contents,
     describe_contents,
     has_deploying_object,
     parse_objects,
 )
-from qoslint.discovery.layout import RepositoryLayout, classify_by_path, read_kustomization
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DEPLOYING_KINDS, GitOpsObject, Place
 from qoslint.gitops.releases.file_names import is_manifest

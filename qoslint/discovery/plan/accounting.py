@@ -23,9 +23,9 @@ from functools import partial
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import format_field_path
+from qoslint.discovery.inference.other_tools import is_other_format, is_vendored
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosing_chart
-from qoslint.discovery.other_tools import is_other_format, is_vendored
-from qoslint.discovery.plain_files import may_affect_pods
+from qoslint.discovery.plan.plain_files import may_affect_pods
 from qoslint.discovery.result import RenderBatch
 from qoslint.render.parsing import (
     KindFilter,

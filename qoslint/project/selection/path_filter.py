@@ -16,7 +16,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterable
 
-from qoslint.discovery.plan import TargetStatus
+from qoslint.discovery.targets import TargetStatus
 from qoslint.render.kustomize.references import Kustomizations, walk_includes
 from qoslint.source.document import DocumentKey, RenderInfo, Source
 from qoslint.source.paths import PathSet, iter_parents

@@ -21,9 +21,9 @@ from functools import partial
 
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.serialization import compute_digest, register_types
-from qoslint.discovery.graph import is_sample
+from qoslint.discovery.inference.graph import is_sample
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.discovery.layout import CHART_TESTS, find_enclosing_chart
-from qoslint.discovery.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.render.helm.charts import parse_dependencies
 from qoslint.render.parsing import has_setting
 from qoslint.source.document import load_yaml_cached

@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.span import FileLine
-from qoslint.discovery.graph import DeploymentGraph
+from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.gitops.objects import DataReference
 from qoslint.render.parsing import UnreadReason

@@ -17,9 +17,9 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from qoslint.core.serialization import compute_digest, register_types
-from qoslint.discovery.contents import Contents, describe_contents, parse_objects
-from qoslint.discovery.failures import list_target_inputs
-from qoslint.discovery.plan import PartKey
+from qoslint.discovery.inference.failures import list_target_inputs
+from qoslint.discovery.plan.contents import Contents, describe_contents, parse_objects
+from qoslint.discovery.targets import PartKey
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.deployer_rows import DeployerRows
 from qoslint.gitops.handles import ObjectHandle, ObjectOutline

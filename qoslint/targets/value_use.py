@@ -10,9 +10,9 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, load_chart
 from qoslint.render.helm.resource_settings import find_block
-from qoslint.render.helm.sourcemap.data_flow import ValueReads, trace_reads
+from qoslint.render.helm.scopes import find_scope
 from qoslint.render.helm.sourcemap.probes import RenderedRelease, search_releases
-from qoslint.render.helm.sourcemap.scopes import find_scope
+from qoslint.render.helm.templates.data_flow import ValueReads, trace_reads
 from qoslint.render.helm.value_use import search
 from qoslint.render.helm.value_use.containers import may_have_container
 from qoslint.render.helm.value_use.search import SearchResult, UnreadKey, is_under_any_key

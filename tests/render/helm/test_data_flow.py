@@ -3,8 +3,8 @@
 import pytest
 
 from qoslint.render.helm.charts import ChartTree
-from qoslint.render.helm.sourcemap import data_flow
-from qoslint.render.helm.sourcemap.data_flow import trace_reads
+from qoslint.render.helm.templates import data_flow
+from qoslint.render.helm.templates.data_flow import trace_reads
 from qoslint.render.helm.value_use.suggestions import suggest_keys
 
 KEY = ("web", "resources", "limits", "memory")

@@ -17,8 +17,8 @@ from typing import NamedTuple
 from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, get_line_span
 from qoslint.render.helm.resource_settings import iter_settings
+from qoslint.render.helm.scopes import iter_own_charts, iter_scopes
 from qoslint.render.helm.sourcemap.probes import Prober
-from qoslint.render.helm.sourcemap.scopes import iter_own_charts, iter_scopes
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel, create_sentinels
 
 _GUARDED_VALUE = re.compile(

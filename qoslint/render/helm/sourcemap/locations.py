@@ -14,10 +14,10 @@ from typing import NamedTuple
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.render.helm.resource_settings import RESOURCE_SECTIONS, is_resources_key
+from qoslint.render.helm.scopes import iter_own_charts
 from qoslint.render.helm.sourcemap.conditions import iter_conditions
 from qoslint.render.helm.sourcemap.key_search import FieldSearch, parse_objects, search_keys
 from qoslint.render.helm.sourcemap.probes import Prober, RenderedRelease, search_releases
-from qoslint.render.helm.sourcemap.scopes import iter_own_charts
 from qoslint.render.helm.sourcemap.template_lines import TemplateLineMap, collect_template_sources
 from qoslint.render.helm.sourcemap.trials import TrialBudget, TrialTask
 from qoslint.render.helm.sourcemap.value_keys import locate_values_key

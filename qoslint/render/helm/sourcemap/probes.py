@@ -22,7 +22,6 @@ from qoslint.render.helm.charts import ChartTree, load_chart
 from qoslint.render.helm.preparation import copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.resource_settings import find_block
 from qoslint.render.helm.sourcemap import sentinels
-from qoslint.render.helm.sourcemap.data_flow import ValueReads, trace_reads
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel
 from qoslint.render.helm.sourcemap.trials import (
     TrialBudget,
@@ -32,6 +31,7 @@ from qoslint.render.helm.sourcemap.trials import (
     render_trials,
     run_trial_tasks,
 )
+from qoslint.render.helm.templates.data_flow import ValueReads, trace_reads
 from qoslint.render.helm.values import coalesce_values
 from qoslint.render.records import ChartSpec, HelmRenderer, RenderedChart
 

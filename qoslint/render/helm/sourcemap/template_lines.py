@@ -24,6 +24,7 @@ from qoslint.render.helm.sourcemap.trials import (
     TrialTask,
     render_trials,
 )
+from qoslint.render.helm.templates.syntax import find_actions
 from qoslint.render.records import RenderedChart
 from qoslint.source.document import Document
 from qoslint.source.locations import locate_fields
@@ -66,11 +67,6 @@ def _strip_scalar(raw_value: str) -> str:
 MAX_TEMPLATE_LENGTH = 1 << 20
 """Longer templates (in characters) get no markers."""
 
-_ACTION = re.compile(
-    r"\{\{(?:-\s)?\s*/\*.*?\*/\s*-?\}\}"
-    r"|\{\{(?:[^\"`'}]|\"(?:\\.|[^\"\\])*\"|`[^`]*`|'(?:\\.|[^'\\])*'|\}(?!\}))*\}\}",
-    re.DOTALL,
-)
 _LITERAL_KEY = re.compile(r"([ \t]*)(?:- |-\r?$|[\"']?[\w./@$-]+[\"']?:(?:[ \t\r]|$))")
 _OUTPUT_ACTION = re.compile(r"\b(?:toYaml|toJson|include|template|tpl)\b")
 _MARKER_PREFIX = "# qoslint-line:"
@@ -143,17 +139,6 @@ def _insert_markers(number: int, text: str, skip_trimmed: bool) -> Iterator[str]
         yield line
         offset += len(line)
         previous_line = line
-
-
-def find_actions(text: str) -> Iterator[tuple[int, int]]:
-    """Yield the start and end offsets of each `{{ ... }}` action."""
-    offset = text.find("{{")
-    while offset >= 0:
-        match = _ACTION.match(text, offset)
-        if match is None:
-            return
-        yield match.span()
-        offset = text.find("{{", match.end())
 
 
 def _map_lines_by_markers(

@@ -26,14 +26,14 @@ from qoslint.render.helm.resource_settings import (
     is_resources_key,
     iter_settings,
 )
-from qoslint.render.helm.sourcemap import sentinels
-from qoslint.render.helm.sourcemap.probes import Prober
-from qoslint.render.helm.sourcemap.scopes import (
+from qoslint.render.helm.scopes import (
     find_scope,
     has_manifests,
     iter_own_charts,
     iter_scopes,
 )
+from qoslint.render.helm.sourcemap import sentinels
+from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.render.helm.value_use.containers import ContainerIndex
 from qoslint.render.helm.value_use.suggestions import MAX_SUGGESTIONS, is_meant_for, suggest_keys

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from qoslint.core.span import FieldPath
 from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import iter_nulls, iter_settings
-from qoslint.render.helm.sourcemap.scopes import iter_own_charts
+from qoslint.render.helm.scopes import iter_own_charts
 from qoslint.render.helm.values import HelmValues, build_release_values, merge_layers
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer
 

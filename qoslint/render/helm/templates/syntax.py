@@ -8,12 +8,16 @@ from __future__ import annotations
 
 import re
 from collections import deque
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import TypeAlias
 
-from qoslint.render.helm.sourcemap.template_lines import find_actions
-
+_ACTION = re.compile(
+    r"\{\{(?:-\s)?\s*/\*.*?\*/\s*-?\}\}"
+    r"|\{\{(?:[^\"`'}]|\"(?:\\.|[^\"\\])*\"|`[^`]*`|'(?:\\.|[^'\\])*'|\}(?!\}))*\}\}",
+    re.DOTALL,
+)
 _TOKEN = re.compile(
     r"""
     "(?>(?:[^"\\]++|\\.)*)" | `[^`]*+` | '(?>(?:[^'\\]++|\\.)*)'
@@ -114,6 +118,17 @@ def parse_template(text: str) -> Template:
             if action.keyword:
                 stack.append((action.body, template, action))
     return file
+
+
+def find_actions(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the start and end offsets of each `{{ ... }}` action."""
+    offset = text.find("{{")
+    while offset >= 0:
+        match = _ACTION.match(text, offset)
+        if match is None:
+            return
+        yield match.span()
+        offset = text.find("{{", match.end())
 
 
 def _parse_action(tokens: deque[str]) -> Action:

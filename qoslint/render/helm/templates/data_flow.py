@@ -27,8 +27,8 @@ from typing import TypeAlias
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import find_block
-from qoslint.render.helm.sourcemap.scopes import iter_scopes
-from qoslint.render.helm.sourcemap.syntax import (
+from qoslint.render.helm.scopes import iter_scopes
+from qoslint.render.helm.templates.syntax import (
     DOT,
     Action,
     Call,

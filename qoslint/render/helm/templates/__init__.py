@@ -1,0 +1,1 @@
+"""The analysis of Helm templates without rendering them: a parser and an interpreter."""

@@ -2,14 +2,24 @@
 
 The plan holds no document data, so such a row has only the *outline* of each target: the target
 with a digest in place of its values, patches and variables. That is enough to find its cluster and
-to tell whether it changed. To render it, the deployer is resolved again.
+to tell whether it changed. To render it, the deployer is resolved again, which *completes* it.
+
+Resolving loads objects, and loading an object completes the target that renders it. A target can
+also render the objects that it is resolved from, as with the Flux Operator:
+
+    round 1   Kustomization apps has a source that is not in Git
+    round 2   its output has the HelmRelease flux-instance
+    round 3   that chart renders the source of apps, which resolves to the same outline as before
+
+So an outline is always completed as in the first round that gave it. That round saw only the output
+of earlier rounds, and its row names the objects that it used. Each step of a completion therefore
+goes back at least one round, and the last one reads a file.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from functools import cache
 from typing import Any, TypeAlias, TypeVar
 
 from qoslint.core.findings import Notice, NoticeKind
@@ -40,23 +50,6 @@ register_types(RenderTarget, UnresolvedTarget, Notice, NoticeKind, FileLine, Rem
 register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer, UnreadReason)
 
 
-@dataclass(eq=False)
-class _Deployer:
-    resolve: Callable[[], Iterable[object]]
-    items: list[object] | None = None
-    """What `resolve` yielded, if this run has called it."""
-    is_running: bool = False
-
-    def compute_items(self) -> list[object]:
-        if self.items is None:
-            self.is_running = True
-            try:
-                self.items = list(self.resolve())
-            finally:
-                self.is_running = False
-        return self.items
-
-
 class DeployerRows:
     """The outlines of the targets of one revision, and the means to complete them."""
 
@@ -64,10 +57,8 @@ class DeployerRows:
         """Store the arguments. The functions of jobs may render with `templates`."""
         self.recorder = recorder
         self._templates = templates
-        self._deployers: dict[int, _Deployer] = {}
-        """By the identity of the result of their row, which the store keeps alive."""
-        self._positions: dict[object, list[tuple[_Deployer, int]]] = defaultdict(list)
-        """The deployers that have given each outline, in the order of the rounds."""
+        self._origins: dict[object, tuple[Callable[[], Sequence[object]], int]] = {}
+        """For each outline, the first job that gave it, and its position in what the job yields."""
 
     def resolve(self, jobs: Sequence[Job]) -> list[Any]:
         """Return what the jobs yield, with an outline for each target. Few of them need to run."""
@@ -78,15 +69,11 @@ class DeployerRows:
 
     def _get_row(self, job: Job) -> Sequence[object]:
         key, resolve = job
-        fresh = _Deployer(resolve)
-        row = self.recorder.get_row(key, lambda: [*map(_outline, fresh.compute_items())])
-        known = self._deployers.get(id(row))
-        if fresh.items is None and known and known.items is not None:
-            return row
-        self._deployers[id(row)] = fresh
+        list_items = cache(lambda: list(resolve()))
+        row = self.recorder.get_row(key, lambda: [*map(_outline, list_items())])
         for position, item in enumerate(row):
             if isinstance(item, RenderTarget | UnresolvedTarget):
-                self._positions[_identify(item)].append((fresh, position))
+                self._origins.setdefault(_identify(item), (list_items, position))
         return row
 
     def complete(self, targets: Sequence[_Target]) -> list[_Target]:
@@ -101,19 +88,35 @@ class DeployerRows:
     def _complete_target(self, outline: Any) -> Any:  # noqa: ANN401 - either type of target
         if not outline.digest:
             return outline
-        # A deployer can be in the output of its own target. An earlier round then has another copy.
-        candidates = reversed(self._positions[_identify(outline)])
-        deployer, position = next(item for item in candidates if not item[0].is_running)
-        full = next(iter(deployer.compute_items()[position:]), None)
+        list_items, position = self._origins[_identify(outline)]
+        full = next(iter(list_items()[position:]), None)
         if isinstance(full, UnresolvedTarget) and isinstance(outline, UnresolvedTarget):
-            return full
+            return _restore_unresolved(outline, full)
         if not isinstance(full, RenderTarget) or type(full.spec) is not type(outline.spec):
             self.recorder.store.discard()
-        if isinstance(full.spec, ChartSpec) and isinstance(outline.spec, ChartSpec):
-            # These depend on the cluster, and are set after resolution.
-            kubernetes, apis = outline.spec.kubernetes, outline.spec.api_versions
-            return full._replace(spec=full.spec._replace(kubernetes=kubernetes, api_versions=apis))
-        return full
+        return _restore_target(outline, full)
+
+
+def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
+    """Undo `_outline`. The other fields, such as a caveat, may have changed in a later round."""
+    spec = full.spec
+    if isinstance(spec, ChartSpec) and isinstance(outline.spec, ChartSpec):
+        # These depend on the cluster, and are set after resolution.
+        kubernetes, apis = outline.spec.kubernetes, outline.spec.api_versions
+        spec = spec._replace(kubernetes=kubernetes, api_versions=apis)
+    return outline._replace(
+        spec=spec,
+        post_renderers=full.post_renderers,
+        variables=full.variables,
+        version_field=full.version_field,
+        digest="",
+    )
+
+
+def _restore_unresolved(outline: UnresolvedTarget, full: UnresolvedTarget) -> UnresolvedTarget:
+    return outline._replace(
+        message=full.message, remote=full.remote, layers=full.layers, field=full.field, digest=""
+    )
 
 
 def _identify(outline: RenderTarget | UnresolvedTarget) -> object:

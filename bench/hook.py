@@ -1,20 +1,27 @@
-"""Time the Git hook on a repository's real commits, paired with another version of qoslint.
+"""Replay and time the Git hook on a repository's real commits.
 
-Each version gets its own clone and an empty cache, which a full check fills. Then the last commits
-are staged, checked and committed in order, so that every edit is new to the cache. The versions
-take turns. Each commit whose findings or exit status differ is printed.
+qoslint gets its own clone and an empty cache, which a full check fills. Then the last commits are
+staged, checked and committed in order, so that every edit is new to the cache. If another version
+is given, the versions take turns, and each commit whose findings or exit status differ is marked.
+
+The exit status is 1 if a run crashes, or if a result differs without a cache.
 """
 
 import argparse
 import json
+import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 from run import measure
+
+CONFIG_NAME = ".qoslint.yaml"
 
 
 def run_git(directory: Path, *arguments: str | Path) -> str:
@@ -22,72 +29,167 @@ def run_git(directory: Path, *arguments: str | Path) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
 
 
+class Result(NamedTuple):
+    """What a user sees of one run."""
+
+    status: int
+    output: str
+
+
 class Clone:
     """One version of qoslint, with its work tree and its cache."""
 
-    def __init__(self, program: list[str], repository: Path, start: str, directory: Path) -> None:
+    def __init__(
+        self, program: list[str], repository: Path, start: str, directory: Path, config: Path | None
+    ) -> None:
         self.tree, self.seconds = directory / "tree", []
         self.command = [*program, "check", "--quiet", f"--cache-dir={directory / 'cache'}"]
+        self.command.append("--fetch" if config else "--no-fetch")
         self._report = directory / "report.json"
         run_git(repository, "clone", "--quiet", "--shared", "--no-checkout", ".", self.tree)
         origin = run_git(repository, "remote", "get-url", "origin")
         run_git(self.tree, "remote", "set-url", "origin", origin)
         run_git(self.tree, "reset", "--quiet", "--hard", start)
+        if config:
+            if (self.tree / CONFIG_NAME).exists():
+                sys.exit(f"--fetch would replace the repository's own {CONFIG_NAME}")
+            shutil.copy(config, self.tree / CONFIG_NAME)
+            # --staged reads a configuration that is not in the index only if Git ignores it.
+            (self.tree / ".git/info").mkdir(exist_ok=True)
+            (self.tree / ".git/info/exclude").write_text(f"/{CONFIG_NAME}\n", "utf-8")
 
     def stage(self, commit: str) -> None:
         run_git(self.tree, "reset", "--quiet", "--soft", f"{commit}^")
         run_git(self.tree, "read-tree", "-u", "--reset", commit)
 
-    def time_hook(self) -> None:
+    def check(self, *options: str) -> Result:
+        """Run `check`, and end the replay if it crashes."""
+        command = [*self.command, *options]
+        result = subprocess.run(command, cwd=self.tree, capture_output=True, text=True, check=False)
+        if result.returncode not in (0, 1) or "Traceback" in result.stderr:
+            sys.exit(f"{' '.join(command)}: exit {result.returncode}\n{result.stderr}")
+        return Result(result.returncode, result.stdout)
+
+    def time_hook(self) -> Result:
         start = time.perf_counter()
-        command = [*self.command, "--staged", "--no-fetch"]
-        result = subprocess.run(command, cwd=self.tree, capture_output=True, check=False)
+        result = self.check("--staged")
         self.seconds.append(time.perf_counter() - start)
-        if result.returncode > 1:
-            sys.exit(result.stderr.decode())
+        return result
 
-    def read_verdict(self, *options: str) -> tuple[int, list[object]]:
-        """Return the exit status and the findings of the staged change."""
-        command = [*self.command, "--staged", "--no-fetch", "--format=json", *options]
-        result = subprocess.run(command, cwd=self.tree, capture_output=True, check=False)
-        return result.returncode, json.loads(result.stdout or '{"findings": []}')["findings"]
+    def read_findings(self, *options: str) -> tuple[Result, list[object]]:
+        """Return the hook's result and all findings of the staged change, including notes."""
+        self._report.write_text('{"findings": []}', "utf-8")  # An irrelevant change has no report.
+        result = self.check("--staged", "--format=text", f"--output=json:{self._report}", *options)
+        return result, json.loads(self._report.read_text("utf-8"))["findings"]
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("other", help="the qoslint executable to compare with")
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("other", nargs="?", help="a qoslint executable to compare with")
     parser.add_argument("repository", type=Path, help="a Git clone with an `origin`")
+    parser.add_argument("--program", help="the qoslint executable to replay (default: this one)")
     parser.add_argument("--commits", type=int, default=20)
     parser.add_argument("--end", default="HEAD", help="the last commit")
-    parser.add_argument("--verify", type=int, default=0, help="commits to repeat with --no-cache")
-    options = parser.parse_args()
+    parser.add_argument(
+        "--fetch",
+        type=Path,
+        metavar="CONFIG",
+        help=f"fetch in every run, as the shipped hook does, with CONFIG as {CONFIG_NAME}",
+    )
+    parser.add_argument(
+        "--verify", type=int, default=0, metavar="N", help="repeat the last N with --no-cache"
+    )
+    parser.add_argument(
+        "--verify-commit",
+        action="append",
+        default=[],
+        metavar="REF",
+        help="repeat this commit with --no-cache; repeatable",
+    )
+    parser.add_argument("--verbose", action="store_true", help="also show runs that pass")
+    return parser.parse_args()
+
+
+def list_commits(options: argparse.Namespace) -> tuple[str, list[str]]:
+    """Return the commit to start from, and the commits to replay."""
     count = f"--max-count={options.commits + 1}"
     listed = run_git(options.repository, "rev-list", "--first-parent", count, options.end)
     start, *commits = reversed(listed.split())
+    # With nothing staged, the hook checks everything, so empty commits are left out.
+    diff = (options.repository, "diff", "--name-only")
+    return start, [commit for commit in commits if run_git(*diff, f"{commit}^", commit)]
+
+
+def choose_verified(options: argparse.Namespace, commits: list[str]) -> set[str]:
+    """Return the commits to repeat with --no-cache."""
+    chosen = set(commits[::-1][: options.verify])
+    for reference in options.verify_commit:
+        commit = run_git(options.repository, "rev-parse", f"{reference}^{{commit}}")
+        if commit not in commits:
+            sys.exit(f"{reference} is not among the replayed commits")
+        chosen.add(commit)
+    return chosen
+
+
+def print_output(result: Result) -> None:
+    print(textwrap.indent(result.output, "    "), end="", flush=True)
+
+
+def replay_commit(commit: str, clones: list[Clone]) -> tuple[Result, list[str]]:
+    """Run the hook of each version. Return the result of the first, and the columns to print."""
+    results = []
+    for clone in clones:
+        clone.stage(commit)
+        results.append(clone.time_hook())
+    times = [f"{clone.seconds[-1]:5.2f} s" for clone in clones]
+    columns = [commit[:9], *times, f"exit {results[0].status}"]
+    if len(clones) > 1:
+        ours, theirs = (clone.read_findings()[1] for clone in clones)
+        if ours != theirs or results[0].status != results[1].status:
+            columns.append("differs from the other version")
+    return results[0], columns
+
+
+def print_times(clones: list[Clone]) -> None:
+    for title, statistic in (("Median", statistics.median), ("Maximum", max), ("Total", sum)):
+        ours, *others = (statistic(clone.seconds) for clone in clones)
+        ratios = (f" against {theirs:.2f} s, ratio {ours / theirs:.2f}" for theirs in others)
+        print(f"{title}: {ours:.2f} s", *ratios, sep="")
+
+
+def main() -> None:
+    options = parse_options()
+    start, commits = list_commits(options)
+    verified = choose_verified(options, commits)
+    programs = {"this": [options.program] if options.program else [sys.executable, "-m", "qoslint"]}
+    if options.other:
+        programs["other"] = [options.other]
+    differences = 0
     with tempfile.TemporaryDirectory() as directory:
-        programs = {"this": [sys.executable, "-m", "qoslint"], "other": [options.other]}
-        this, other = clones = [
-            Clone(program, options.repository, start, Path(directory, name))
+        clones = [
+            Clone(program, options.repository, start, Path(directory, name), options.fetch)
             for name, program in programs.items()
         ]
+        this = clones[0]
         for state in ("cold", "warm"):
             runs = (measure(item.tree, [*item.command, "--fail-on=never"]) for item in clones)
             print(f"Full run, {state}:", *runs, sep="    ", flush=True)
-        for number, commit in enumerate(commits):
-            if not run_git(options.repository, "diff", "--name-only", f"{commit}^", commit):
-                continue  # With nothing staged, the hook checks everything.
-            for clone in clones:
-                clone.stage(commit)
-                clone.time_hook()
-            verdict = this.read_verdict()
-            notes = [] if verdict == other.read_verdict() else ["differs from the other version"]
-            if len(commits) - number <= options.verify:
-                is_same = verdict == this.read_verdict("--no-cache")
-                notes.append("same without a cache" if is_same else "DIFFERS WITHOUT A CACHE")
-            times = (f"{clone.seconds[-1]:5.2f} s" for clone in clones)
-            print(commit[:9], *times, f"exit {verdict[0]}", *notes, sep="    ", flush=True)
-    ours, theirs = (statistics.median(clone.seconds) for clone in clones)
-    print(f"Median: {ours:.2f} s against {theirs:.2f} s, ratio {ours / theirs:.2f}")
+        if options.verbose:
+            print_output(this.check())
+        for commit in commits:
+            result, columns = replay_commit(commit, clones)
+            if commit in verified:
+                is_same = this.read_findings("--no-cache") == (result, this.read_findings()[1])
+                columns.append("same without a cache" if is_same else "DIFFERS WITHOUT A CACHE")
+                differences += not is_same
+            print(*columns, sep="    ", flush=True)
+            if result.status or options.verbose:
+                print_output(result)
+    print_times(clones)
+    if differences:
+        sys.exit(f"{differences} of {len(verified)} commits differ without a cache")
 
 
 if __name__ == "__main__":

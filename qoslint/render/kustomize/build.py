@@ -372,7 +372,7 @@ def run_build(
     checkout = sandbox.root
     with ScratchDirectory() as wrapper:
         overlay_path = os.path.relpath(checkout.resolve() / overlay.directory, wrapper)
-        content = {"resources": [overlay_path], **_build_wrapper_fields(checkout, overlay)}
+        content = _build_wrapper(checkout, overlay, overlay_path)
         (wrapper / "kustomization.yaml").write_text(json.dumps(content), "utf-8")
         inflater = ChartInflater(wrapper, checkout)
         try:
@@ -417,14 +417,16 @@ def _run_kustomize(
     )
 
 
-def _build_wrapper_fields(checkout: Path, overlay: Overlay) -> dict[str, object]:
-    """Enable origin annotations, and copy the fields that only apply at the top level."""
+def _build_wrapper(checkout: Path, overlay: Overlay, overlay_path: str) -> dict[str, object]:
+    """Include the overlay, enable origin annotations, and copy the top-level-only fields."""
     _, document = _create_loader(checkout).load(overlay.directory)
     content = as_mapping(document.data) if document else {}
     metadata = ["originAnnotations"]
     if _MANAGED_BY in as_list(content.get("buildMetadata")):
         metadata.append(_MANAGED_BY)
-    fields: dict[str, object] = {"buildMetadata": metadata}
+    # Kustomize builds a Component at the top level, but rejects one under `resources`.
+    list_name = "components" if content.get("kind") == "Component" else "resources"
+    fields: dict[str, object] = {list_name: [overlay_path], "buildMetadata": metadata}
     if content.get("sortOptions"):
         fields["sortOptions"] = content["sortOptions"]
     return fields

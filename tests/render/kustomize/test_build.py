@@ -80,6 +80,18 @@ def test_build_error_is_reported_at_offending_entry(repository, kubectl):
     assert str(repository.root) not in caught.value.message
 
 
+def test_component_is_built_on_its_own(repository, kubectl):
+    repository.write(
+        {
+            "db/kustomization.yaml": "{kind: Component, resources: [list.yaml], namePrefix: db-}",
+            "db/list.yaml": LIST,
+        }
+    )
+    built = build_overlay(repository.root, Overlay("db", {"namespace": "data"}), kubectl)
+    assert "name: db-a\n  namespace: data" in built.text
+    assert [origin.file for origin in built.origins] == ["db/list.yaml", "db/list.yaml"]
+
+
 def test_top_level_only_options_apply(repository, kubectl):
     repository.write(
         {

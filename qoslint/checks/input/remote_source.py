@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
+from qoslint.remote.references import is_fetchable
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import InvalidDocument
 
@@ -22,5 +23,10 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         advice = "Check the URL and your credentials, or map it to a local copy with `remotes`."
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
+    elif remote.source and not is_fetchable(remote.source):
+        advice = (
+            "qoslint cannot fetch it, because only the cluster knows a variable in its URL or "
+            "version. Set the variable under `postBuild.substitute`, or configure `remotes`."
+        )
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     yield Problem(ref, f"{document.message}.", severity=severity, group_key=remote.url, help=advice)

@@ -90,7 +90,7 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
     for target in discovery.plan.unrendered:
         by_cause[target.reason, _needs_permission(target)].append(target)
     for targets in by_cause.values():
-        yield _group_targets(targets, can_fetch=bool(discovery.plan.missing_sources))
+        yield _group_targets(targets, can_fetch=_has_untried_source(discovery))
 
     # The templates and patches of a target that did not render are not a separate cause.
     roots = (file for target in discovery.plan.unrendered for file in target.files)
@@ -144,6 +144,15 @@ def _find_path_to_exclude(cause: str, file: str) -> str:
     if cause == UnreadReason.KUSTOMIZATION and "/" in file:
         return f"{posixpath.dirname(file)}/"
     return file
+
+
+def _has_untried_source(discovery: Discovery) -> bool:
+    """Return whether `qoslint fetch` would download a source that has not failed already."""
+    untried = set(discovery.plan.missing_sources)
+    for document in discovery.invalid:
+        if document.remote and document.reason is UnreadReason.FETCH_FAILED:
+            untried.discard(document.remote.source)
+    return bool(untried)
 
 
 def _needs_permission(target: TargetStatus) -> bool:

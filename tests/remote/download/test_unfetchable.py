@@ -1,0 +1,57 @@
+"""`qoslint fetch` is not offered for a source that it cannot download."""
+
+import pytest
+
+from tests.remote.download.manifests import application, chart
+
+pytestmark = pytest.mark.slow
+
+KUSTOMIZATION = """\
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: GitRepository
+metadata: {name: flux-system, namespace: flux-system}
+spec: {url: "https://example.com/deploy"}
+---
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: flux-system, namespace: flux-system}
+spec:
+  path: ./apps
+  sourceRef: {kind: GitRepository, name: flux-system}
+  postBuild:
+    substitute: %s
+    substituteFrom: [{kind: Secret, name: settings}]
+"""
+RELEASE = """\
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: HelmRepository
+metadata: {name: charts, namespace: shop}
+spec: {url: "%s"}
+---
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: shop, namespace: shop}
+spec:
+  chart:
+    spec: {chart: web, version: "${VERSION}", sourceRef: {kind: HelmRepository, name: charts}}
+"""
+
+
+def test_version_from_a_secret_has_a_remedy_that_works(project, server):
+    server.add_chart("web", "1.0.0", chart())
+    project.write(
+        {
+            "flux.yaml": KUSTOMIZATION % "{}",
+            "apps/web.yaml": RELEASE % server.url,
+            "broken.yaml": application(f"{server.url}/absent", "1.0.0", "chart: web"),
+        }
+    )
+    report = project.run_json("check", "--fetch")
+    remedies = {group["cause"]: group["remedy"] for group in report["coverage"]["unchecked"]}
+    assert "fetch failed" in remedies
+    assert "--select QOS902" in remedies["remote source"]
+    [finding] = [item for item in report["findings"] if item["at"]["file"] == "apps/web.yaml"]
+    assert "`postBuild.substitute`" in finding["help"]
+
+    project.write({"flux.yaml": KUSTOMIZATION % "{VERSION: 1.0.0}"})
+    assert project.classes("--fetch") == {"shop-web": "BestEffort"}

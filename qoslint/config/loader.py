@@ -250,6 +250,7 @@ def _parse_fetch(section: Mapping[str, Json]) -> FetchOptions:
         allow_hosts=tuple(section.get("allowHosts", ())),
         only_hosts=tuple(section["onlyHosts"]) if "onlyHosts" in section else None,
         timeout=section.get("timeout", FetchOptions().timeout),
+        hook_timeout=section.get("timeout", FetchOptions().hook_timeout),
     )
 
 

@@ -119,6 +119,14 @@ class RunningProcess:
         self._limits = limits
         self._deadline = time.monotonic() + limits.seconds
 
+    def has_ended(self, seconds: float) -> bool:
+        """Wait at most `seconds`. Return whether the process has exited or used up its time."""
+        try:
+            _wait(self._process, seconds)
+        except subprocess.TimeoutExpired:
+            return time.monotonic() > self._deadline
+        return True
+
     def wait(self) -> ProcessResult:
         """Wait for the process, kill its remaining children and return the result.
 

@@ -136,7 +136,10 @@ class Project:
         mode: FetchMode = "update" if update else "all"
         request, wanted = replace(self.request, config=config), PathSet.from_paths(["."])
         loader = RevisionLoader(request, wanted, SharedRenders(), mode)
-        loader.fetcher.run(loader.discover)
+        loader.discover()
+        while loader.fetch_missing():
+            loader.discover()
+        loader.fetcher.finish(loader.discovery)
         return loader.fetcher.build_result()
 
     def check(self) -> CheckResult:

@@ -134,9 +134,14 @@ def replace_with_trusted_context(
         return discovery
     tree = WorkTree(origin)
 
-    fetcher = Fetcher(tree, (), config.as_base().rendering.fetch, "missing")
+    fetcher = Fetcher(tree, (), config.as_base().rendering.fetch, "missing", shared.waiting)
     options = config.rendering._replace(mounts=fetcher.mounts)
-    trusted = fetcher.run(lambda: Scanner(tree, paths, kind_filter, options, shared).discover())
+    while True:
+        scanner = Scanner(tree, paths, kind_filter, options, shared)
+        if not fetcher.fetch_missing(scanner.discover()):
+            break
+    trusted = scanner.describe()
+    fetcher.finish(trusted)
     any_context = PathSet.from_paths(paths)
     scopes = [
         (PathSet.from_paths(spec.paths), PathSet.from_paths(spec.context))

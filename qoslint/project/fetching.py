@@ -1,4 +1,4 @@
-"""Discovery with remote sources: render, fetch what is missing, and repeat.
+"""Discovery with remote sources: render, fetch what is missing, and repeat if any arrived.
 
 One pass is not enough, because a fetched source can name others:
 
@@ -8,13 +8,14 @@ One pass is not enough, because a fetched source can name others:
 
 Only loaded targets name their sources. A run that may fetch therefore loads all targets that may
 lack one, because any source can hold context. The Git hook does not. It fetches only for the
-change, uses any copy that the cache has, and leaves an unreachable host alone for an hour.
+change, uses any copy that the cache has, and leaves an unreachable host alone for an hour. Its
+time limit is in `remote.waiting`.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
@@ -32,6 +33,7 @@ from qoslint.remote.lock import LOCK_FILE, format_lock, read_lock
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.packages import RendererPackage
 from qoslint.remote.store import FetchFailure, Mounts, SourceStore, StoredSource
+from qoslint.remote.waiting import WaitingBudget
 from qoslint.render.parsing import UnreadReason
 from qoslint.reports.fetch.document import FetchDocument, RendererRow, SourceRow, SourceStatus
 from qoslint.source.remote import RemoteSource
@@ -59,13 +61,18 @@ class Fetcher:
     """The state of fetching for one revision."""
 
     def __init__(
-        self, tree: WorkTree, paths: Sequence[str], options: FetchOptions, mode: FetchMode
+        self,
+        tree: WorkTree,
+        paths: Sequence[str],
+        options: FetchOptions,
+        mode: FetchMode,
+        budget: WaitingBudget,
     ) -> None:
         """Read the lock file. Raise QoslintError if it or the cache directory is unusable."""
         self._is_active = options.enabled or options.locked
         if options.directory is None and self._is_active:
             raise UsageError("fetching needs a cache outside the project; set --cache-dir")
-        self._root, self._options = tree.root, options
+        self._root, self._options, self._budget = tree.root, options, budget
         self._mode = "all" if options.locked and mode == "missing" else mode
         self._is_partial = "." not in paths and "" not in paths
         self._references: dict[RemoteSource, FileLine] = {}
@@ -103,15 +110,11 @@ class Fetcher:
             self._find_mount, self._errors, self._install if options.enabled else None
         )
 
-    def run(self, discover: Callable[[], Discovery]) -> Discovery:
-        """Fetch until `discover`, which reads `mounts`, names no new source. Return its result."""
-        while self.fetch_missing(discovery := discover()):
-            pass
-        self.finish(discovery)
-        return discovery
-
     def fetch_missing(self, discovery: Discovery) -> bool:
-        """Fetch the sources that were not tried yet, if allowed. Return whether there were any.
+        """Fetch the sources that were not tried yet, if allowed.
+
+        Return whether any arrived, so that discovery must be repeated. The reasons why the others
+        did not are in `mounts.errors`.
 
         Raises:
             UsageError: `locked` is set and the lock file lacks a source.
@@ -129,7 +132,7 @@ class Fetcher:
                 f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded"
             )
         self._fetch(new[:limit])
-        return True
+        return any(source.id in self._stored for source in new)
 
     def finish(self, discovery: Discovery) -> None:
         """Prune the cache. Raise UsageError if `locked` is set and the lock has unused entries."""
@@ -183,7 +186,7 @@ class Fetcher:
 
             problem = self._recall_outage(_RENDERER_HOST)
             if not problem:
-                problem = install_renderer(package, self._options)
+                problem = install_renderer(package, self._options, self._budget)
                 self._record_outage(_RENDERER_HOST, is_down=bool(problem))
             self._installations[package] = problem
         return self._installations[package]
@@ -211,7 +214,7 @@ class Fetcher:
                 self._stored[source.id], self._statuses[source.id] = stored, "cached"
         pending = [source for source in sources if source.id not in self._stored]
         for source in pending:
-            if problem := self._recall_outage(_get_host(source)):
+            if problem := self._recall_outage(source.host) or self._recall_outage(source.title):
                 self._errors[source.id] = FetchFailure(problem, is_unreachable=True)
         pending = [source for source in pending if source.id not in self._errors]
         if not pending or not self._options.enabled:
@@ -219,11 +222,10 @@ class Fetcher:
         # Offline runs never load the network libraries.
         from qoslint.remote.download.downloader import download_sources
 
-        results = download_sources(pending, self._lock, self._store, self._options, self._root)
-        # One answer shows that a host can be reached.
-        hosts = {_get_host(item) for item, result in results.items() if not _is_outage(result)}
-        for host in set(map(_get_host, results)):
-            self._record_outage(host, is_down=host not in hosts)
+        results = download_sources(
+            pending, self._lock, self._store, self._options, self._root, self._budget
+        )
+        self._record_outages(results)
         for source, result in results.items():
             if isinstance(result, StoredSource):
                 self._stored[source.id], self._statuses[source.id] = result, "fetched"
@@ -234,8 +236,17 @@ class Fetcher:
             else:
                 self._errors[source.id] = result
 
+    def _record_outages(self, results: Mapping[RemoteSource, StoredSource | FetchFailure]) -> None:
+        """Remember the hosts that answered for no source, and the failed URLs of the others."""
+        answering = {item.host for item, result in results.items() if not _is_outage(result)}
+        failed = {item.title for item, result in results.items() if _is_outage(result)}
+        for source in results:
+            is_answering = source.host in answering
+            self._record_outage(source.host, is_down=not is_answering)
+            self._record_outage(source.title, is_down=is_answering and source.title in failed)
+
     def _recall_outage(self, host: str) -> str:
-        """In the Git hook, return a message if a host could not be reached a short while ago."""
+        """In the Git hook, return a message if a host or URL was unreachable a short while ago."""
         since = self._store.find_outage(self._identify_host(host)) if self._options.is_hook else 0
         if not 0 <= time.time() - since < _OUTAGE_SECONDS:
             return ""
@@ -262,13 +273,6 @@ class Fetcher:
                 file=file,
                 line=line,
             )
-
-
-def _get_host(source: RemoteSource) -> str:
-    """Return the host and any port of a URL, which may have the form `git@host:path`."""
-    _, separator, rest = source.title.partition("://")
-    authority = rest.partition("/")[0] if separator else source.title.partition(":")[0]
-    return authority.rpartition("@")[2]
 
 
 def _is_outage(result: StoredSource | FetchFailure) -> bool:

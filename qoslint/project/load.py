@@ -78,8 +78,8 @@ def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[Request]:
 
 
 def _fetch_missing_sources(loaders: Iterable[RevisionLoader]) -> bool:
-    """Fetch for every revision, and return whether any lacked a source."""
-    return bool([item for item in loaders if item.fetcher.fetch_missing(item.discovery)])
+    """Fetch for every revision, and return whether any source arrived."""
+    return bool([item for item in loaders if item.fetch_missing()])
 
 
 def _list_wanted_paths(request: Request) -> PathSet:

@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterable
 
 from qoslint.cluster.assembly.spec import build_kind_filter
+from qoslint.core.errors import UsageError
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
@@ -31,7 +32,9 @@ class RevisionLoader:
         config = request.config
         self.request = request
         self.tree = request.tree or WorkTree(config.root, stdin=config.stdin)
-        self.fetcher = Fetcher(self.tree, request.selection.paths, config.rendering.fetch, mode)
+        self.fetcher = Fetcher(
+            self.tree, request.selection.paths, config.rendering.fetch, mode, shared.waiting
+        )
         self._wanted = wanted
         self._shared = shared
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
@@ -47,11 +50,34 @@ class RevisionLoader:
         self.scanner = Scanner(
             self.tree, paths, self._kind_filter, options, self._shared, frozenset(named)
         )
+        self._read_external_context()
+        self._update(self.scanner.discover())
+        return self.discovery
+
+    def fetch_missing(self) -> bool:
+        """Fetch what `discovery` lacks. Return whether any source arrived, and so needs `discover`.
+
+        Raises:
+            UsageError: A PATH argument is a chart that cannot be fetched, or the lock is stale.
+        """
+        failures = self.fetcher.mounts.errors
+        known = len(failures)
+        has_arrivals = self.fetcher.fetch_missing(self.discovery)
+        for release in self.request.config.rendering.remote_releases:
+            source = release.chart.source
+            if not release.declaration and source and source.id in failures:
+                raise UsageError(f"cannot fetch {source.title}: {failures[source.id].message}")
+        if len(failures) > known and not has_arrivals:
+            self._read_external_context()
+            self._update(self.scanner.describe())
+        return has_arrivals
+
+    def _read_external_context(self) -> None:
+        config = self.request.config
+        options = config.rendering._replace(mounts=self.fetcher.mounts)
         self._external = read_external_context(
             config.external_context, self._kind_filter, options, self._shared
         )
-        self._update(self.scanner.discover())
-        return self.discovery
 
     def load_parts(self, parts: Iterable[Part]) -> None:
         """Add the documents of skipped parts to `discovery`."""

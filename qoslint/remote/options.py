@@ -35,6 +35,8 @@ class FetchOptions(NamedTuple):
     """Patterns of the only other hosts that may be contacted; None allows all public ones."""
     timeout: float = 30
     """Seconds to wait for a server to respond."""
+    hook_timeout: float = 20
+    """Seconds that the hook waits for silent servers in total."""
     is_hook: bool = False
     """Whether to fetch only what a change needs and the cache lacks, so that a commit is quick."""
 

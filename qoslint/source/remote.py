@@ -48,6 +48,13 @@ class RemoteSource(NamedTuple):
         """The URL of the chart, artifact, repository or file, without credentials."""
         return redact_url(self.url) + (f"/{self.name}" if self.kind == "chart" else "")
 
+    @property
+    def host(self) -> str:
+        """The host and any port of the URL, which may have the form `git@host:path`."""
+        _, separator, rest = self.title.partition("://")
+        authority = rest.partition("/")[0] if separator else self.title.partition(":")[0]
+        return authority.rpartition("@")[2]
+
 
 def split_mount(path: str) -> tuple[str, str]:
     """Return the source id ("" for a path of the repository) and the path in that source."""

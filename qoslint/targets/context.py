@@ -42,7 +42,7 @@ class RenderContext(NamedTuple):
     source_map: SourceMap
     """The source map for all rendered documents."""
     fetch_errors: Mapping[str, FetchFailure] = MappingProxyType({})
-    """The reason why a remote source could not be fetched, by id."""
+    """The reason why a remote source could not be fetched, by id. Empty while rendering."""
 
     def relocate(self, target: RenderTarget, location: Location, at_version: bool) -> Location:
         """Return a location that the user can edit: behind symlinks, and not in a remote source."""
@@ -81,6 +81,16 @@ class RenderContext(NamedTuple):
         [invalid] = self._iter_failures(target, [error])
         message, _ = self._describe(error.message, error.remote)
         return replace(invalid, message=f"{OBJECT} is only partly rendered: {message}")
+
+    def explain_fetch_failures(self, result: RenderResult) -> RenderResult:
+        """Report the failures of a result again if a source that it lacks could not be fetched."""
+        sources = (item.remote.source for item in result.failures if item.remote)
+        if not any(source and source.id in self.fetch_errors for source in sources):
+            return result
+        if result.errors:
+            return result._replace(failures=self.fail(result.target, *result.errors).failures)
+        omitted = (self.report_omitted(result.target, error) for error in result.output.omitted)
+        return result._replace(failures=tuple(omitted))
 
     def report_missing(
         self, target: RenderTarget, value: MissingValue, inputs: tuple[str, ...]

@@ -8,6 +8,7 @@ from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
 from qoslint.core.findings import Location
+from qoslint.remote.waiting import WaitingBudget
 from qoslint.render.target import RenderOutput, RenderResult
 from qoslint.source.recorder import PlanStore
 
@@ -52,6 +53,8 @@ class SharedRenders:
     """The source of unique keys for uncacheable renders."""
     generator_outputs: dict[Hashable, GeneratorOutput] = field(default_factory=dict)
     """The Applications of ApplicationSets; see `Expander`."""
+    waiting: WaitingBudget = field(default_factory=WaitingBudget)
+    """The time that the downloads of all revisions have cost."""
 
     def save_plans(self) -> None:
         """Write the plans that have new rows to the cache."""

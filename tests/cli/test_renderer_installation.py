@@ -3,6 +3,8 @@
 import hashlib
 import io
 import json
+import socket
+import subprocess
 import tarfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -95,3 +97,17 @@ def test_configuration_cannot_supply_a_program(qoslint, channel, repository):
     repository.write({".qoslint.yaml": f"{PIN}fetch: {json.dumps(fetch)}"})
     assert "is not in fetch.onlyHosts" in qoslint("check", "--fetch", "-o", "concise").stdout
     assert channel.requests == []
+
+
+def test_the_hook_does_not_wait_for_a_silent_channel_twice(qoslint, channel, repository):
+    repository.write({".qoslint.yaml": f"{PIN}fetch: {{timeout: 0.5}}"}).commit()
+    repository.write({"a/values.yaml": "replicas: 2"})
+    subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
+
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        mirror = f"--mirror=conda-forge=http://127.0.0.1:{silent.getsockname()[1]}"
+        first, second = (qoslint("check", "--staged", "--fetch", "-v", mirror) for _ in range(2))
+
+    assert first.returncode == second.returncode
+    assert "less than an hour ago" in " ".join(second.stdout.split())
+    assert "timed out" in " ".join(first.stdout.split())

@@ -20,7 +20,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
     if document.reason is UnreadReason.FETCH_FAILED:
-        advice = "Check the URL and your credentials, or map it to a local copy with `remotes`."
+        advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
     elif remote.source and not is_fetchable(remote.source):

@@ -175,7 +175,8 @@ def classify_failures(
     has_working_target = any(not result.errors for result in outcomes.results)
     policy = _FailurePolicy(outcomes.graph, context.checkout, named, has_working_target)
 
-    results = _withhold_dependents(outcomes.results, failed, context)
+    explained = [context.explain_fetch_failures(result) for result in outcomes.results]
+    results = _withhold_dependents(explained, failed, context)
     pinned = _find_pinned_targets(outcomes)
     results = _downgrade_other_revisions(results, pinned)
     unresolved = tuple(_confirm_errors(outcomes, pinned, failed))

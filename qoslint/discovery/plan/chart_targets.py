@@ -52,7 +52,7 @@ def resolve_remote_releases(
     """Yield a target for each environment of the charts that are named by a URL.
 
     Raises:
-        UsageError: A PATH argument is a chart that was not fetched, or cannot be.
+        UsageError: A PATH argument is a chart that was not fetched.
     """
     sources = resolve_source_roots(repository, ())
     for release in options.remote_releases:
@@ -60,11 +60,9 @@ def resolve_remote_releases(
         name = f"{environment.release or chart.name} ({environment.name})"
         file = release.file
         directory = find_vendored_chart(chart, repository, sources)
-        if directory is None and not declaration:
-            if chart.source and (failure := options.mounts.errors.get(chart.source.id)):
-                raise UsageError(f"cannot fetch {chart.source.title}: {failure.message}")
-            if not (options.mounts.install or options.fetch.locked):
-                raise UsageError(f"chart {chart.name} is not in the cache; pass --fetch")
+        may_fetch = options.mounts.install or options.fetch.locked
+        if directory is None and not declaration and not may_fetch:
+            raise UsageError(f"chart {chart.name} is not in the cache; pass --fetch")
         spec = ChartSpec(
             directory or "", _derive_release_name(chart.name), "default", options.kubernetes(file)
         )

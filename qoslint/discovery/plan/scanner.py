@@ -172,6 +172,11 @@ class Scanner:
             self._files = None
         return self._build_discovery()
 
+    def describe(self) -> Discovery:
+        """Return the same targets, with the reasons why their sources were not fetched since."""
+        self._files = None
+        return self._build_discovery()
+
     def _settle(self) -> None:
         self._files = None
         if work_list := self._work_list:

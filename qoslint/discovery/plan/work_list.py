@@ -143,13 +143,7 @@ class WorkList:
         checkout = Checkout(tree, options.remotes)
         renderers = Renderers(options, options.work_tree or tree.root)
         create_context = partial(
-            RenderContext,
-            tree,
-            checkout,
-            renderers,
-            kind_filter,
-            plain.alias_budget,
-            fetch_errors=options.mounts.errors,
+            RenderContext, tree, checkout, renderers, kind_filter, plain.alias_budget
         )
         self._checkout = checkout
         self._options = options
@@ -371,7 +365,8 @@ class WorkList:
         notices += (item for item in self._resolutions if isinstance(item, Notice))
         unresolved = [completed.get(id(target), target) for target in outlines]
         outcomes = TargetOutcomes(drop_overridden_objects(results), unresolved, graph)
-        classified = classify_failures(outcomes, failed, self._runner.context, named)
+        context = self._runner.context._replace(fetch_errors=self._options.mounts.errors)
+        classified = classify_failures(outcomes, failed, context, named)
         batch = RenderBatch(
             classified.results,
             classified.unresolved,

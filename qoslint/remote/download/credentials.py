@@ -11,9 +11,10 @@ from contextlib import suppress
 from pathlib import Path
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
-from qoslint.core.process import ProcessLimits, ProcessResult, run_process
+from qoslint.core.process import ProcessLimits, ProcessResult, start_process
 from qoslint.core.programs import find_on_path
 from qoslint.remote.download.errors import FetchError
+from qoslint.remote.download.transfers import get_progress
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
@@ -34,8 +35,13 @@ def run_as_user(
     variables: Mapping[str, str] | None = None,
     *,
     summary: str = "",
+    destination: Path | None = None,
 ) -> ProcessResult:
-    """Run a program with the user's environment. Raise FetchError unless it is outside `root`."""
+    """Run a program with the user's environment. `destination` is the directory that it fills.
+
+    Raises:
+        FetchError: The program is not on the PATH outside `root`, or the download is abandoned.
+    """
     name, *arguments = command
     program = next((item for item in find_on_path(name, root) if isinstance(item, Path)), None)
     if program is None:
@@ -43,14 +49,15 @@ def run_as_user(
     inherited = {
         key: value for key, value in os.environ.items() if key not in _REPOSITORY_VARIABLES
     }
-    return run_process(
+    with start_process(
         [str(program), *arguments],
         stdin=stdin,
         cwd=Path("/"),
         environment={**inherited, **_NO_PROMPTS, "LC_ALL": "C", **(variables or {})},
         limits=limits._replace(is_isolated=False),
         summary=summary,
-    )
+    ) as process:
+        return get_progress().wait_for_process(process, destination)
 
 
 def load_helm_repositories() -> list[Fields]:

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import logging
-import multiprocessing
 import re
 import threading
 from collections.abc import Mapping, Sequence
-from contextlib import closing, suppress
-from functools import lru_cache
+from contextlib import closing
+from functools import lru_cache, partial
 from http import HTTPStatus
-from multiprocessing.pool import ThreadPool
 from pathlib import Path
 
-from qoslint.core.progress import stage
 from qoslint.remote.download.charts import resolve_chart, resolve_file
 from qoslint.remote.download.credentials import load_helm_repositories
 from qoslint.remote.download.errors import FetchError, MissingVersionError, UnreachableError
@@ -22,15 +19,21 @@ from qoslint.remote.download.http import GuardedAdapter, require_success
 from qoslint.remote.download.job import EXACT_VERSION, Job
 from qoslint.remote.download.oci import resolve_artifact
 from qoslint.remote.download.policy import UrlPolicy
+from qoslint.remote.download.transfers import (
+    MAX_PARALLEL_DOWNLOADS,
+    Supervisor,
+    Transfer,
+    get_progress,
+)
 from qoslint.remote.lock import LOCK_FILE, ResolvedSource
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.semver import is_version_in_range
 from qoslint.remote.store import FetchFailure, SourceStore, StoredIndex, StoredSource
+from qoslint.remote.waiting import WaitingBudget
 from qoslint.source.remote import RemoteSource
 
 _LOGGER = logging.getLogger(__name__)
 
-_MAX_PARALLEL_DOWNLOADS = 6
 _RESOLVERS = {
     "chart": resolve_chart,
     "oci": resolve_artifact,
@@ -47,29 +50,23 @@ def download_sources(
     store: SourceStore,
     options: FetchOptions,
     root: Path,
+    budget: WaitingBudget,
 ) -> Mapping[RemoteSource, StoredSource | FetchFailure]:
     """Download sources into `store`, at their locked versions. A failure affects only its source.
 
     No program is run from `root`, the checked repository.
     """
     policy = UrlPolicy(options)
-    results: dict[RemoteSource, StoredSource | FetchFailure] = dict.fromkeys(
-        sources, FetchFailure("the download timed out", is_unreachable=True)
-    )
-    # Unlike an executor's threads, these do not delay the exit after Ctrl-C or a stalled download.
-    with (
-        closing(GuardedAdapter(policy, load_helm_repositories())) as adapter,
-        ThreadPool(_MAX_PARALLEL_DOWNLOADS) as pool,
-        suppress(multiprocessing.TimeoutError),
-    ):
+    with closing(GuardedAdapter(policy, load_helm_repositories())) as adapter:
         downloader = _Downloader(policy, adapter, store, root)
-        finished = pool.imap_unordered(
-            lambda source: (source, downloader.try_download(source, lock.get(source.id))), sources
+        transfers = [
+            Transfer(item.host, item.url, partial(downloader.try_download, item, lock.get(item.id)))
+            for item in sources
+        ]
+        results = Supervisor[StoredSource](options, budget).run(
+            transfers, "fetching remote sources"
         )
-        for count in range(len(sources)):
-            with stage(f"fetching remote sources ({count} of {len(sources)} done)"):
-                results.update([finished.next(2 * options.deadline)])
-    return results
+    return dict(zip(sources, results, strict=True))
 
 
 class _Downloader:
@@ -82,7 +79,7 @@ class _Downloader:
         self._root = root
         self._locks: dict[str, threading.Lock] = {}
         # Indexes are large. Sources are sorted by URL, so only the latest are needed again.
-        self._read_cached = lru_cache(2 * _MAX_PARALLEL_DOWNLOADS)(self._try_read)
+        self._read_cached = lru_cache(2 * MAX_PARALLEL_DOWNLOADS)(self._try_read)
 
     def try_download(
         self, source: RemoteSource, locked: ResolvedSource | None
@@ -107,14 +104,15 @@ class _Downloader:
         _LOGGER.debug("fetching %s %s %s", source.kind, source.title, source.ref or source.range)
         request = _apply_lock(source, locked) if locked else source
         request = request._replace(url=self._policy.apply_mirror(source.url))
-        self._policy.check(request.url)
+        with get_progress().waiting():
+            self._policy.check(request.url)
         session = self._adapter.create_session()
         job = Job(request, self._policy, session, self._read_shared, self._root, scratch)
         version, digest, write = _RESOLVERS[source.kind](job)
         if locked and digest != locked.digest:
             raise FetchError(f"digest {digest[:19]} does not match {LOCK_FILE}; {_UPDATE_ADVICE}")
         key = f"{source.kind} {digest} {source.name}"
-        with self._locks.setdefault(key, threading.Lock()):
+        with self._locks.setdefault(f"{source.url} {key}", threading.Lock()):
             directory = self._store.add_tree(key, write)
         requested = source.ref or source.range
         resolved = locked or ResolvedSource(source.title, requested, version, digest, source.id)

@@ -16,6 +16,7 @@ from qoslint.remote.download.archives import extract_tar
 from qoslint.remote.download.credentials import run_as_user
 from qoslint.remote.download.errors import FetchError, NotFoundError, UnreachableError
 from qoslint.remote.download.job import Download, Job, select_version
+from qoslint.remote.download.transfers import get_progress
 from qoslint.source.remote import abbreviate_url
 
 MAX_REPOSITORY_BYTES = 512 * MIB
@@ -52,6 +53,11 @@ _FAILURES: tuple[tuple[str, type[FetchError], str], ...] = (
     (r"certificate", FetchError, "TLS failed; set GIT_SSL_CAINFO to trust a private CA"),
     (r"too slow|timed out", UnreachableError, "the request timed out"),
     (r"(?i)resolve|connect|error: 5\d\d", UnreachableError, "cannot connect to the server"),
+    (
+        r"early EOF|Empty reply|transfer closed|unexpected eof|Recv failure",
+        UnreachableError,
+        "the server closed the connection",
+    ),
     (r"index-pack", FetchError, "the repository is corrupt or larger than 512 MiB"),
 )
 """Git's own messages are not shown: a URL from the user's configuration can contain a token."""
@@ -63,14 +69,20 @@ def resolve_revision(job: Job) -> Download:
     (job.scratch / "info").mkdir()
     (job.scratch / "info/attributes").write_text(_ATTRIBUTES, "utf-8")
     try:
-        version, commit = _fetch_commit(job)
-    except UnreachableError:
-        version, commit = _fetch_commit(job)
+        version, commit = _fetch_with_retry(job)
     except _RedirectError:
         # Git would follow a redirect to any address.
         moved = job.session.get(job.source.url + _DISCOVERY_PATH).url.removesuffix(_DISCOVERY_PATH)
-        version, commit = _fetch_commit(job._replace(source=job.source._replace(url=moved)))
+        version, commit = _fetch_with_retry(job._replace(source=job.source._replace(url=moved)))
     return Download(version, commit, lambda to: extract_tar(_run_git(job, "archive", commit), to))
+
+
+def _fetch_with_retry(job: Job) -> tuple[str, str]:
+    with get_progress().waiting():
+        try:
+            return _fetch_commit(job)
+        except UnreachableError:
+            return _fetch_commit(job)
 
 
 def _fetch_commit(job: Job) -> tuple[str, str]:
@@ -124,11 +136,14 @@ def _run_git(job: Job, *arguments: str) -> bytes:
         ProcessLimits(seconds, seconds, 4096 * MIB, MAX_REPOSITORY_BYTES),
         variables=variables,
         summary=" ".join(map(abbreviate_url, arguments)),
+        destination=job.scratch,
     )
     if result.status == 0:
         return result.stdout
     if result.exceeded is ExceededLimit.OUTPUT:
         raise FetchError("the repository is larger than 512 MiB")
+    if result.exceeded is ExceededLimit.TIME:
+        raise UnreachableError("the request timed out")
     if result.exceeded:
         raise FetchError(f"git {result.exceeded}")
     stderr = re.sub(r"'\S*'", "", result.stderr[-4096:].decode(errors="replace"))

@@ -20,6 +20,7 @@ from qoslint.core.fields import Fields, get_str
 from qoslint.core.process import MIB
 from qoslint.remote.download.errors import FetchError, NotFoundError, UnreachableError
 from qoslint.remote.download.policy import Origin, UrlPolicy, parse_origin, require_public_address
+from qoslint.remote.download.transfers import get_progress
 from qoslint.source.remote import abbreviate_url
 
 _LOGGER = logging.getLogger(__name__)
@@ -82,8 +83,15 @@ class GuardedAdapter(HTTPAdapter):
 
     def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:  # noqa: ANN401
         """Send a request, with retries. Only a response with status 200 has a body."""
+        with get_progress().waiting():
+            return self._send_with_retries(request)
+
+    def _send_with_retries(self, request: requests.PreparedRequest) -> requests.Response:
         # Before a retry of its own, urllib3 would read an error page of any size.
-        remaining: float = min(_MAX_RETRY_SECONDS, self._policy.options.deadline)
+        options = self._policy.options
+        remaining = min(_MAX_RETRY_SECONDS, options.deadline)
+        if options.is_hook:
+            remaining = options.hook_timeout / 4
         for delay in _RETRY_DELAYS:
             response = self._send_once(request)
             if response.status_code not in _TEMPORARY_STATUSES:
@@ -92,6 +100,8 @@ class GuardedAdapter(HTTPAdapter):
             if seconds > remaining:
                 return response  # An earlier retry would fail, and can prolong a rate limit.
             remaining -= seconds
+            if not options.is_hook:
+                get_progress().excuse_silence(seconds)
             time.sleep(seconds)
         return self._send_once(request)
 
@@ -164,6 +174,7 @@ def _read_body(response: requests.Response, deadline: float) -> bytes:
     decode = response.request.headers.get("Accept-Encoding") != "identity"
     while chunk := response.raw.read1(MIB, decode_content=decode):
         body += chunk
+        get_progress().add_bytes(len(chunk))
         if len(body) > MAX_RESPONSE_BYTES:
             raise FetchError(f"the download is larger than {MAX_RESPONSE_BYTES // MIB} MiB")
         if time.monotonic() > deadline:

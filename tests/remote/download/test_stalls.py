@@ -1,0 +1,200 @@
+"""Servers that refuse, never answer, trickle or stop halfway, and the time that they may cost."""
+
+import socket
+import threading
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from qoslint.project.loader import RevisionLoader
+from qoslint.remote import waiting
+from qoslint.remote.download.transfers import Supervisor, Transfer, get_progress
+from qoslint.remote.options import FetchOptions
+from qoslint.remote.store import FetchFailure
+from qoslint.remote.waiting import WaitingBudget
+from tests.remote.download.manifests import application, chart, pod
+from tests.remote.download.test_hook import deploy, run_hook
+
+pytestmark = pytest.mark.slow
+TIMEOUT = 0.5
+SOURCES = {
+    "git": ("https://{}/org/app.git", "v1.0.0", "path: k8s"),
+    "http": ("https://{}", "1.0.0", "chart: web"),
+    "oci": ("oci://{}/app", "v1.0.0", "path: k8s"),
+}
+PATHS = ("/org/app.git/info/refs", "/index.yaml", "/v2/app/manifests/v1.0.0")
+HEAD = b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n"
+
+
+def trickle(request, start):
+    request.wfile.write(start)
+    while not threading.Event().wait(0.05) and request.server.socket.fileno() >= 0:
+        request.wfile.write(b"x")
+
+
+FAULTS = {
+    "refuses": None,
+    "never answers": lambda request: request.rfile.read(),
+    "trickles a header": lambda request: trickle(request, b"HTTP/1.1 200 OK\r\nX: "),
+    "trickles the body": lambda request: trickle(request, HEAD),
+    "closes halfway": lambda request: request.wfile.write(HEAD + bytes(50_000)),
+    "stalls halfway": lambda request: (
+        request.wfile.write(HEAD + bytes(50_000)),
+        request.rfile.read(),
+    ),
+}
+
+
+@pytest.fixture
+def silent_port():
+    """A port on which the kernel accepts connections that nobody serves."""
+    with socket.create_server(("127.0.0.1", 0), backlog=64) as listener:
+        yield listener.getsockname()[1]
+
+
+def write_sources(project, host):
+    project.configure(allowHosts=["127.0.0.1", "*.example"], timeout=TIMEOUT)
+    project.write({"pod.yaml": pod("plain")}).commit()
+    return {
+        f"{name}.yaml": application(url.format(host), *rest, name=name)
+        for name, (url, *rest) in SOURCES.items()
+    }
+
+
+def assert_nothing_is_left(project, host):
+    sources = project.cache / "sources"
+    files = [path for path in sources.rglob("*") if path.is_file()]
+    assert [path for path in files if not path.is_relative_to(sources / "refs")] == []
+    for file in Path("/proc").glob("[0-9]*/cmdline"):
+        with suppress(OSError):
+            assert host.encode() not in file.read_bytes()
+
+
+def assert_unchecked(report, count):
+    [group] = report["coverage"]["unchecked"]
+    assert (group["cause"], group["count"]) == ("fetch failed", count)
+    assert "`qoslint fetch`" in group["remedy"]
+    assert "error" not in {finding["severity"] for finding in report["findings"]}
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_the_hook_gives_up_on_git_http_and_oci_and_remembers_it(project, server, fault):
+    server.routes.update(dict.fromkeys(PATHS, FAULTS[fault]))
+    if fault == "refuses":
+        server.stop()
+    files = write_sources(project, server.host)
+
+    assert_unchecked(run_hook(project, files), 3)
+    assert_nothing_is_left(project, server.host)
+
+    server.routes.clear()
+    edited = {name: text.replace("1.0.0", "1.0.1") for name, text in files.items()}
+    report = run_hook(project, edited)
+    assert_unchecked(report, 3)
+    assert ["less than an hour ago" in item["message"] for item in report["findings"]] == [True] * 3
+
+
+@pytest.mark.parametrize("fault", ["trickles a header", "stalls halfway"])
+def test_fetch_gives_up_too(project, server, fault):
+    server.routes.update(dict.fromkeys(PATHS, FAULTS[fault]))
+    project.write(write_sources(project, server.host))
+
+    assert ["timed out" in error for error in project.fetch()] == [True] * 3
+    assert_nothing_is_left(project, server.host)
+
+
+def test_a_proxy_that_never_answers(project, silent_port, monkeypatch):
+    monkeypatch.setenv("https_proxy", f"http://127.0.0.1:{silent_port}")
+    host = f"host-{silent_port}.example"
+
+    assert_unchecked(run_hook(project, write_sources(project, host)), 3)
+    assert_nothing_is_left(project, host)
+
+
+def test_the_base_and_the_head_share_the_budget(project, server, other_server, monkeypatch):
+    monkeypatch.setattr(waiting, "_SHARE_OF_ONE_SILENCE", 1)
+    project.configure(allowHosts=["127.0.0.1"], timeout=TIMEOUT)
+    server.routes["/index.yaml"] = FAULTS["trickles a header"]
+    project.write(deploy(server, "1.0.0")).commit()
+
+    report = run_hook(project, deploy(other_server, "1.0.0"))
+
+    assert_unchecked(report, 1)
+    assert other_server.requests == []
+
+
+def test_a_source_that_stalls_does_not_block_its_host(project, server):
+    project.configure(allowHosts=["127.0.0.1"], timeout=2)
+    server.add_chart("web", "1.0.0", chart())
+    server.routes["/dead/index.yaml"] = FAULTS["closes halfway"]
+    project.write({"pod.yaml": pod("plain")}).commit()
+
+    def build_files(version):
+        dead = application(f"{server.url}/dead", version, "chart: web", name="dead")
+        return deploy(server, version) | {"dead.yaml": dead}
+
+    run_hook(project, build_files("1.0.0"))
+    server.add_chart("web", "1.0.1", chart("1.0.1"))
+    server.requests.clear()
+    report = run_hook(project, build_files("1.0.1"))
+
+    assert [item["name"] for item in report["pods"]] == ["a-web"]
+    assert [path for path, _ in server.requests] == ["/index.yaml", "/web-1.0.1.tgz"]
+
+
+def test_discovery_is_repeated_only_if_a_source_arrived(project, server, monkeypatch):
+    calls, discover = [], RevisionLoader.discover
+    monkeypatch.setattr(RevisionLoader, "discover", lambda self: calls.append(1) or discover(self))
+    remote = f"resources: ['{server.url}/pod.yaml']"
+    project.write(deploy(server, "1.0.0") | {"k/kustomization.yaml": remote})
+
+    findings = project.findings("QOS902", "--fetch")
+    assert ["HTTP 404" in message for _, message in findings] == [True, True]
+    assert len(calls) == 1
+
+    server.add_chart("web", "1.0.0", chart())
+    assert project.classes("--fetch") == {"a-web": "BestEffort"}
+    assert len(calls) == 3
+
+
+def run_transfers(downloads, budget):
+    """Run (host, function) pairs as the hook does, and return the results."""
+    options = FetchOptions(timeout=0.2, hook_timeout=1, is_hook=True)
+    transfers = [Transfer(host, str(index), run) for index, (host, run) in enumerate(downloads)]
+    return Supervisor(options, budget).run(transfers, "testing")
+
+
+def receive(chunks, size):
+    with get_progress().waiting(), suppress(Exception):
+        for _ in range(chunks):
+            threading.Event().wait(0.01)
+            get_progress().add_bytes(size)
+    return "received"
+
+
+def test_silent_hosts_use_up_the_budget_and_later_ones_are_not_asked():
+    started, budget = [], WaitingBudget()
+
+    def stall():
+        started.append(1)
+        return receive(10_000, 1)
+
+    results = run_transfers([(f"host{number}", stall) for number in range(60)], budget)
+
+    assert all(isinstance(item, FetchFailure) and item.is_unreachable for item in results)
+    assert 6 <= len(started) <= 24
+
+
+def test_a_download_that_makes_progress_outlasts_the_budget():
+    assert run_transfers([("a", lambda: receive(120, 10_000))], WaitingBudget()) == ["received"]
+
+
+def test_a_silent_host_is_not_asked_again_but_another_is():
+    dead, budget = ("dead", lambda: receive(10_000, 0)), WaitingBudget()
+    run_transfers([dead], budget)
+    budget.silent = 0.75
+
+    results = run_transfers([("dead", lambda: "asked"), ("live", lambda: "asked")], budget)
+
+    assert results == [FetchFailure("the request to dead timed out", is_unreachable=True), "asked"]

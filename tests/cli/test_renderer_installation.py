@@ -101,12 +101,13 @@ def test_configuration_cannot_supply_a_program(qoslint, channel, repository):
 
 def test_the_hook_does_not_wait_for_a_silent_channel_twice(qoslint, channel, repository):
     repository.write({".qoslint.yaml": f"{PIN}fetch: {{timeout: 0.5}}"}).commit()
-    repository.write({"a/values.yaml": "replicas: 2"})
+    repository.write({"c/Chart.yaml": CHART})
     subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
 
     with socket.create_server(("127.0.0.1", 0)) as silent:
         mirror = f"--mirror=conda-forge=http://127.0.0.1:{silent.getsockname()[1]}"
-        first, second = (qoslint("check", "--staged", "--fetch", "-v", mirror) for _ in range(2))
+        command = ("check", "--staged", "--fetch", "-v", "--select=QOS901", mirror)
+        first, second = qoslint(*command), qoslint(*command)
 
     assert first.returncode == second.returncode
     assert "less than an hour ago" in " ".join(second.stdout.split())

@@ -1,5 +1,6 @@
 """Servers that refuse, never answer, trickle or stop halfway, and the time that they may cost."""
 
+import os
 import socket
 import threading
 from contextlib import suppress
@@ -73,7 +74,7 @@ def assert_nothing_is_left(project, host):
 
 def assert_unchecked(report, count):
     [group] = report["coverage"]["unchecked"]
-    assert (group["cause"], group["count"]) == ("fetch failed", count)
+    assert (group["cause"], len(group["names"])) == ("fetch failed", count)
     assert "`qoslint fetch`" in group["remedy"]
     assert "error" not in {finding["severity"] for finding in report["findings"]}
 
@@ -101,6 +102,32 @@ def test_fetch_gives_up_too(project, server, fault):
     project.write(write_sources(project, server.host))
 
     assert ["timed out" in error for error in project.fetch()] == [True] * 3
+    assert_nothing_is_left(project, server.host)
+
+
+def test_half_of_a_git_pack_is_removed(project, server):
+    server.commit("app", {"k8s/pod.yaml": pod("a"), "big": os.urandom(200_000).hex()}, "v1.0.0")
+    sent = []
+
+    def stall_in_the_pack(request):
+        reply = request.reply
+
+        def reply_with_half(status, body, headers):
+            if len(body) < 100_000:
+                return reply(status, body, headers)
+            reply(status, body[:100_000], {**headers, "Content-Length": len(body)})
+            sent.append(request.path)
+            return request.rfile.read()
+
+        request.reply = reply_with_half
+        request._run_git_backend(request.path, "")
+
+    server.routes["/org/app.git/git-upload-pack"] = stall_in_the_pack
+    project.write({"git.yaml": write_sources(project, server.host)["git.yaml"]})
+    project.configure(allowHosts=["127.0.0.1"], timeout=1.5)
+
+    assert "timed out" in project.fetch()[0]
+    assert sent
     assert_nothing_is_left(project, server.host)
 
 

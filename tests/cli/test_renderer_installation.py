@@ -11,6 +11,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
+from qoslint.remote.download.transfers import Supervisor
+
 pytestmark = pytest.mark.slow
 
 POD = "{apiVersion: v1, kind: Pod, metadata: {name: %s}, spec: {containers: [{name: a, image: a}]}}"
@@ -99,7 +101,9 @@ def test_configuration_cannot_supply_a_program(qoslint, channel, repository):
     assert channel.requests == []
 
 
-def test_the_hook_does_not_wait_for_a_silent_channel_twice(qoslint, channel, repository):
+def test_the_hook_does_not_wait_for_a_silent_channel_twice(
+    qoslint, channel, repository, monkeypatch
+):
     repository.write({".qoslint.yaml": f"{PIN}fetch: {{timeout: 0.5}}"}).commit()
     repository.write({"c/Chart.yaml": CHART})
     subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
@@ -107,8 +111,9 @@ def test_the_hook_does_not_wait_for_a_silent_channel_twice(qoslint, channel, rep
     with socket.create_server(("127.0.0.1", 0)) as silent:
         mirror = f"--mirror=conda-forge=http://127.0.0.1:{silent.getsockname()[1]}"
         command = ("check", "--staged", "--fetch", "-v", "--select=QOS901", mirror)
-        first, second = qoslint(*command), qoslint(*command)
+        first = qoslint(*command)
+        monkeypatch.setattr(Supervisor, "run", lambda *_: pytest.fail("the hook waits again"))
+        second = qoslint(*command)
 
-    assert first.returncode == second.returncode
+    assert "installing it failed" in " ".join(first.stdout.split())
     assert "less than an hour ago" in " ".join(second.stdout.split())
-    assert "timed out" in " ".join(first.stdout.split())

@@ -80,7 +80,9 @@ def assert_unchecked(report, count):
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_the_hook_gives_up_on_git_http_and_oci_and_remembers_it(project, server, fault):
+def test_the_hook_gives_up_on_git_http_and_oci_and_remembers_it(
+    project, server, fault, monkeypatch
+):
     server.routes.update(dict.fromkeys(PATHS, FAULTS[fault]))
     if fault == "refuses":
         server.stop()
@@ -89,11 +91,9 @@ def test_the_hook_gives_up_on_git_http_and_oci_and_remembers_it(project, server,
     assert_unchecked(run_hook(project, files), 3)
     assert_nothing_is_left(project, server.host)
 
-    server.routes.clear()
+    monkeypatch.setattr(Supervisor, "run", lambda *_: pytest.fail("the hook waits again"))
     edited = {name: text.replace("1.0.0", "1.0.1") for name, text in files.items()}
-    report = run_hook(project, edited)
-    assert_unchecked(report, 3)
-    assert ["less than an hour ago" in item["message"] for item in report["findings"]] == [True] * 3
+    assert_unchecked(run_hook(project, edited), 3)
 
 
 @pytest.mark.parametrize("fault", ["trickles a header", "stalls halfway"])

@@ -21,6 +21,7 @@ from qoslint.render.kustomize.references import (
     is_kustomization,
     merge_referenced_files,
 )
+from qoslint.render.kustomize.spelling import normalize_fields
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import (
     Document,
@@ -116,7 +117,7 @@ class RepositoryLayout:
         for path in sorted(self.kustomization_files):
             parsed = read_kustomization(self.tree, path)
             for document in parsed.documents if parsed else ():
-                contents[posixpath.dirname(path)] = as_mapping(document.data)
+                contents[posixpath.dirname(path)] = as_mapping(normalize_fields(document.data))
         return patches.find_patched_objects(contents, partial(read_text, self.tree))
 
 
@@ -228,7 +229,7 @@ def _outline_kustomization(tree: WorkTree, path: str) -> _KustomizationOutline:
     parsed = read_kustomization(tree, path)
     if parsed is None or not parsed.documents:
         return _KustomizationOutline(is_kustomization=parsed is not None)
-    content = as_mapping(parsed.documents[0].data)
+    content = as_mapping(normalize_fields(parsed.documents[0].data))
     referenced = find_referenced_files(posixpath.dirname(path), content)
     return _KustomizationOutline(True, references.outline_kustomization(content), referenced)
 

@@ -294,6 +294,8 @@ class RenderOutput(NamedTuple):
     """In a cache entry, where to read the secret values that were removed from `texts`."""
     has_operator_config: bool = False
     """Whether an operator model reads the data of one of the `redacted` objects."""
+    stubbed_files: tuple[tuple[str, FileLine], ...] = ()
+    """The missing generator inputs that count as empty, each with the line that names it."""
 
 
 class RenderResult(NamedTuple):

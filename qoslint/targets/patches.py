@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, strip_affixes
+from qoslint.render.kustomize.spelling import spell_field
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
@@ -46,7 +47,10 @@ def iter_patch_fields(
     names = {identity.name}
     for _ in kustomizations:  # Their order is not known, and each may rename the object.
         names |= {strip_affixes(name, files.get_value(k)) for name in names for k in kustomizations}
-    lists = [files.descend(root, (key,)) for root in kustomizations for key in PATCH_FIELDS]
+    lists = []
+    for root in kustomizations:
+        keys = {spell_field(key): key for key in as_mapping(files.get_value(root))}
+        lists += [files.descend(root, (keys[name],)) for name in PATCH_FIELDS if name in keys]
     if origin := target.spec.addition_origins.get("patches"):
         declaration = files.find_document(*target.declared_at)
         lists.append(files.descend(declaration, origin.root))

@@ -17,6 +17,7 @@ from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_
 from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.heap_flags import HEAP_SETTINGS_FIELD, read_heap_settings
 from qoslint.core.package_data import hash_own_code
+from qoslint.core.span import FileLine
 from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
 from qoslint.gitops.objects import DATA_KINDS
 from qoslint.render.errors import RenderError
@@ -219,6 +220,7 @@ def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
         origins=tuple(data["origins"]),
         secret_ranges=tuple(data["secret_ranges"]),
         has_operator_config=data["has_operator_config"],
+        stubbed_files=tuple((path, FileLine(*entry)) for path, entry in data["stubbed_files"]),
     )
     return restore_secrets(entry, read)
 

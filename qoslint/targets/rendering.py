@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.parallel import map_parallel
+from qoslint.core.span import FileLine
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
@@ -106,7 +107,7 @@ def _prepare_overlay(
         return context.fail_at_declaration(target, error)
     missing = _find_missing_generator_files(inputs, context)
     stubs = find_stubbable_files(inputs, missing, context.checkout.read_text) if missing else None
-    empty = stubs.files if stubs else frozenset()
+    empty = frozenset(stubs.files if stubs else ())
     return _PreparedOverlay(
         target,
         target.spec._replace(helm_command=helm, empty_files=empty),
@@ -171,16 +172,11 @@ def _parse_overlay_output(
         kustomization = find_kustomization_file(
             context.checkout.directory, prepared.overlay.directory
         )
-        first, *others = sorted(prepared.absent.files)
-        more = f" and {len(others)} more" if others else ""
-        notice = Notice(
-            f"Missing generator input is assumed to be empty: {first}{more}.",
-            kustomization,
-            1,
-            kind=NoticeKind.ASSUMPTION,
-        )
+        default = FileLine(kustomization, 1)
         output = output._replace(
-            assumptions=(*output.assumptions, notice),
+            stubbed_files=tuple(
+                (path, entry or default) for path, entry in prepared.absent.files.items()
+            ),
             stubbed_documents=prepared.absent.find_affected_documents(built.text),
         )
     return post_render_and_parse(prepared.target, output, source_map, context)

@@ -41,6 +41,12 @@ def attempt(repository, gate):
     return run
 
 
+def test_new_assumption_is_a_gap(attempt):
+    base = {"data/kustomization.yaml": DATA % "a.txt", "data/a.txt": "a"}
+    status, output = attempt({"data/kustomization.yaml": DATA % "b.txt"}, base)
+    assert (status, "assumed to be empty: data/b.txt" in output) == (1, True), output
+
+
 def test_harmless_change_passes(attempt):
     assert attempt({"apps/pod.yaml": GOOD.replace("1Gi", "2Gi")}) == (0, "")
 

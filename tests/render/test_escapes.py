@@ -95,6 +95,11 @@ KUSTOMIZE_ATTEMPTS = {
     "inline-line-separators": ("file", inline(BLOCK.replace("\n", "\u2028"))),
     "empty-group": ("file", in_file(GENERATOR.replace("builtin", "/builtin"))),
     "miscased-in-list": ("file", in_file(in_list(GENERATOR.replace("files", "FILES")))),
+    "miscased-field": (
+        "url",
+        {K: FIELD.replace("configMap", "CONFIGMAP").replace("s:", "\u017f:")},
+    ),
+    "miscased-duplicate": ("file", {K: FIELD.replace("files:", "files: [pod.yaml], file\u017f:")}),
     "unparsed-config": ("file", in_file(f"{BLOCK}deep: {TOO_DEEP}")),
     "merge-precedence": ("file", in_file(f"{BLOCK}<<: {{files: [pod.yaml]}}")),
     "secret-envs": ("url", in_file(in_list(builtin("SecretGenerator", "envs: ['TARGET']")))),

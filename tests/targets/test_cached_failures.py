@@ -82,4 +82,4 @@ def test_stubbed_file_notice_is_cached(repository, run):
     first = assert_second_run_is_cached(run)
     message = "Missing generator input is assumed to be empty: base/absent.txt."
     reported = [item.file for item in first.report.notices if item.message == message]
-    assert reported == ["over0/kustomization.yaml", "over1/kustomization.yaml"]
+    assert reported == ["base/kustomization.yaml"]

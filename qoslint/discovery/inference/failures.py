@@ -14,12 +14,13 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from qoslint.core.fields import get_field
+from qoslint.core.findings import Notice
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, is_sample
 from qoslint.remote.references import is_fetchable
@@ -188,6 +189,29 @@ def classify_failures(
         missing_sources=_find_missing_sources(outcomes, context.checkout),
         raw_inputs=_classify_raw_inputs(failed, policy),
     )
+
+
+def report_stubbed_files(
+    result: RenderResult,
+    graph: DeploymentGraph,
+    is_certainly_missing: Callable[[str], bool],
+    context: RenderContext,
+) -> RenderResult:
+    """Add a failure or an assumption for the missing generator inputs of a build.
+
+    Whoever applies a standalone target may create the file first, as may a pipeline if Git ignores
+    the file.
+    """
+    target, failures, notices = result.target, [], []
+    for path, entry in result.output.stubbed_files:
+        if graph.is_deployed(target.route) and is_certainly_missing(path):
+            error = RenderError(f"generator input {path} does not exist", *entry)
+            failures.append(context.report_omitted(target, error))
+        else:
+            message = f"Missing generator input is assumed to be empty: {path}."
+            notices.append(Notice(message, *entry))
+    output = result.output._replace(assumptions=(*result.output.assumptions, *notices))
+    return result._replace(failures=(*result.failures, *failures), output=output)
 
 
 def _find_pinned_targets(outcomes: TargetOutcomes) -> set[str]:

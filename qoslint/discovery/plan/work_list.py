@@ -32,6 +32,7 @@ from qoslint.discovery.inference.failures import (
     find_deployers,
     find_failed_inputs,
     list_unresolved_inputs,
+    report_stubbed_files,
 )
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, build_graph
 from qoslint.discovery.inference.variants import VariantIndex
@@ -361,6 +362,7 @@ class WorkList:
         graph, failed = self._graph
         loaded = list(filter(self._is_loaded, outlines))
         completed = dict(zip(map(id, loaded), self._gitops.rows.complete(loaded), strict=True))
+        results = [self._report_stubbed_files(result, graph) for result in results]
         notices = self._collect_notices(results)
         notices += (item for item in self._resolutions if isinstance(item, Notice))
         unresolved = [completed.get(id(target), target) for target in outlines]
@@ -385,6 +387,12 @@ class WorkList:
         statuses = tuple(describe_targets(batch))
         parts = self._iter_parts(batch.results, outlines, statuses)
         return batch._replace(statuses=statuses, parts=tuple(parts))
+
+    def _report_stubbed_files(self, result: RenderResult, graph: DeploymentGraph) -> RenderResult:
+        if not result.output.stubbed_files:
+            return result  # Listing the repository takes time.
+        is_missing = self._gitops.repository.is_certainly_missing
+        return report_stubbed_files(result, graph, is_missing, self._runner.context)
 
     def find_enclosing_charts(self, files: Iterable[str]) -> dict[str, str]:
         """Return the chart around each file, if it could read the file's settings as values."""

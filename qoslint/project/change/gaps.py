@@ -33,6 +33,9 @@ def list_new_gaps(
         known[key] -= 1
         if known[key] < 0:
             new.append(description)
+    for notice in _list_new_assumptions(base, head):
+        message = notice.message.rstrip(".")
+        new.append(f"{notice.file}: {message}" if notice.file else message)
     new += _iter_reassigned_entries(base, head)
     # An unknown pod is already listed with its cause.
     new += (
@@ -255,11 +258,26 @@ def promote_new_assumptions(
     notices: tuple[Notice, ...], base: ProjectState, head: ProjectState
 ) -> Iterator[Notice]:
     """Yield the notices, making the rendering assumptions that a change adds visible."""
-    known = {replace(item, line=None) for item in base.discovery.assumptions}
-    new = {item for item in head.discovery.assumptions if replace(item, line=None) not in known}
+    new = _list_new_assumptions(base, head)
     for notice in notices:
-        is_new = notice in new and notice.kind is NoticeKind.ASSUMPTION
-        yield replace(notice, kind=NoticeKind.UNCHECKED) if is_new else notice
+        yield replace(notice, kind=NoticeKind.UNCHECKED) if notice in new else notice
+
+
+def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice]:
+    """Return the rendering assumptions that a change adds, which count as gaps of the change.
+
+    A condition that only the cluster can answer, for example, may hide the pod that it encloses.
+    """
+    known = Counter(item.message for item in base.discovery.assumptions)
+    old = {(item.message, item.file) for item in base.discovery.assumptions}
+    added = Counter(item.message for item in head.discovery.assumptions) - known
+    shown = set(head.notices)
+    return [
+        item
+        for item in head.discovery.assumptions
+        if item.kind is NoticeKind.ASSUMPTION and item in shown
+        if item.message in added and (item.message, item.file) not in old
+    ]
 
 
 def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
@@ -291,13 +309,3 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
         if notice.kind is NoticeKind.UNCHECKED and notice.file not in tool_files:
             for subject in notice.subjects or [notice.message]:
                 yield subject, subject.rstrip(".")
-    # A condition that only the cluster can answer may hide the pod that it encloses.
-    for notice in discovery.assumptions:
-        text = state.read_text(notice.file) if notice.file else None
-        if notice.kind is NoticeKind.ASSUMPTION and text and _may_template_pods(text):
-            yield notice.message, f"{notice.file} (depends on the live cluster)"
-
-
-def _may_template_pods(text: str) -> bool:
-    """Search the text, because a pod under a false condition is not in the rendered output."""
-    return "{{" in text and "containers" in text

@@ -16,6 +16,7 @@ from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.remote.references import build_chart_source
 from qoslint.render.kustomize.helm_command import DEFAULT_RELEASE
 from qoslint.render.kustomize.kustomization import iter_chart_entries
+from qoslint.render.kustomize.spelling import normalize_document
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, parse_valid_documents
@@ -30,7 +31,7 @@ def iter_chart_releases(
     for file in inputs:
         if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES:
             for document in parse_valid_documents(file, read_text(file)):
-                yield from _iter_entry_targets(document, read_text)
+                yield from _iter_entry_targets(normalize_document(document), read_text)
 
 
 def _iter_entry_targets(

@@ -19,7 +19,6 @@ from qoslint.render.kustomize.kustomization import (
     ChartEntry,
     InputRole,
     PathReference,
-    find_miscased_fields,
     is_inline_config,
     iter_chart_entries,
     iter_path_references,
@@ -32,6 +31,7 @@ from qoslint.render.kustomize.plugin_configs import (
     parse_plugin_configs,
 )
 from qoslint.render.kustomize.references import is_kustomization, walk_paths
+from qoslint.render.kustomize.spelling import normalize_document, normalize_fields
 from qoslint.render.records import build_chart_remote
 from qoslint.source.document import Document, RemoteDependency, parse_all_documents
 from qoslint.source.locations import locate_field
@@ -173,7 +173,6 @@ class _ParsedKustomization(NamedTuple):
     references: tuple[PathReference, ...]
     charts: tuple[ChartEntry, ...]
     inline_configs: tuple[tuple[FieldPath, str], ...]
-    miscased: tuple[tuple[FieldPath, str], ...]
 
 
 @lru_cache(maxsize=4096)
@@ -193,7 +192,6 @@ def _parse_kustomization(content: Mapping[str, object]) -> _ParsedKustomization:
         tuple(iter_path_references(content)),
         tuple(iter_chart_entries(content)),
         inline,
-        tuple(find_miscased_fields(content)),
     )
 
 
@@ -232,9 +230,8 @@ class _InputCollector:
             self._omit_secret_generators(directory, document)
         if additions:
             # Additions have no line in the kustomization file.
-            self._visit_kustomization(
-                directory, _parse_kustomization(additions), lambda _: (path, 1)
-            )
+            parsed = _parse_kustomization(as_mapping(normalize_fields(dict(additions))))
+            self._visit_kustomization(directory, parsed, lambda _: (path, 1))
         self._ancestors.pop()
 
     def _visit_kustomization(
@@ -246,11 +243,6 @@ class _InputCollector:
         can_omit: bool = False,
     ) -> None:
         """Visit all fields. `can_omit` means that they are fields of a kustomization file."""
-        for field, name in parsed.miscased:
-            self._add_error(
-                f"field '{field[-1]}' must be spelled '{name}'",
-                locate(field),
-            )
         for reference in parsed.references:
             if len(self.files) >= _MAX_FILES:
                 self._add_error(
@@ -383,7 +375,6 @@ class _InputCollector:
         try:
             for config in parse_plugin_configs(text):
                 parsed = _parse_kustomization(convert_plugin_config(config))
-                parsed = parsed._replace(miscased=tuple(find_miscased_fields(config)))
                 self._visit_kustomization(directory, parsed, lambda _: position)
         except UnverifiedConfigError as error:
             self._add_error(f"cannot verify the plugin in {origin}: {error}", position)
@@ -450,7 +441,9 @@ class _InputCollector:
 def _parse_first_document(path: str, text: str) -> Document | None:
     """Parse a kustomization file. Cached because compared revisions share most files."""
     first = next(parse_all_documents(path, text), None)
-    return first if isinstance(first, Document) and is_kustomization(first.data) else None
+    if isinstance(first, Document) and is_kustomization(first.data):
+        return normalize_document(first)
+    return None
 
 
 def _is_outside_root(path: str) -> bool:

@@ -115,25 +115,6 @@ GENERATED_KINDS = {"configMapGenerator": "ConfigMap", "secretGenerator": "Secret
 """The kind that each generator field produces."""
 
 
-_CANONICAL_FIELDS: Mapping[str, str] = {
-    name.casefold(): name
-    for name in (
-        *_PATH_LIST_FIELDS,
-        *PLUGIN_FIELDS,
-        *_PATH_ENTRY_FIELDS,
-        *GENERATED_KINDS,
-        *("apiVersion", "kind", "patchesStrategicMerge", "openapi", "path", "paths"),
-        *("files", "env", "envs", "helmCharts", "helmChartInflationGenerator", "helmGlobals"),
-        *("chartHome", "valuesFile", "additionalValuesFiles", "values", "name", "repo", "version"),
-        *("chartName", "chartRepoUrl", "chartVersion", "targetFilePath"),
-    )
-}
-"""Field names by their case-folded spelling."""
-_FREE_FORM_FIELDS = frozenset(
-    {"commonLabels", "commonAnnotations", "labels", "annotations", "pairs", "valuesInline"}
-)
-
-
 def iter_path_references(content: Mapping[str, object]) -> Iterator[PathReference]:
     """Yield the paths and URLs in a kustomization (api/types/kustomization.go)."""
     for key, role in _PATH_LIST_FIELDS.items():
@@ -163,32 +144,12 @@ def iter_path_references(content: Mapping[str, object]) -> Iterator[PathReferenc
         yield from _read_path(item, (*field, "values"), InputRole.VALUES)
 
 
-def find_miscased_fields(content: Mapping[str, object]) -> Iterator[tuple[FieldPath, str]]:
-    """Yield (path, canonical name) for input fields with nonstandard capitalization.
-
-    Kustomize matches field names case-insensitively (encoding/json decode.go object). Labels,
-    annotations and inline values have arbitrary keys and are skipped.
-    """
-    pending: list[tuple[FieldPath, object]] = [((), content)]
-    while pending:
-        path, value = pending.pop()
-        if isinstance(value, list):
-            pending += [((*path, index), item) for index, item in enumerate(value)]
-        elif isinstance(value, dict):
-            for key, item in value.items():
-                field = _CANONICAL_FIELDS.get(key.casefold())
-                if field is not None and field != key:
-                    yield (*path, key), field
-                elif key not in _FREE_FORM_FIELDS:
-                    pending.append(((*path, key), item))
-
-
-def iter_generator_files(content: Mapping[str, object]) -> Iterator[tuple[str, str]]:
-    """Yield (generator name, path) for each input file of a generator."""
+def iter_generator_files(content: Mapping[str, object]) -> Iterator[tuple[str, PathReference]]:
+    """Yield each input file of a generator, after the name of the generator."""
     for key in GENERATED_KINDS:
         for field, item in _iter_mappings(content, (key,)):
             for reference in _read_generator_paths(item, field):
-                yield str(item.get("name") or ""), reference.value
+                yield str(item.get("name") or ""), reference
 
 
 def iter_chart_entries(content: Mapping[str, object]) -> Iterator[ChartEntry]:

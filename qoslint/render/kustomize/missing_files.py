@@ -1,7 +1,8 @@
 """Missing input files of ConfigMap and Secret generators.
 
 Such files often contain secrets and are ignored by Git. An empty file can replace them without
-affecting pods, unless a replacement or variable reads the generated data.
+affecting pods, unless a replacement or variable reads the generated data. A deployer has only
+what is in Git, so `discovery.inference.failures` reports such a file unless Git ignores it.
 """
 
 from __future__ import annotations
@@ -10,8 +11,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from qoslint.core.fields import as_list, as_mapping
+from qoslint.core.span import FileLine
 from qoslint.render.kustomize import documents
-from qoslint.render.kustomize.inputs import BuildInputs, TextReader
+from qoslint.render.kustomize.inputs import BuildInputs, TextReader, find_value_line
 from qoslint.render.kustomize.kustomization import (
     GENERATED_KINDS,
     PLUGIN_FIELDS,
@@ -19,6 +21,7 @@ from qoslint.render.kustomize.kustomization import (
     is_inline_config,
     iter_generator_files,
 )
+from qoslint.render.kustomize.spelling import normalize_fields
 from qoslint.source.document import parse_valid_documents
 from qoslint.source.paths import join_path
 
@@ -32,7 +35,8 @@ _ANY_NAME = ""
 class MissingGeneratorFiles(NamedTuple):
     """Missing files, and the names of the generators that read them."""
 
-    files: frozenset[str]
+    files: Mapping[str, FileLine | None]
+    """The entry that names each file, if it is in a kustomization."""
     names: frozenset[str]
 
     def find_affected_documents(self, stream: str) -> frozenset[int]:
@@ -58,26 +62,24 @@ def find_stubbable_files(
     missing = frozenset(file for file in files if inputs.files.get(file) is InputRole.DATA)
     if not missing:
         return None
-    names = frozenset(_find_generator_names(inputs, missing))
+    entries: dict[str, FileLine | None] = dict.fromkeys(sorted(missing))
+    generators = set()
+    for directory, document in inputs.kustomizations.items():
+        for name, (value, _, field) in iter_generator_files(as_mapping(document.data)):
+            path = join_path(directory, value)
+            if path in missing:
+                entries[path] = FileLine(document.source.path, find_value_line(document, field))
+                generators.add(name)
+    if None in entries.values():
+        # The generator is in a separate file or was added by a controller, so its name is unknown.
+        generators.add(_ANY_NAME)
+    names = frozenset(generators)
     if any(
         _is_generated_data_source(source, names)
         for source in _iter_replacement_sources(inputs, read)
     ):
         return None
-    return MissingGeneratorFiles(missing, names)
-
-
-def _find_generator_names(inputs: BuildInputs, missing: frozenset[str]) -> Iterator[str]:
-    matched = set()
-    for directory, document in inputs.kustomizations.items():
-        for name, value in iter_generator_files(as_mapping(document.data)):
-            path = join_path(directory, value)
-            if path in missing:
-                matched.add(path)
-                yield name
-    if matched != missing:
-        # The generator is in a separate file or was added by a controller, so its name is unknown.
-        yield _ANY_NAME
+    return MissingGeneratorFiles(entries, names)
 
 
 def _iter_replacement_sources(
@@ -93,7 +95,7 @@ def _iter_replacement_sources(
         if is_inline_config(text)
     ]
     plugin_configs = [
-        document.data
+        normalize_fields(document.data)
         for text in (*inline, *_read_replacement_files(inputs, read))
         for document in parse_valid_documents("", text)
     ]
@@ -119,7 +121,7 @@ def _parse_source(item: object) -> Iterator[Mapping[str, object]]:
     if isinstance(entry.get("source"), dict):
         yield as_mapping(entry["source"])
     if isinstance(entry.get("objref"), dict):
-        field = as_mapping(entry.get("fieldref")).get("fieldpath")
+        field = as_mapping(entry.get("fieldref")).get("fieldPath")
         yield {**as_mapping(entry["objref"]), "fieldPath": field}
 
 

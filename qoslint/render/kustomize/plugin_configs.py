@@ -19,6 +19,7 @@ from collections.abc import Iterator, Mapping
 from qoslint.core.fields import as_list, get_str
 from qoslint.render.kustomize.documents import dump_document
 from qoslint.render.kustomize.kustomization import PLUGIN_FIELDS, is_inline_config
+from qoslint.render.kustomize.spelling import normalize_fields
 from qoslint.source.document import Document, InvalidDocument, parse_all_documents
 
 _KINDS_WITHOUT_PATHS = frozenset(
@@ -54,7 +55,7 @@ def parse_plugin_configs(text: str) -> list[Mapping[str, object]]:
         if isinstance(document, InvalidDocument):
             raise UnverifiedConfigError(f"line {document.span.start.line}: {document.message}")
         assert isinstance(document, Document)
-        configs.extend(_flatten_lists(document.data))
+        configs.extend(_flatten_lists(normalize_fields(document.data)))
     return configs
 
 

@@ -40,7 +40,10 @@ class ReferencedFiles(NamedTuple):
 
 def is_kustomization(data: object) -> bool:
     """Return whether a document is a kustomization, as opposed to a Flux Kustomization."""
-    if not isinstance(data, dict) or ("kind" in data and data["kind"] not in KUSTOMIZATION_KINDS):
+    if (
+        not isinstance(data, dict)
+        or (data.get("kind") or "Kustomization") not in KUSTOMIZATION_KINDS
+    ):
         return False
     api_version = data.get("apiVersion")
     return not (isinstance(api_version, str) and api_version.startswith(f"{_FLUX_GROUP}/"))

@@ -31,6 +31,7 @@ from qoslint.render.kustomize.inputs import BuildInputs, FetchedInput, Omission
 from qoslint.render.kustomize.kustomization import InputRole, merge_additions
 from qoslint.render.kustomize.omissions import build_placeholders, remove_entries
 from qoslint.render.kustomize.plugin_configs import normalize_configs, normalize_inline_configs
+from qoslint.render.kustomize.spelling import normalize_fields
 from qoslint.render.records import Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -142,7 +143,9 @@ class BuildSandbox:
         for document in self._inputs.kustomizations.values():
             file = document.source.path
             edited = parse_valid_documents(file, texts.get(file, ""))
-            contents[file] = as_mapping(edited[0].data if edited else document.data)
+            contents[file] = as_mapping(
+                normalize_fields(edited[0].data) if edited else document.data
+            )
         for item in self._inputs.fetched:
             if item.reference:
                 url, _, field = item.reference
@@ -158,6 +161,7 @@ class BuildSandbox:
             contents[file] = merge_additions(contents[file], {"resources": [_PLACEHOLDERS_FILE]})
         if additions:
             top = self._kustomization
+            additions = as_mapping(normalize_fields(dict(additions)))
             contents[top] = merge_additions(contents.get(top, {}), additions)
         return contents
 

@@ -1,5 +1,8 @@
 """Hostile kustomizations fail with a one-line error, within limits and without escaping."""
 
+import json
+import re
+import subprocess
 import sys
 from base64 import b64encode
 
@@ -84,29 +87,80 @@ def test_external_reference_is_rejected_before_build(entry, expected, repository
     assert not (repository.root / "started").exists()
 
 
+OUTSIDE = "../../outside"
+PLUGINS = [
+    {"kind": "PatchTransformer", "path": OUTSIDE},
+    {"kind": "PatchStrategicMergeTransformer", "paths": [OUTSIDE]},
+    {"kind": "SecretGenerator", "envs": [OUTSIDE]},
+    {"kind": "ReplacementTransformer", "replacements": [{"path": OUTSIDE}]},
+    {"kind": "ValueAddTransformer", "targetFilePath": OUTSIDE},
+    {"kind": "HelmChartInflationGenerator", "name": "a", "chartHome": OUTSIDE},
+]
+PATH_LISTS = "resources bases components crds configurations generators transformers validators"
+ESCAPES = [
+    *({key: [OUTSIDE]} for key in (*PATH_LISTS.split(), "patchesStrategicMerge")),
+    *({key: [{"path": OUTSIDE}]} for key in ("patches", "patchesJson6902", "replacements")),
+    {"openapi": {"path": OUTSIDE}},
+    {"configMapGenerator": [{"files": [OUTSIDE]}]},
+    {"secretGenerator": [{"envs": [OUTSIDE]}]},
+    {"secretGenerator": [{"env": OUTSIDE}]},
+    {"helmCharts": [{"name": "a", "valuesFile": OUTSIDE}]},
+    {"helmCharts": [{"name": "a", "additionalValuesFiles": [OUTSIDE]}]},
+    {"helmCharts": [{"name": "a", "repo": "https://example.com", "version": "/../../../../x"}]},
+    {"helmCharts": [{"name": "a"}], "helmGlobals": {"chartHome": OUTSIDE}},
+    {"helmChartInflationGenerator": [{"chartName": "a", "values": OUTSIDE}]},
+    {"helmChartInflationGenerator": [{"chartName": "a", "chartHome": OUTSIDE}]},
+]
+SPELLINGS = {
+    "upper": str.upper,
+    "lower": str.lower,
+    "folded": lambda key: key.replace("s", "\u017f").replace("k", "\u212a"),
+}
+
+
+def respell(data, spell):
+    return re.sub(r'"(\w+)":', lambda key: f'"{spell(key[1])}":', json.dumps(data))
+
+
+@pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
+def test_every_spelling_of_a_path_is_confined(spell, repository, tripwire):
+    """Kustomize ignores case, and folds the long s and the Kelvin sign to ASCII."""
+    texts = [respell(content, spell) for content in ESCAPES]
+    texts += [json.dumps({"transformers": [respell(config, spell)]}) for config in PLUGINS]
+    for text in texts:
+        repository.write({"prod/kustomization.yaml": text})
+        assert "outside the repository" in build_expecting_error(repository, tripwire), text
+    additions = json.loads(respell({"patches": [{"path": OUTSIDE}]}, spell))
+    repository.write({"prod/kustomization.yaml": "resources: []"})
+    assert "outside the" in build_expecting_error(repository, tripwire, additions=additions)
+    assert not (repository.root / "started").exists()
+
+
+def test_error_in_miscased_field_has_its_line(repository, tripwire):
+    repository.write({"prod/kustomization.yaml": f"namespace: a\nPATCHES:\n- Path: {OUTSIDE}\n"})
+    assert build_expecting_error(repository, tripwire).startswith("prod/kustomization.yaml:3: ")
+
+
+RENAME = '[{"op": "replace", "path": "/metadata/name", "value": "b"}]'
+LONG_PATCH = f"{{apiVersion: v1, kind: Pod, metadata: {{name: pod}}, note: {'a' * 300}}}"
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("entry", "name"),
+    "content",
     [
-        ('Resources: ["http://127.0.0.1:9/x.yaml"]', "resources"),
-        ('RESOURCES: ["../../outside"]', "resources"),
-        ('re\u017fources: ["../../outside"]', "resources"),  # Go case-folds this to s
-        ("Components: [../../outside]", "components"),
-        ("patches: [{Path: ../pod.yaml}]", "path"),
-        ("configMapGenerator: [{name: x, Files: [../pod.yaml]}]", "files"),
-        ("HelmCharts: [{name: web, repo: https://example.com}]", "helmCharts"),
-        ("helmCharts: [{name: web, Repo: https://example.com}]", "repo"),
-        ('generators: ["kind: ConfigMapGenerator\\nEnvs: [../pod.yaml]"]', "envs"),
-        ('transformers: ["kind: ReplacementTransformer\\nReplacements: []"]', "replacements"),
-        ("Kind: Component", "kind"),
+        f"Resources: [pod.yaml]\npatchesJSON6902: [{{Target: {{NAME: pod}}, patch: '{RENAME}'}}]",
+        "re\u017fources: [pod.yaml]\nResources: [no]\ncommonLabels: {a: b}\nCommonLabels: {c: d}",
+        "Kind: Component\nresources: [pod.yaml]",
+        "kind: ''\nresources: [pod.yaml]",
+        f"resources: [pod.yaml]\npatchesStrategicMerge: ['{LONG_PATCH}']",
     ],
+    ids=["case", "two spellings", "component", "empty kind", "patch on one line"],
 )
-def test_miscased_field_is_rejected_before_build(entry, name, repository, tripwire, tmp_path):
-    """Kustomize ignores case, so another spelling would bypass the reference checks."""
-    repository.write({"prod/kustomization.yaml": f"resources: [pod.yaml]\n{entry}"})
-    message = build_expecting_error(repository, tripwire)
-    assert message.startswith("prod/kustomization.yaml:2: ")
-    assert message.endswith(f"must be spelled '{name}'")
-    assert not (tmp_path / "started").exists()
+def test_builds_what_kustomize_builds(content, repository, kubectl):
+    repository.write({"kustomization.yaml": content, "pod.yaml": POD})
+    real = subprocess.run([*kubectl.command, repository.root], capture_output=True, check=True)
+    assert build_overlay(repository.root, Overlay(""), kubectl).text == real.stdout.decode()
 
 
 def test_label_keys_may_resemble_field_names(repository, kubectl):

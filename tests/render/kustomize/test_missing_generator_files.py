@@ -22,7 +22,7 @@ FILES = {
     "base/kustomization.yaml": BASE,
     "prod/kustomization.yaml": "resources: [../base]\nnamePrefix: p-\n",
 }
-NOTICE = "Missing generator input is assumed to be empty: base/certs/ca.crt and 2 more."
+NOTICE = "Missing generator input is assumed to be empty: base/certs/ca.crt."
 
 
 def check_pods(repository):
@@ -35,18 +35,45 @@ def get_render_errors(report):
     return [finding.message for finding in report.findings if finding.rule == "QOS901"]
 
 
-def test_build_succeeds_with_one_notice(repository):
+def test_build_succeeds_with_a_notice(repository):
     pods, report = check_pods(repository.write(FILES))
     assert pods == {"Pod default/p-web"}
     assert not get_render_errors(report)
     notices = [(notice.message, notice.file) for notice in report.notices]
-    assert notices.count((NOTICE, "prod/kustomization.yaml")) == 1
+    assert notices.count((NOTICE, "base/kustomization.yaml")) == 1
 
 
 def test_findings_keep_their_source_location(repository):
     _, report = check_pods(repository.write(FILES))
     [file] = {finding.location.file for finding in report.findings if finding.rule == "QOS103"}
     assert file == "base/pod.yaml"
+
+
+APPLICATION = """
+    apiVersion: argoproj.io/v1alpha1
+    kind: Application
+    metadata: {name: web}
+    spec:
+      source: {repoURL: "https://example.com/acme/deploy", path: prod}
+      destination: {name: prod}
+"""
+DEPLOYED = {
+    **FILES,
+    "app.yaml": APPLICATION,
+    ".git/config": '[remote "origin"]\n\turl = https://example.com/acme/deploy\n',
+}
+
+
+def test_file_that_a_deployer_lacks_is_an_error(repository):
+    pods, report = check_pods(repository.write({**DEPLOYED, ".gitignore": "*.key\ncerts/\n"}))
+    [failure] = [finding for finding in report.findings if finding.rule == "QOS901"]
+    assert "generator input base/creds.env does not exist" in failure.message
+    assert (str(failure.severity), failure.location.span.start.line) == ("error", 4)
+    assert pods == {"Pod default/p-web"}
+
+    # The build is now cached, and only the ignore file differs.
+    _, report = check_pods(repository.write({".gitignore": "*.key\ncerts/\n*.env\n"}))
+    assert not get_render_errors(report)
 
 
 REPLACEMENT_SOURCE = "{kind: Secret, name: creds, fieldPath: data.priority}"

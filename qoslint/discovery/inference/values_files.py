@@ -25,6 +25,7 @@ from qoslint.discovery.inference.graph import is_sample
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.discovery.layout import CHART_TESTS, find_enclosing_chart
 from qoslint.render.helm.charts import parse_dependencies
+from qoslint.render.helm.templates.data_flow import list_top_level_keys
 from qoslint.render.parsing import has_setting
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
@@ -44,7 +45,6 @@ _TEST_CASE = re.compile(r"(?:^|/)test/(?:[^/]+/){3}")
 _SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
 _SEPARATORS = re.compile(r"([._-])[._-]+")
 _BASE_NAMES = SHARED_NAMES | {"default", "defaults", "global"}
-_TOP_LEVEL_REFERENCE = re.compile(r"\.Values\.(\w+)")
 _KEY_LINE = re.compile(r"^([\w-]+):", re.MULTILINE)
 
 
@@ -180,9 +180,11 @@ class ChartMatcher:
     def _read_known_keys(self, chart: str) -> set[str]:
         keys = {"global", *self._read_keys(posixpath.join(chart, "values.yaml"))}
         keys.update(item.key for item in parse_dependencies(self._charts[chart]))
-        for file in self._checkout.list_chart_files(chart):
-            keys.update(_TOP_LEVEL_REFERENCE.findall(self._checkout.read_text(file) or ""))
-        return keys
+        files = {
+            posixpath.relpath(file, chart or "."): (self._checkout.read_text(file) or "").encode()
+            for file in self._checkout.list_chart_files(chart)
+        }
+        return keys | list_top_level_keys(files)
 
     def _read_keys(self, file: str) -> set[str]:
         text = self._checkout.read_text(file) or ""

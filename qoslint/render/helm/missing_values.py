@@ -17,13 +17,12 @@ a failure too, if an unset value explains it.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from itertools import pairwise
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from qoslint.core.span import FileLine, get_at_path, walk_fields
-from qoslint.render.helm.charts import ChartTree, walk_charts
+from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
 from qoslint.render.helm.preparation import PreparedChart
+from qoslint.render.helm.templates.data_flow import trace_steps
+from qoslint.render.helm.templates.steps import ANY, Key, Step, walk_steps
 from qoslint.render.helm.values import HelmValues, coalesce_values
 from qoslint.render.records import HelmParameter
 from qoslint.source.document import parse_valid_documents
@@ -33,9 +32,7 @@ _INCOMPLETE_NAME_ERROR = "a name or label is incomplete"
 _EMPTY_IMAGE = re.compile(r' image: (?:\S*:|"")?$', re.MULTILINE)
 _DANGLING_HYPHEN = re.compile(r""": ["']?-|\w-["']?(?: *$|[,}])""", re.MULTILINE)
 _MAX_KEYS = 200
-_REFERENCE = re.compile(r"\.Values((?:\.\w+){1,20})")
-_OPTIONAL = re.compile(r"^[- ]*(?:else )?(?:if|with|range)\b|\b(?:default|coalesce|ternary)\b")
-_FALLBACK = re.compile(r"\bdefault[\s(]++\$?\.Values\.([\w.]++)")
+_QUOTED_FIELDS = re.compile(r"(?:\.Values\b)?((?:\.\w+){0,20})")
 _DECISIVE_KEY = re.compile(r"resources|requests|limits|memory|cpu|priority", re.IGNORECASE)
 """Matches the values for which "unset" would be a guess about the result."""
 _NIL_VALUE = re.compile(r"nil pointer|untyped nil|invalid value; expected|got interface \{\}")
@@ -48,19 +45,6 @@ _SCHEMA_ERRORS = (
     re.compile(r"- (?P<path>[\w.-]+): (?:.*given: null|String length .* to 1$)(?P<names>)"),
 )
 _NAME = re.compile(r"[\w-]+")
-
-
-@dataclass(frozen=True)
-class _Reference:
-    """A use of `.Values` in a template. `key` is dotted, and relative to the top-level chart."""
-
-    key: str
-    action: str
-    """The text between the braces."""
-    location: FileLine
-    is_in_image: bool
-    is_hyphenated: bool
-    """Whether a hyphen joins the action to other text, as in `web-{{ .Values.env }}`."""
 
 
 def iter_incomplete_fields(output: str) -> Iterator[str]:
@@ -78,44 +62,98 @@ def iter_incomplete_fields(output: str) -> Iterator[str]:
 
 
 def find_missing_values(
-    prepared: PreparedChart, cause: str, location: FileLine
+    prepared: PreparedChart, cause: str, position: FileLine
 ) -> tuple[HelmParameter, ...]:
-    """Return parameters for the unset values that explain a template error, if there are any."""
-    values = coalesce_values(prepared.tree, prepared.values)
-    unset = [item for item in _iter_references(prepared.tree) if not _is_set(values, item.key)]
-    optional = {item.key for item in unset if _OPTIONAL.search(item.action)}
-    required: set[str] = set()
+    """Return parameters for the unset values that explain a template error, if there are any.
+
+    `position` has Helm's name for the template, such as `web/templates/pod.yaml`.
+    """
+    uses = _UnsetValues(prepared)
+    optional = uses.list_keys(step for step in uses.all_steps if step.is_optional)
+    required: set[FieldPath] = set()
     if _NIL_VALUE.search(cause):
-        on_line = [item for item in unset if item.location == location]
-        quoted = tuple(_REFERENCE.findall(cause))
-        failing = [item for item in on_line if f".{item.key}".endswith(quoted)] or on_line
-        named = {item.key for item in failing}
+        failing = uses.find_at(position)
+        named = _select_quoted_keys(uses.list_keys(failing), cause)
         # Creating the parents of a key may be all that the line needs.
-        if all(_find_unset_parent(values, key) == key for key in named):
-            named = required = _find_blocking_keys(failing)
+        if all(uses.find_unset_parent(key) == key for key in named):
+            named = required = _find_blocking_keys(uses, failing, named)
     elif cause == _EMPTY_IMAGE_ERROR or "yaml: " in cause:  # An empty tag leaves `image: web:`.
-        named = {item.key for item in unset if item.is_in_image} - optional
+        images = (step for step in uses.steps if step.action.field_name == "image")
+        named = uses.list_keys(walk_steps(images, uses.can_enter)) - optional
     elif cause == _INCOMPLETE_NAME_ERROR:
-        joined = _find_hyphenated_keys(unset, location.file)
+        joined = _find_hyphenated_keys(uses, position.file)
         named = required = (joined - optional) or joined
     else:
-        named = required = _find_required_keys(unset, cause, location)
+        named = required = _find_required_keys(uses, cause, position)
 
     # The defaults of a subchart that is not fetched are no deploy-time values.
-    if any(key.partition(".")[0] in prepared.missing_subcharts for key in named):
+    if any(key[0] in prepared.missing_subcharts for key in named):
         return ()
 
-    parents = tuple({f"{_find_unset_parent(values, key)}." for key in sorted(named)[:_MAX_KEYS]})
-    keys = sorted(named | {item.key for item in unset if item.key.startswith(parents)})[:_MAX_KEYS]
+    parents = set(map(uses.find_unset_parent, named))
+    siblings = {key for key in uses.list_keys(uses.steps) if uses.find_unset_parent(key) in parents}
     parameters = []
-    for key in keys:
-        if any(other.startswith(f"{key}.") for other in keys):
-            continue
-        if key in required or key not in optional or _DECISIVE_KEY.search(key):
-            parameters.append(_build_placeholder(key))
+    for key in sorted(_list_leaves(named | siblings), key=str)[:_MAX_KEYS]:
+        name = _format_name(key)
+        if key in required or key not in optional or _DECISIVE_KEY.search(name):
+            parameters.append(_build_placeholder(name))
         elif key in named:
-            parameters.append(HelmParameter(key, "null"))  # This creates only its parents.
+            parameters.append(HelmParameter(name, "null"))  # This creates only its parents.
     return tuple(item for item in parameters if item not in prepared.chart.parameters)
+
+
+class _UnsetValues:
+    """The steps of a release's templates, and the unset values that they use."""
+
+    def __init__(self, prepared: PreparedChart) -> None:
+        self._own = prepared.values
+        self._merged = coalesce_values(prepared.tree, prepared.values)
+        top_level = trace_steps(prepared.tree, self._merged)
+        self.all_steps = list(walk_steps(top_level))
+        self.steps = list(walk_steps(top_level, self.can_enter))
+        """The steps that may run with these values."""
+
+    def can_enter(self, step: Step) -> bool:
+        """Return whether a condition may hold. It does not if it only tests empty values."""
+        return not step.result or any(
+            ANY in key or get_at_path(self._merged, key) for key in step.result
+        )
+
+    def find_at(self, position: FileLine) -> list[Step]:
+        """Return the steps on a line that is known to run, even if that seems impossible."""
+        found = [step for step in self.steps if step.is_at(*position)]
+        return found or [step for step in self.all_steps if step.is_at(*position)]
+
+    def list_keys(self, steps: Iterable[Step]) -> set[FieldPath]:
+        """Return the unset keys that steps use."""
+        return self.resolve(key for step in steps for key in step.keys)
+
+    def resolve(self, patterns: Iterable[Key]) -> set[FieldPath]:
+        """Return the unset keys that match the patterns. `ANY` matches each item that exists."""
+        keys: set[FieldPath] = set()
+        for pattern in set(patterns):
+            matches: list[FieldPath] = [()]
+            for name in pattern:
+                matches = [(*key, child) for key in matches for child in self._expand(key, name)]
+                del matches[_MAX_KEYS:]
+            keys.update(key for key in matches if not _is_set(self._merged, key))
+        return keys
+
+    def _expand(self, key: FieldPath, name: str) -> Iterable[str | int]:
+        value = get_at_path(self._merged, key)
+        if name != ANY:
+            return [name] if isinstance(value, dict) or not value else []
+        if isinstance(value, dict):
+            return value
+        # Setting an item of a list in the chart's defaults would replace the whole list.
+        items = get_at_path(self._own, key)
+        return range(len(items) if isinstance(items, list) else 0)
+
+    def find_unset_parent(self, key: FieldPath) -> FieldPath:
+        """Return the outermost unset key on the way to `key`, which may be `key` itself."""
+        while key[:-1] and not _is_set(self._merged, key[:-1]):
+            key = key[:-1]
+        return key
 
 
 def find_missing_properties(schema_error: str) -> tuple[HelmParameter, ...]:
@@ -132,72 +170,60 @@ def find_missing_properties(schema_error: str) -> tuple[HelmParameter, ...]:
     return tuple(map(_build_placeholder, sorted(keys)))
 
 
-def _find_required_keys(unset: Sequence[_Reference], message: str, location: FileLine) -> set[str]:
+def _find_required_keys(uses: _UnsetValues, message: str, position: FileLine) -> set[FieldPath]:
     """Find the subject of a `required` or `fail` call.
 
     For a call in a named template, Helm gives only the message and the line of the `include`.
     """
-    words = set(re.findall(r"\w+(?:\.\w+)*", message.replace(".Values.", "")))
-    keys = set()
-    for item in unset:
-        is_call = "required" in item.action and (
-            message in item.action or item.location == location
-        )
-        if is_call or ("." in item.key and item.key in words):
-            keys.add(item.key)
-    return keys
+    calls = [call for step in uses.steps for call in step.required]
+    keys = uses.resolve(key for text, key in calls if message in " ".join(text.split()))
+    if not keys:  # The message is computed.
+        steps = walk_steps(uses.find_at(position), uses.can_enter)
+        keys = uses.resolve(key for step in steps for _, key in step.required)
+    words = set(re.findall(r"\w+(?:\.\w+)+", message.replace(".Values.", "")))
+    return keys | {key for key in uses.list_keys(uses.all_steps) if _format_name(key) in words}
 
 
-def _find_hyphenated_keys(unset: Sequence[_Reference], file: str) -> set[str]:
-    """Find the values that a template joins with a hyphen, on a line that does not test them."""
-    own = [item for item in unset if item.location.file == file]
-    tested = {(item.key, item.location) for item in own if _OPTIONAL.search(item.action)}
-    return {
-        item.key for item in own if item.is_hyphenated and (item.key, item.location) not in tested
-    }
+def _select_quoted_keys(keys: Collection[FieldPath], cause: str) -> set[FieldPath]:
+    """Prefer the keys that have the fields in an error such as `(at {{ $app.image.tag }})`."""
+    expression = cause.partition(" (at {{")[2]
+    quoted = [f"{fields}." for fields in _QUOTED_FIELDS.findall(expression) if fields]
+    named = [key for key in keys if any(text in f".{_format_name(key)}." for text in quoted)]
+    return _list_leaves(named or keys)
 
 
-def _find_blocking_keys(references: Sequence[_Reference]) -> set[str]:
+def _find_hyphenated_keys(uses: _UnsetValues, template: str) -> set[FieldPath]:
+    """Find the values that a template joins with a hyphen, without testing them."""
+    steps = walk_steps((step for step in uses.steps if step.template == template), uses.can_enter)
+    return uses.list_keys(
+        step for step in steps if step.action.is_hyphenated and not step.is_optional
+    )
+
+
+def _find_blocking_keys(
+    uses: _UnsetValues, steps: Sequence[Step], keys: set[FieldPath]
+) -> set[FieldPath]:
     """Choose among the unset values on a failing line. Setting more could enable other pods."""
-    unguarded = {item.key for item in references if not _OPTIONAL.search(item.action)}
-    if unguarded or not references:
-        return unguarded
-    for item in reversed(references):
-        if item.key.endswith(tuple(_FALLBACK.findall(item.action))):
-            return {item.key}
-    return {references[-1].key}
+    unguarded = uses.list_keys(step for step in steps if not step.is_optional)
+    fallbacks = uses.resolve(key for step in steps for key in step.fallback)
+    return (keys & unguarded) or (keys & fallbacks) or set(sorted(keys, key=str)[-1:])
 
 
-def _iter_references(tree: ChartTree) -> Iterator[_Reference]:
-    for chart in walk_charts(tree):
-        scope = "".join(f"{name}." for name in chart.path.split("/charts/")[1:])
-        for name, content in chart.files.items():
-            if name.startswith("templates/"):
-                file, _ = chart.locate_file(name)
-                yield from _scan_template(content.decode(errors="replace"), file, scope)
+def _list_leaves(keys: Collection[FieldPath]) -> set[FieldPath]:
+    return set(keys) - {key[:end] for key in keys for end in range(len(key))}
 
 
-def _scan_template(text: str, file: str, scope: str) -> Iterator[_Reference]:
-    for number, line in enumerate(text.split("\n"), start=1):
-        is_image = line.lstrip(" -").startswith("image:")
-        for before, part in pairwise(line.split("{{")):
-            action, _, after = part[:1000].partition("}}")
-            is_hyphenated = before.endswith("-") or after.startswith("-")
-            for key in _REFERENCE.findall(action):
-                yield _Reference(
-                    scope + key[1:], action, FileLine(file, number), is_image, is_hyphenated
-                )
+def _is_set(values: HelmValues, key: FieldPath) -> bool:
+    return get_at_path(values, key) not in (None, "")
 
 
-def _is_set(values: HelmValues, key: str) -> bool:
-    return get_at_path(values, tuple(key.split("."))) not in (None, "")
-
-
-def _find_unset_parent(values: HelmValues, key: str) -> str:
-    """Return the outermost unset key on the way to `key`, which may be `key` itself."""
-    while (parent := key.rpartition(".")[0]) and not _is_set(values, parent):
-        key = parent
-    return key
+def _format_name(key: FieldPath) -> str:
+    """Format a key as the name of a `--set` parameter."""
+    parts = (
+        f"[{name}]" if isinstance(name, int) else "." + re.sub(r"([.,=\[\\])", r"\\\1", name)
+        for name in key
+    )
+    return "".join(parts)[1:]
 
 
 def _build_placeholder(key: str) -> HelmParameter:

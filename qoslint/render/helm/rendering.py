@@ -70,7 +70,7 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
             if invalid := find_defaults_error(node):
                 return invalid
     (file, line), preceding = _locate_error(prepared, text)
-    cause = _extract_cause(text)
+    cause, stack = _extract_cause(text), _list_call_stack(text)
     # Another release may get the same values from a different file, so do not cache this path.
     is_in_rendered_object = any(
         layer.document and layer.file == file for layer in prepared.chart.layers
@@ -86,7 +86,7 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
         error = MissingApiError(message, file, line, cacheable=cacheable, depends_on_values=True)
         error.apis = tuple(absent)
         return error
-    if placeholders := _find_placeholders(prepared, text, FileLine(file, line)):
+    if placeholders := _find_placeholders(prepared, text, stack[-1]):
         missing = MissingValueError(
             message, file, line, cacheable=cacheable, depends_on_values=True
         )
@@ -96,13 +96,22 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
 
 
 def _find_placeholders(
-    prepared: PreparedChart, error: str, location: FileLine
+    prepared: PreparedChart, error: str, position: FileLine
 ) -> tuple[HelmParameter, ...]:
     if not (prepared.chart.is_standalone or prepared.chart.has_unknown_values):
         return ()
     if error.startswith(_SCHEMA_ERROR_PREFIX):
         return find_missing_properties(error)
-    return find_missing_values(prepared, _extract_cause(error), location)
+    return find_missing_values(prepared, _extract_cause(error), position)
+
+
+def _list_call_stack(error: str) -> list[FileLine]:
+    """Return the template names and lines in an error, outermost first; at least a blank one."""
+    stack = []
+    for name, line in _ERROR_POSITION.findall(error):
+        if "/templates/" in name and line:
+            stack.append(FileLine(name, int(line)))
+    return stack or [FileLine("", 0)]
 
 
 def _has_quoted_value(message: str, prepared: PreparedChart) -> bool:
@@ -300,12 +309,12 @@ def _find_blank_value(
     prepared: PreparedChart, templates: Sequence[RenderedTemplate]
 ) -> MissingValueError | None:
     """Return an error if an unset value leaves a field incomplete, which Helm may not notice."""
-    first_files: dict[str, str] = {}
+    first_templates: dict[str, RenderedTemplate] = {}
     for template in templates:
         for cause in iter_incomplete_fields(template.text):
-            first_files.setdefault(cause, template.file)
-    for cause, file in first_files.items():
-        if placeholders := _find_placeholders(prepared, cause, FileLine(file, 1)):
+            first_templates.setdefault(cause, template)
+    for cause, (name, file, _, _) in first_templates.items():
+        if placeholders := _find_placeholders(prepared, cause, FileLine(name, 1)):
             message = f"chart {prepared.tree.name}: {cause}"
             error = MissingValueError(message, file, cacheable=True, depends_on_values=True)
             error.placeholders = placeholders

@@ -214,6 +214,52 @@ def test_deploy_time_value_gets_a_placeholder(repository, files):
     assert "unset values: image.tag." in join_notices(report)
 
 
+REQUIRED = 'required "Pass a version"'
+
+
+@pytest.mark.parametrize(
+    "image",
+    [
+        f"{{{{ with .Values.image }}}}{{{{ {REQUIRED} .tag }}}}{{{{ end }}}}",
+        f"{{{{ $image := .Values.image }}}}{{{{ $image.tag | {REQUIRED} }}}}",
+        f'{{{{ {REQUIRED} (index .Values "image" "tag") }}}}',
+        f'{{{{ {REQUIRED} (dig "tag" "" .Values.image) }}}}',
+        f"{{{{ {REQUIRED}\n .Values.image.tag }}}}",
+        '{{ include "web.tag" .Values.image }}',
+        '{{ template "web.tag" .Values.image }}',
+        '{{ include (printf "%s.tag" .Chart.Name) .Values.image }}',
+        '{{ include "computed" (dict "image" .Values.image) }}',
+        '{{ with .Values.off }}{{ include "web.tag" . }}{{ end }}'
+        '{{ include "web.tag" .Values.image }}',
+        "{{ with .Values.image }}web:{{ .tag }}{{ end }}",
+        "{{ with .Values.image }}{{ .tag | lower }}{{ end }}",
+    ],
+)
+def test_placeholder_does_not_depend_on_the_spelling(repository, image):
+    helpers = (
+        '{{ define "web.tag" }}{{ required "Pass a version" .tag }}{{ end }}{{ define "computed" }}'
+        '{{ required (printf "%s needs a tag" .image.name) .image.tag }}{{ end }}'
+    )
+    files = chart(image=image, values="image: {name: web}")
+    report = repository.write({**files, "deploy/web/templates/_tag.tpl": helpers}).check()
+    assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
+    assert "unset values: image.tag." in join_notices(report)
+
+
+def test_value_that_the_notes_require_of_each_item_gets_a_placeholder(repository):
+    files = chart(values="apps: {a: {host: x}, b.example: {}}")
+    notes = '{{ range .Values.apps }}{{ required "no host" .host }}{{ end }}'
+    report = repository.write({**files, "deploy/web/templates/NOTES.txt": notes}).check()
+    assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
+    assert r"unset values: apps.b\.example.host." in join_notices(report)
+
+
+def test_placeholder_enables_no_optional_block(repository):
+    image = "{{ .Values.db.url }}{{ with .Values.db.tls }}{{ fail .cert }}{{ end }}"
+    report = repository.write(chart(image=image)).check()
+    assert "unset values: db.url." in join_notices(report)
+
+
 def chart_with_metadata(metadata):
     template = (POD % "web").replace("{name: {{ .Chart.Name }}}", metadata)
     return chart(values="env: ''") | {"deploy/web/templates/pod.yaml": template}

@@ -4,29 +4,25 @@
     resources: {{- toYaml .Values.worker.resources | nindent 12 }}
     {{- end }}
 
-The text only gives candidates. One is the cause if the setting reaches the output once the tested
-key is set.
+The interpreter only gives candidates. One is the cause if the setting reaches the output once the
+tested key is set.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, get_line_span
+from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import iter_settings
-from qoslint.render.helm.scopes import iter_own_charts, iter_scopes
+from qoslint.render.helm.scopes import iter_own_charts
 from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel, create_sentinels
+from qoslint.render.helm.templates.steps import ANY, Step, walk_steps
 
-_GUARDED_VALUE = re.compile(
-    r"\{\{-?\s*+(?:if|with)\s++\$?\.Values\.([\w.]++)\s*+-?\}\}"
-    r"\s*+(?:\w++:\s*+){0,3}"
-    r"\{\{-?\s*+(?:toYaml\s++|toJson\s++)?\$?\.Values\.([\w.]++)"
-)
-"""A condition on one value, whose first output is a value too."""
 _SIZING_NAME = re.compile(r"(?:resources?|limits?|requests?|classname)$", re.IGNORECASE)
 
 
@@ -43,22 +39,38 @@ class Condition(NamedTuple):
 def iter_conditions(prober: Prober) -> Iterator[Condition]:
     """Yield the conditions that may withhold a setting of the release."""
     tree, merged = prober.prepared.tree, prober.merged
-    own_charts = dict(iter_own_charts(tree))
     settings = [key for key, _ in iter_settings(merged)]
     holders = {key[: end + 1] for key in settings for end in range(len(key))}
-    for prefix, node in iter_scopes(tree):
-        for name, content in node.files.items():
-            text = content.decode(errors="replace") if name.startswith("templates/") else ""
-            for match in _GUARDED_VALUE.finditer(text):
-                tested, key = (*prefix, *match[1].split(".")), (*prefix, *match[2].split("."))
-                if key not in holders or get_at_path(merged, tested):
-                    continue
-                span = get_line_span(text, text.count("\n", 0, match.start()) + 1)
-                line = Location(node.locate_file(name)[0], span) if prefix in own_charts else None
-                sentinels = create_sentinels(merged, (s for s in settings if s[: len(key)] == key))
-                sentinels.append(ValueSentinel(tested, {"limits": {}}, token="", original=None))
-                is_mistake = line is not None and not _is_switch(tested, merged)
-                yield Condition(sentinels, line, _describe(key, tested, is_mistake))
+    for (tested, key), step in _find_guards(prober.reads.steps).items():
+        if key not in holders or get_at_path(merged, tested):
+            continue
+        line = _locate_step(tree, step)
+        sentinels = create_sentinels(merged, (s for s in settings if s[: len(key)] == key))
+        sentinels.append(ValueSentinel(tested, {"limits": {}}, token="", original=None))
+        is_mistake = line is not None and not _is_switch(tested, merged)
+        yield Condition(sentinels, line, _describe(key, tested, is_mistake))
+
+
+def _find_guards(steps: Iterable[Step]) -> dict[tuple[FieldPath, FieldPath], Step]:
+    """Return the conditions on one value whose first output is one value too, by these keys."""
+    guards: dict[tuple[FieldPath, FieldPath], Step] = {}
+    for step in walk_steps(steps):
+        if step.action.keyword not in ("if", "with") or not step.body:
+            continue
+        match step.result, [*step.body[0].keys]:
+            case [tested], [key] if ANY not in tested and not step.body[0].action.keyword:
+                guards.setdefault((tested, key), step)
+    return guards
+
+
+def _locate_step(tree: ChartTree, step: Step) -> Location | None:
+    """Return the line of a step, if the repository maintains its template."""
+    for _, node in iter_own_charts(tree):
+        name = step.template.removeprefix(f"{node.path}/")
+        if name in node.files:
+            text = node.files[name].decode(errors="replace")
+            return Location(node.locate_file(name)[0], get_line_span(text, step.action.lines.start))
+    return None
 
 
 def _is_switch(key: FieldPath, merged: object) -> bool:

@@ -17,20 +17,21 @@ Renders must therefore confirm that a key is unread, or that it controls a field
 
 from __future__ import annotations
 
+import re
 from collections import ChainMap
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from functools import lru_cache
-from itertools import chain
 from typing import TypeAlias
 
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import find_block
 from qoslint.render.helm.scopes import iter_scopes
+from qoslint.render.helm.templates.steps import ANY, Key, Step
 from qoslint.render.helm.templates.syntax import (
     DOT,
-    Action,
     Call,
     Expression,
     Reference,
@@ -40,11 +41,11 @@ from qoslint.render.helm.templates.syntax import (
 )
 from qoslint.render.helm.values import HelmValues
 
-ANY = "*"
-"""Stands for a name that is computed, and for any list index."""
 _MAX_STEPS = 3_000_000
 _MAX_SEARCH_STEPS = 500_000
 _MAX_KEY_LENGTH = 16
+_SNIPPET_WORD = re.compile(r"\.Values|include|lookup")
+_FORMAT_VERB = re.compile(r"%[\w.+#-]*?[a-z]")
 
 _OPAQUE_FUNCTIONS = frozenset(
     {
@@ -60,8 +61,6 @@ _MUTATING_FUNCTIONS = frozenset(
     {"set", "merge", "mergeOverwrite", "mustMerge", "mustMergeOverwrite"}
 )
 
-_Key: TypeAlias = tuple[str, ...]
-
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Entry:
@@ -74,8 +73,10 @@ class _Entry:
 # Equal entries are one object, because comparing nested ones by content can take exponential time.
 _create_entry = lru_cache(maxsize=100_000)(_Entry)
 
-_Value: TypeAlias = frozenset[_Key | _Entry | str]
+_Value: TypeAlias = frozenset[Key | _Entry | str]
 """All that an expression may be: values keys, entries of a mapping, and string constants."""
+_Files: TypeAlias = tuple[tuple[str, str], ...]
+"""Texts, each after the name that Helm gives its file."""
 _Variables: TypeAlias = ChainMap[str, _Value]
 _NOTHING: _Value = frozenset()
 _COMPUTED: _Value = frozenset([ANY])
@@ -88,13 +89,17 @@ class _TooComplexError(Exception):
 class ValueReads:
     """The keys that templates read, as patterns in which a step can be `ANY`."""
 
-    def __init__(self, named: Collection[_Key], written: Collection[_Key]) -> None:
+    def __init__(
+        self, named: Collection[Key], written: Collection[Key], steps: Sequence[Step] = ()
+    ) -> None:
         """Index the patterns."""
+        self.steps = steps
+        """The top-level steps of all templates."""
         self.named = named
         """The keys that an expression evaluates, if only in a condition or to get to a child."""
         self._written = written
         """The keys that reach the output, with everything below them."""
-        self._children: dict[_Key, set[str]] = {}
+        self._children: dict[Key, set[str]] = {}
         for key in named:
             for end, name in enumerate(key):
                 self._children.setdefault(key[:end], set()).add(name)
@@ -117,7 +122,7 @@ class ValueReads:
 
         The search stops early if a chart has too many keys and patterns.
         """
-        pending: list[tuple[FieldPath, object, list[_Key]]] = [((), merged, [()])]
+        pending: list[tuple[FieldPath, object, list[Key]]] = [((), merged, [()])]
         budget = _MAX_SEARCH_STEPS
         while pending and budget > 0:
             key, value, patterns = pending.pop()
@@ -135,9 +140,9 @@ class ValueReads:
                 named = [item for item in matches if item[-1] in self._children.get(item[:-1], ())]
                 pending.append(((*key, step), get_at_path(value, (step,)), named))
 
-    def _iter_matches(self, key: FieldPath) -> Iterator[_Key]:
+    def _iter_matches(self, key: FieldPath) -> Iterator[Key]:
         """Yield the patterns that may match `key` or one of its ancestors."""
-        patterns: list[_Key] = [()]
+        patterns: list[Key] = [()]
         for step in key:
             parents = [item for item in patterns if item in self._children]
             patterns = [(*item, name) for item in parents for name in {str(step), ANY}]
@@ -149,54 +154,80 @@ def trace_reads(tree: ChartTree, merged: HelmValues) -> ValueReads | None:
 
     Return None if the analysis exceeds its limits.
     """
-    scopes = tuple(
-        (tuple(map(str, prefix)), tuple(_iter_entry_points(node)))
+    return _trace_scopes(_list_scopes(tree), frozenset(_iter_snippets(merged)), _Tracer)
+
+
+def trace_steps(tree: ChartTree, merged: HelmValues) -> Sequence[Step]:
+    """Return the top-level steps of all that can make a render fail; none if they are too many.
+
+    Unlike `trace_reads`, this runs NOTES.txt, and every template that a computed name may refer to.
+    """
+    reads = _trace_scopes(_list_scopes(tree), frozenset(_iter_snippets(merged)), _FailureTracer)
+    return reads.steps if reads else ()
+
+
+def list_top_level_keys(files: Mapping[str, bytes]) -> set[str]:
+    """Return the top-level keys that the files of a chart read, given by their paths in it.
+
+    The templates of subcharts count as the chart's own, as those of a library chart do.
+    """
+    reads = _trace_scopes((((), _list_entry_points(files, "")),), frozenset(), _Tracer)
+    return {key[0] for key in reads.named} if reads else set()
+
+
+def _list_scopes(tree: ChartTree) -> tuple[tuple[Key, _Files], ...]:
+    return tuple(
+        (tuple(map(str, prefix)), _list_entry_points(node.files, node.path))
         for prefix, node in iter_scopes(tree)
     )
-    return _trace_scopes(scopes, frozenset(_iter_snippets(merged)))
 
 
 @lru_cache(maxsize=16)  # The releases of a chart share its templates.
 def _trace_scopes(
-    scopes: tuple[tuple[_Key, tuple[bytes, ...]], ...], snippets: frozenset[str]
+    scopes: tuple[tuple[Key, _Files], ...], snippets: frozenset[str], tracer_type: type[_Tracer]
 ) -> ValueReads | None:
-    texts = {prefix: [file.decode(errors="replace") for file in files] for prefix, files in scopes}
+    prefixes = {prefix for prefix, _ in scopes}
+    tracer = tracer_type()
+    steps: list[Step] = []
     try:
-        tracer = _Tracer(chain.from_iterable(texts.values()))
-        for prefix, own_texts in texts.items():
-            context = _build_context(prefix, texts)
-            for text in (*own_texts, *sorted(snippets)):
-                tracer.write(tracer.run(parse_template(text), context))
+        for _, files in scopes:
+            for name, text in files:
+                tracer.define(name, parse_template(text))
+        for prefix, files in scopes:
+            context = _build_context(prefix, prefixes)
+            for name, text in (*files, *(("", snippet) for snippet in sorted(snippets))):
+                if tracer.is_relevant(name):
+                    tracer.write(tracer.run(name, parse_template(text), context, steps))
     except (RecursionError, _TooComplexError):
         return None
-    return ValueReads(_normalize(tracer.named, texts), _normalize(tracer.written, texts))
+    named, written = _normalize(tracer.named, prefixes), _normalize(tracer.written, prefixes)
+    return ValueReads(named, written, steps)
 
 
-def _iter_entry_points(node: ChartTree) -> Iterator[bytes]:
-    """Yield the templates that become manifests, and the other files that `tpl` may evaluate."""
-    for name, content in node.files.items():
-        if name.startswith("templates/"):
-            is_entry_point = not name.endswith("NOTES.txt")
-        else:
-            is_entry_point = b".Values" in content and not name.endswith((".md", "values.yaml"))
-        if is_entry_point:
-            yield content
+def _list_entry_points(files: Mapping[str, bytes], chart: str) -> _Files:
+    """Return the templates, and the other files that `tpl` may evaluate."""
+    entry_points = []
+    for name, content in files.items():
+        is_snippet = not name.endswith((".md", "values.yaml")) and b".Values" in content
+        if is_snippet or name.startswith("templates/"):
+            entry_points.append((f"{chart}/{name}", content.decode(errors="replace")))
+    return tuple(entry_points)
 
 
 def _iter_snippets(merged: HelmValues) -> Iterator[str]:
     """Yield the values that are templates themselves, which the chart may pass to `tpl`."""
     for _, value in walk_fields(merged):
-        if isinstance(value, str) and "{{" in value and (".Values" in value or "include" in value):
+        if isinstance(value, str) and "{{" in value and _SNIPPET_WORD.search(value):
             yield value
 
 
-def _build_context(prefix: _Key, scopes: Collection[_Key]) -> _Value:
+def _build_context(prefix: Key, scopes: Collection[Key]) -> _Value:
     children = (scope for scope in scopes if scope and scope[:-1] == prefix)
     subcharts = frozenset(_Entry(child[-1], _build_context(child, scopes)) for child in children)
     return frozenset([_Entry("Values", frozenset([prefix])), _Entry("Subcharts", subcharts)])
 
 
-def _normalize(keys: Iterable[_Key], scopes: Collection[_Key]) -> set[_Key]:
+def _normalize(keys: Iterable[Key], scopes: Collection[Key]) -> set[Key]:
     """Add the global values that subcharts inherit, and drop the keys that would match anything.
 
     Helpers that look up a computed key, or copy all values, say nothing about any one of them.
@@ -215,20 +246,28 @@ def _normalize(keys: Iterable[_Key], scopes: Collection[_Key]) -> set[_Key]:
 class _Tracer:
     """An interpreter of templates that records the keys that they read."""
 
-    def __init__(self, texts: Iterable[str]) -> None:
-        self.named: set[_Key] = set()
-        self.written: set[_Key] = set()
-        self._definitions: dict[str, list[Template]] = {}
-        self._results: dict[tuple[str, _Value], _Value] = {}
+    def __init__(self) -> None:
+        self.named: set[Key] = set()
+        self.written: set[Key] = set()
+        self._definitions: dict[str, list[tuple[str, Template]]] = {}
+        self._results: dict[tuple[str, _Value], tuple[_Value, list[Step]]] = {}
         self._active: set[str] = set()
         self._steps = 0
-        for text in texts:
-            for name, template in parse_template(text).definitions.items():
-                self._definitions.setdefault(name, []).append(template)
 
-    def run(self, template: Template, dot: _Value) -> _Value:
-        """Return the output of a template, which a caller can parse again with `fromYaml`."""
-        output = self._run_actions(template.actions, ChainMap({DOT: dot, "$": dot}))
+    def is_relevant(self, file: str) -> bool:
+        """Return whether to run a file. The notes of a release are no manifest."""
+        return not file.endswith("NOTES.txt")
+
+    def define(self, file: str, template: Template) -> None:
+        """Make the named templates of a file available."""
+        for name, definition in template.definitions.items():
+            self._definitions.setdefault(name, []).append((file, definition))
+
+    def run(self, file: str, template: Template, dot: _Value, steps: list[Step]) -> _Value:
+        """Add a template's steps. Return its output, which a caller can parse with `fromYaml`."""
+        own = [Step(file, action) for action in template.actions]
+        steps += own
+        output = self._run_steps(own, ChainMap({DOT: dot, "$": dot}))
         if not template.has_text:
             return output
         self.write(output)  # The text gives the output a structure that is not followed.
@@ -248,12 +287,15 @@ class _Tracer:
         if self._steps > _MAX_STEPS:
             raise _TooComplexError
 
-    def _run_actions(self, actions: Iterable[Action], variables: _Variables) -> _Value:
-        return _NOTHING.union(*[self._run_action(action, variables) for action in actions])
+    def _run_steps(self, steps: Iterable[Step], variables: _Variables) -> _Value:
+        return _NOTHING.union(*[self._run_step(step, variables) for step in steps])
 
-    def _run_action(self, action: Action, variables: _Variables) -> _Value:
-        value = self._evaluate(action.expression, variables)
+    def _run_step(self, step: Step, variables: _Variables) -> _Value:
+        action = step.action
+        value = self._evaluate(action.expression, variables, step)
         self._spend(len(value))
+        if len(keys := _list_keys(value)) == len(value):
+            step.result = keys
         if not action.keyword and not action.variables:
             return value
         scope = variables.new_child() if action.keyword else variables
@@ -270,31 +312,44 @@ class _Tracer:
                 self.write(value)
             return _NOTHING
         inner = scope.new_child({} if action.keyword == "if" else {DOT: value})
-        return self._run_actions(action.body, inner) | self._run_actions(action.otherwise, scope)
+        step.body = [Step(step.template, item) for item in action.body]
+        step.otherwise = [Step(step.template, item) for item in action.otherwise]
+        return self._run_steps(step.body, inner) | self._run_steps(step.otherwise, scope)
 
-    def _evaluate(self, expression: Expression, variables: _Variables) -> _Value:
+    def _evaluate(self, expression: Expression, variables: _Variables, step: Step) -> _Value:
         if isinstance(expression, Text):
             return frozenset([expression.value])
         if isinstance(expression, Call):
-            arguments = [self._evaluate(item, variables) for item in expression.arguments]
+            arguments = [self._evaluate(item, variables, step) for item in expression.arguments]
             self._spend(sum(map(len, arguments)))
-            result = self._call(expression.function, arguments)
+            _record_call(step, expression.function, arguments)
+            result = self._call(expression, arguments, step)
             self._spend(len(result))
             if name := _get_mutated_variable(expression):
                 _extend_variable(variables, name, result)
-            return result
-        base = expression.base
-        if isinstance(base, str):
-            value = variables.get(base, _NOTHING)
         else:
-            value = self._evaluate(base, variables)
-        return self._descend(value, (frozenset([step]) for step in expression.steps))
+            base = expression.base
+            if isinstance(base, str):
+                value = variables.get(base, _NOTHING)
+            else:
+                value = self._evaluate(base, variables, step)
+            result = self._descend(value, (frozenset([name]) for name in expression.steps))
+        step.keys.update(item for item in result if isinstance(item, tuple))
+        return result
 
-    def _call(self, function: str, arguments: Sequence[_Value]) -> _Value:
+    def _call(self, call: Call, arguments: Sequence[_Value], step: Step) -> _Value:
+        function = call.function
         match function, arguments:
             case "include", [names, *rest]:
                 dot = _NOTHING.union(*rest)
-                return _NOTHING.union(*[self._include(name, dot) for name in _list_names(names)])
+                outputs = []
+                for name in _list_names(names):
+                    if name in self._definitions:
+                        outputs.append(self._include(name, dot, step))
+                    else:
+                        pattern = _build_name_pattern(call.arguments[0]) if name == ANY else name
+                        outputs.append(self._include_unresolved(pattern, dot, step))
+                return _NOTHING.union(*outputs)
             case "index" | "get", [container, *steps]:
                 return self._descend(container, steps)
             case "dig", [*steps, default, container]:
@@ -316,9 +371,9 @@ class _Tracer:
                 return items | _build_entries(_COMPUTED, value)
             case "tpl", [text, dot]:
                 literals = (item for item in text if isinstance(item, str) and "{{" in item)
-                return text.union(
-                    _COMPUTED, *(self.run(parse_template(item), dot) for item in literals)
-                )
+                step.included = steps = [*step.included]
+                outputs = [self.run("", parse_template(item), dot, steps) for item in literals]
+                return text.union(_COMPUTED, *outputs)
         if function in _OPAQUE_FUNCTIONS:
             return _COMPUTED
         result = _NOTHING.union(*arguments)
@@ -326,15 +381,23 @@ class _Tracer:
             return result
         return _COMPUTED.union(item for item in result if not isinstance(item, str))
 
-    def _include(self, name: str, dot: _Value) -> _Value:
-        if name not in self._definitions or name in self._active:
-            return dot | _COMPUTED  # It may write any part of its argument.
+    def _include_unresolved(self, pattern: str, dot: _Value, step: Step) -> _Value:
+        step.unresolved = [*step.unresolved, pattern]
+        return dot | _COMPUTED  # It may write any part of its argument.
+
+    def _include(self, name: str, dot: _Value, step: Step) -> _Value:
+        if name in self._active:
+            return dot | _COMPUTED
         if (name, dot) not in self._results:
             self._active.add(name)
-            outputs = [self.run(template, dot) for template in self._definitions[name]]
+            steps: list[Step] = []
+            outputs = [self.run(file, item, dot, steps) for file, item in self._definitions[name]]
             self._active.remove(name)
-            self._results[name, dot] = _NOTHING.union(*outputs)
-        return self._results[name, dot]
+            self._results[name, dot] = _NOTHING.union(*outputs), steps
+        output, steps = self._results[name, dot]
+        self._spend(len(steps) + len(step.included))
+        step.included = [*step.included, *steps]
+        return output
 
     def _descend(self, value: _Value, steps: Iterable[_Value]) -> _Value:
         for names in steps:
@@ -345,7 +408,7 @@ class _Tracer:
         """Return the entries of a mapping or list that have one of the names."""
         wanted = _list_names(names)
         self._spend(len(container) * len(wanted))
-        result: set[_Key | _Entry | str] = set()
+        result: set[Key | _Entry | str] = set()
         for item in container:
             if isinstance(item, str):
                 result.add(ANY)
@@ -357,6 +420,52 @@ class _Tracer:
                 self.named.update(children)
                 result.update(children)
         return frozenset(result)
+
+
+class _FailureTracer(_Tracer):
+    """An interpreter that runs all that Helm may run, even if that attributes too many keys."""
+
+    def is_relevant(self, file: str) -> bool:
+        return True
+
+    def define(self, file: str, template: Template) -> None:
+        super().define(file, template)
+        self._definitions.setdefault(file, [(file, template)])
+
+    def _include_unresolved(self, pattern: str, dot: _Value, step: Step) -> _Value:
+        self._spend(len(self._definitions))
+        for name in self._definitions:
+            if fnmatchcase(name, pattern):
+                self._include(name, dot, step)
+        return super()._include_unresolved(pattern, dot, step)
+
+
+def _build_name_pattern(name: Expression) -> str:
+    """Return `*/a.yaml` for `print $.Template.BasePath "/a.yaml"`."""
+    match name:
+        case Text(text):
+            return text
+        case Call("print", parts):
+            return "".join(map(_build_name_pattern, parts))
+        case Call("printf", (Text(text), *arguments)):
+            patterns = map(_build_name_pattern, arguments)
+            return _FORMAT_VERB.sub(lambda _: next(patterns, ANY), text)
+    return ANY
+
+
+def _record_call(step: Step, function: str, arguments: Sequence[_Value]) -> None:
+    """Note in a step what a function says about the keys among its arguments."""
+    step.functions.add(function)
+    match function, arguments:
+        case ("default", [fallback, *_]) | ("coalesce" | "or", [*_, fallback]):
+            step.fallback = _list_keys(fallback)
+        case "required", [messages, subject]:
+            message = _list_names(messages)[0]
+            step.required = [*step.required, *((message, key) for key in _list_keys(subject))]
+
+
+def _list_keys(value: _Value) -> list[Key]:
+    return sorted(item for item in value if isinstance(item, tuple))
 
 
 def _list_names(value: _Value) -> list[str]:

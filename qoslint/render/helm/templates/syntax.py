@@ -1,7 +1,7 @@
 """The syntax tree of a Go template, as far as it decides where values flow.
 
-A pipeline becomes nested calls: `.a | default .b` is `Call("default", (.b, .a))`. Helm has already
-accepted the text, so errors are not reported.
+A pipeline becomes nested calls: `.a | default .b` is `Call("default", (.b, .a))`. Syntax errors are
+left for Helm to report.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ _TOKEN = re.compile(
     re.VERBOSE,
 )
 _COMMENT = re.compile(r"\{\{-?\s*/\*")
+_FIELD_NAME = re.compile(r"[ -]*+([\w.-]++):")
 _BLOCK_KEYWORDS = ("if", "with", "range", "define", "block")
 DOT = "."
 
@@ -72,6 +73,12 @@ class Action:
     """Whether the variables are set with `=` rather than declared with `:=`."""
     body: list[Action] = field(default_factory=list)
     otherwise: list[Action] = field(default_factory=list)
+    lines: range = range(0)
+    """The 1-based numbers of the lines between its braces."""
+    field_name: str = ""
+    """The literal YAML key that starts its line, if there is one."""
+    is_hyphenated: bool = False
+    """Whether a hyphen joins it to other text, as in `web-{{ .Values.env }}`."""
 
 
 @dataclass(slots=True)
@@ -90,27 +97,34 @@ def parse_template(text: str) -> Template:
     file = Template()
     # For each open block: the list that takes its actions, their template, and the block itself.
     stack: list[tuple[list[Action], Template, Action | None]] = [(file.actions, file, None)]
-    position = 0
+    position, line, field_name = 0, 1, ""
     for start, end in find_actions(text):
         actions, template, block = stack[-1]
-        template.has_text |= bool(text[position:start].strip())
-        position = end
+        before = text[position:start]
+        template.has_text |= bool(before.strip())
+        if "\n" in before or not position:
+            match = _FIELD_NAME.match(before, before.rfind("\n") + 1)
+            field_name = match[1] if match else ""
+        first_line = line + before.count("\n")
+        position, line = end, first_line + text.count("\n", start, end)
         tokens = deque(() if _COMMENT.match(text, start) else _TOKEN.findall(text, start, end))
         if not tokens:
             continue
-        if tokens[0] in ("else", "end"):
-            is_else = tokens.popleft() == "else"
-            if block is not None:
-                stack.pop()
-            if block is not None and is_else and tokens:  # `else if` shares the `end`.
-                branch = _parse_action(tokens)
-                block.otherwise.append(branch)
-                stack.append((branch.body, template, branch))
-            elif block is not None and is_else:
+        closing = tokens.popleft() if tokens[0] in ("else", "end") else ""
+        if closing and block is not None:
+            stack.pop()
+            if closing == "else" and not tokens:
                 stack.append((block.otherwise, template, block))
+        if closing and (block is None or not tokens):
             continue
+
         action = _parse_action(tokens)
-        if action.keyword == "define" and isinstance(action.expression, Text):
+        action.lines, action.field_name = range(first_line, line + 1), field_name
+        action.is_hyphenated = before.endswith("-") or text.startswith("-", end)
+        if closing and block is not None:  # `else if` shares the `end`.
+            block.otherwise.append(action)
+            stack.append((action.body, template, action))
+        elif action.keyword == "define" and isinstance(action.expression, Text):
             named = file.definitions[action.expression.value] = Template()
             stack.append((named.actions, named, action))
         else:

@@ -35,6 +35,7 @@ from qoslint.render.helm.scopes import (
 from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
+from qoslint.render.helm.templates.steps import Step, walk_steps
 from qoslint.render.helm.value_use.containers import ContainerIndex
 from qoslint.render.helm.value_use.suggestions import MAX_SUGGESTIONS, is_meant_for, suggest_keys
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
@@ -219,6 +220,7 @@ class _Suggester:
     ) -> None:
         self._containers = containers
         self._tree, self._keys, self._reads = prober.prepared.tree, keys, prober.reads
+        self._steps = list(walk_steps(prober.reads.steps))
         self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
         self._own_charts = dict(iter_own_charts(self._tree))
         self._declared = dict(_iter_declared_settings(self._tree, self._own_charts))
@@ -270,7 +272,7 @@ class _Suggester:
         has_own_templates = scope in self._own_charts and has_manifests(chart)
         inner = name[len(scope) :]
         is_meant = has_own_templates or _has_key(load_chart_defaults(chart), inner)
-        template = _find_intended_template(chart, inner) if is_meant else ""
+        template = _find_intended_template(chart, scope, name, self._steps) if is_meant else ""
         return UnreadKey(
             key, name, tuple(suggestions), tuple(alternatives), has_own_templates, template
         )
@@ -301,22 +303,29 @@ def _has_key(values: HelmValues, key: FieldPath) -> bool:
     return bool(key) and key[-1] in as_mapping(get_at_path(values, key[:-1]))
 
 
-def _find_intended_template(chart: ChartTree, key: FieldPath) -> str:
+def _find_intended_template(
+    chart: ChartTree, scope: FieldPath, key: FieldPath, steps: Iterable[Step]
+) -> str:
     """Return the template that is most likely meant to read a key of a chart, or "" if none is.
 
     For `worker.resources`, that is the one with containers that reads the most of `.Values.worker`.
     A key such as `vpa.minAllowed.cpu` is not for a pod, so a template must read a part of it.
     """
-    prefixes = [".".join(map(str, ("Values", *key[:end]))) for end in range(len(key), 0, -1)]
-    is_for_pod = is_priority_key(key) or any(is_resources_key((step,)) for step in key)
+    ends = range(len(key), len(scope), -1)
+    reads: Counter[tuple[str, int]] = Counter()
+    for step in steps:
+        reads.update(
+            (step.template, end) for item in step.keys for end in ends if item[:end] == key[:end]
+        )
+    is_for_pod = is_priority_key(key) or any(is_resources_key((name,)) for name in key)
     ranks = {}
     for name, content in sorted(chart.files.items()):
         if not name.startswith("templates/") or name.endswith("NOTES.txt"):
             continue
         text = content.decode(errors="replace")
-        mentions = [text.count(prefix) for prefix in prefixes]
+        mentions = [reads[f"{chart.path}/{name}", end] for end in ends]
         if _POD_FIELD.search(text) if is_for_pod else any(mentions):
-            is_named = any(str(step) in name for step in key[:-1])
+            is_named = any(str(part) in name for part in key[len(scope) : -1])
             ranks[name] = mentions, is_named, bool(_SERVING_KIND.search(text)), -len(name)
     return f"{chart.name}/{max(ranks, key=ranks.__getitem__)}" if ranks else ""
 

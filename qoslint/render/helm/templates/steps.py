@@ -1,0 +1,69 @@
+"""What the interpreter records about each action that it runs.
+
+An action of a named template has one step for each argument that the template is included with:
+
+    {{ include "image" .Values.web }}       a step with the key web, and the included step:
+        {{ required "Set a tag" .tag }}         the key web.tag, required with this message
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import TypeAlias
+
+from qoslint.render.helm.templates.syntax import Action
+
+ANY = "*"
+"""Stands for a name that is computed, and for any list index."""
+
+_DEFAULTING_FUNCTIONS = frozenset({"default", "coalesce", "ternary", "or", "dig", "hasKey"})
+
+Key: TypeAlias = tuple[str, ...]
+"""A key in the values of a release. Any of its names can be `ANY`."""
+
+
+@dataclass(slots=True, eq=False)
+class Step:
+    """An action, with the keys that it stands for in one place."""
+
+    template: str
+    """Helm's name for the file of the action, such as `web/templates/_helpers.tpl`."""
+    action: Action
+    keys: set[Key] = field(default_factory=set)
+    """The keys that any part of its expression evaluates to."""
+    result: Sequence[Key] = ()
+    """The keys that the whole expression evaluates to; none if it can also be something else."""
+    functions: set[str] = field(default_factory=set)
+    fallback: Sequence[Key] = ()
+    """The keys that it uses if all others are unset."""
+    required: Sequence[tuple[str, Key]] = ()
+    """The message and the subject of each `required` call. A computed message is `ANY`."""
+    unresolved: Sequence[str] = ()
+    """Glob patterns for the files and the computed names that it includes."""
+    included: Sequence[Step] = ()
+    body: Sequence[Step] = ()
+    otherwise: Sequence[Step] = ()
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether it tests its keys or has a default for them."""
+        return bool(self.action.keyword or self.functions & _DEFAULTING_FUNCTIONS)
+
+    def is_at(self, template: str, line: int) -> bool:
+        """Return whether the action is on a line of a template."""
+        return self.template == template and line in self.action.lines
+
+
+def walk_steps(
+    steps: Iterable[Step], can_enter: Callable[[Step], bool] = lambda _: True
+) -> Iterator[Step]:
+    """Yield the steps and all below them once. A body is left out unless `can_enter` its step."""
+    pending, seen = list(steps)[::-1], set()
+    while pending:
+        step = pending.pop()
+        if step not in seen:
+            seen.add(step)
+            yield step
+            body = step.body if step.body and can_enter(step) else ()
+            pending += reversed((*step.included, *body, *step.otherwise))

@@ -118,6 +118,8 @@ def test_many_dummy_webhooks_do_not_hide_an_error(check):
         ('[JSONPatch{path: "/metadata/labels/priority"}]', 1),
         ('[JSONPatch{path: "/spec/priorityClassName"}]', 3),
         ('[JSONPatch{path: "/spec/initContainers/-"}]', 2),
+        ('[JSONPatch{op: "remove", path: "/spec/containers/1"}]', 3),
+        ('[JSONPatch{op: "move", from: "/spec/priorityClassName", path: "/metadata/name"}]', 3),
         ('Object{metadata: Object.metadata{labels: {"priority": "high"}}}', 1),
         ("Object.spec{containers: object.spec.containers.map(c, C{name: c.name, image: i})}", 1),
         ("Object.spec{containers: [C{name: object.spec.containers[0].name, image: i}]}", 1),

@@ -133,7 +133,7 @@ def _read_admission_policy(obj: KubeObject, context: PolicyContext) -> Iterator[
     if bindings and constraints.get("resourceRules"):
         yield MutatingPolicy(
             f"{obj.kind} {obj.name}",
-            "its CEL expressions set containers, resources or priority",
+            "its CEL expressions may set containers, resources or priority",
             obj.field_ref(("spec",)),
             match,
             uses_namespace_labels(constraints, *bindings),

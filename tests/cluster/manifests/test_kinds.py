@@ -1,5 +1,6 @@
 """The workload kind data files and path patterns."""
 
+from collections import Counter
 from importlib.resources import files
 
 import pytest
@@ -13,6 +14,7 @@ from qoslint.cluster.manifests.kinds import (
     build_kind_registry,
     load_builtin_kinds,
     match_path_pattern,
+    parse_kind_table,
     parse_path_pattern,
 )
 from qoslint.cluster.manifests.operators import validate_kind_table
@@ -209,3 +211,10 @@ def test_binds_wildcards_from_matched_path():
         "worker",
         "n",
     )
+
+
+def test_no_builtin_kind_is_defined_twice():
+    """A later definition would replace the earlier one silently."""
+    kinds = (kind for table in load_builtin_kinds() for kind in parse_kind_table(table))
+    counts = Counter(f"{kind.kind}.{kind.group}" for kind in kinds)
+    assert [name for name, count in counts.items() if count > 1] == []

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import itertools
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from typing import TypeAlias
 
@@ -156,3 +156,19 @@ def _find_braces(pattern: str) -> tuple[int, list[int], int] | None:
                 return start, commas, index
         index += 1
     return None
+
+
+def sort_doublestar_matches(paths: Iterable[str], pattern: str) -> list[str]:
+    """Order paths as doublestar's `Glob` finds them.
+
+    It expands `**` to a directory and then its subdirectories, and matches the rest of the pattern
+    in each. So with `**/*.yaml`, the files of a directory come before those of its subdirectories.
+    """
+    steps = pattern.split("/")
+    tail_length = steps[::-1].index("**") if "**" in steps else 0
+
+    def split(path: str) -> tuple[list[str], list[str]]:
+        names = path.split("/")
+        return names[: len(names) - tail_length], names
+
+    return sorted(paths, key=split)

@@ -19,6 +19,7 @@ import json
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import chain, pairwise
 from pathlib import Path
 from typing import Any, NamedTuple, TypeAlias, TypeVar
@@ -55,7 +56,12 @@ class Dialect(NamedTuple):
     """`missingkey=error`."""
     delimiters: tuple[str, str] = ("{{", "}}")
     functions: tuple[tuple[str, str], ...] = ()
-    """The controller's own functions, each with its replacement."""
+    """The controller's own functions, each with its replacement.
+
+    In a replacement such as `f | g`, the arguments of the function go to `f`.
+    """
+    function_names: tuple[str, ...] = ()
+    """All its functions, apart from those built into Go. If there are none, Helm's are accepted."""
     is_cacheable: bool = False
     """Whether output may be written to disk, because the controller never templates Secrets."""
 
@@ -135,6 +141,8 @@ class GoTemplateEngine:
         """
         with contextlib.suppress(LookupError):
             return [_substitute_fields(template, data, dialect) for template in templates]
+        for template in templates:
+            _check_functions(template, dialect)
         self._record_use()
         maps = tuple(_encode_string_maps(data, string_maps, "".join(templates)))
         job = _Job(_Program(tuple(templates), dialect), json.dumps(data, default=dict), maps)
@@ -290,6 +298,11 @@ _TOKEN = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 _STRING_MAP_NAMES = ("labels", "annotations", "values")
+_GO_WORDS = """
+    and block break call continue define else end eq false ge gt html if index js le len lt ne nil
+    not or print printf println range slice template true urlquery with
+"""
+"""The keywords and functions of text/template."""
 _SLUG_CALL = re.compile(r'include "(slug (\d{1,4}) (true|false))"')
 
 _HELPERS = """
@@ -301,6 +314,16 @@ _HELPERS = """
 {{- end }}{{ end }}{{ end }}
 {{- define "normalize" }}
   {{- regexReplaceAll "[^-a-z0-9.]" (lower .) "-" | trunc 253 | trimAll "-." }}
+{{- end }}
+{{- define "checkYaml" }}{{ $error := get (fromYaml .) "Error" }}
+  {{- if and $error (not (contains "Error" .)) }}{{ fail $error }}{{ end }}{{ . }}
+{{- end }}
+{{- define "checkYamlArray" }}{{ $error := fromYamlArray . | first | toString }}
+  {{- if and (regexMatch "^error (converting|unmarshaling) " $error) (not (contains $error .)) }}
+    {{- fail $error }}
+  {{- end }}{{ . }}
+{{- end }}
+{{- define "jsonOrNull" }}{{ ternary . "null" (hasKey (fromJson (cat "{\\"v\\":" . "}")) "v") }}
 {{- end }}
 {{- define "slug" }}
   {{- $slug := regexReplaceAll "[^a-z0-9]+" (lower .text) "-" | trimAll "-" }}
@@ -322,26 +345,66 @@ def _escape_text(text: str) -> str:
     return text.replace("{", '{{"{"}}')
 
 
-def _translate(template: str, dialect: Dialect) -> str:
+def _split_actions(template: str, dialect: Dialect) -> Iterator[str | list[re.Match[str]]]:
+    """Yield the literal texts, and the tokens of each action. An unclosed action comes last."""
     left, right = dialect.delimiters
-    functions = dict(dialect.functions)
-    parts, position = [], 0
-    while True:
-        start = template.find(left, position)
-        if start < 0:
-            parts.append(_escape_text(template[position:]))
-            return "".join(parts)
-        parts.append(_escape_text(template[position:start]))
-        parts.append("{{")
-        position = start + len(left)
+    position = 0
+    while (start := template.find(left, position)) >= 0:
+        yield template[position:start]
+        tokens, position = [], start + len(left)
         while not template.startswith(right, position):
             token = _TOKEN.match(template, position)
             if token is None:
-                return "".join(parts)  # Helm reports the unclosed action.
-            parts.append(_translate_token(token, functions, dialect.strict))
+                yield tokens
+                return
+            tokens.append(token)
             position = token.end()
-        parts.append("}}")
+        yield tokens
         position += len(right)
+    yield template[position:]
+
+
+@lru_cache(maxsize=1024)  # A template is rendered for each parameter set.
+def _check_functions(template: str, dialect: Dialect) -> None:
+    """Raise TemplateError for a function that the controller lacks, even if it is never called."""
+    known = {*dialect.function_names, *_GO_WORDS.split()}
+    for part in _split_actions(template, dialect) if dialect.function_names else ():
+        for token in () if isinstance(part, str) else part:
+            name = token["root"] or ""
+            if name.isidentifier() and name not in known:
+                message = f'a Go template failed: function "{name[:100]}" not defined'
+                raise TemplateError(message, is_certain=True, is_syntax_error=True)
+
+
+def _translate(template: str, dialect: Dialect) -> str:
+    parts = []
+    for part in _split_actions(template, dialect):
+        if isinstance(part, str):
+            # Only a text closes the action before it, so Helm reports an unclosed one.
+            parts += ["}}" if parts else "", _escape_text(part)]
+        else:
+            parts += ["{{", *_translate_action(part, dialect)]
+    return "".join(parts)
+
+
+def _translate_action(tokens: Sequence[re.Match[str]], dialect: Dialect) -> Iterator[str]:
+    functions = dict(dialect.functions)
+    suffixes = [""]  # What follows the arguments of the command in each open parenthesis.
+    for token in tokens:
+        is_trim_marker = token[0] == "-" and token is tokens[-1]
+        if token[0] == "|" or token[0].startswith(")") or is_trim_marker:
+            yield suffixes[-1]
+            suffixes[-1] = ""
+        if token[0] == "(":
+            suffixes.append("")
+        elif token[0].startswith(")") and len(suffixes) > 1:
+            suffixes.pop()
+        text = _translate_token(token, functions, dialect.strict)
+        if token[0] in functions and " | " in text:
+            text, _, last = text.partition(" | ")
+            suffixes[-1] = f" | {last} "
+        yield text
+    yield suffixes[-1]
 
 
 def _translate_token(token: re.Match[str], functions: Mapping[str, str], strict: bool) -> str:

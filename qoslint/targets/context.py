@@ -10,6 +10,7 @@ from typing import NamedTuple
 from qoslint.core.findings import OBJECT, Location, Notice
 from qoslint.core.span import FileLine, get_line_span
 from qoslint.gitops.argocd.clusters import has_assumed_value
+from qoslint.gitops.argocd.options import RESTRICTION_ERROR, RESTRICTION_HELP
 from qoslint.remote.store import FetchFailure
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.helm.values import merge_layers
@@ -139,6 +140,8 @@ class RenderContext(NamedTuple):
             invalid = self._build_invalid_document(
                 target, message, location, reason, (location.file,)
             )
+            if RESTRICTION_ERROR in message:
+                invalid = replace(invalid, help=RESTRICTION_HELP)
             yield replace(invalid, remote=remote, depends_on_values=error.depends_on_values)
 
     def _classify(

@@ -8,6 +8,7 @@ import pytest
 
 from qoslint.gitops.argocd.templates import TemplateEvaluator
 from qoslint.render.errors import TemplateError
+from qoslint.render.records import ArgoCluster
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 
 ORIGIN = "https://github.com/acme/deploy"
@@ -455,3 +456,53 @@ def test_labels_and_values_are_maps_of_strings(engine):
         _render_for_cluster(engine, '{{ hasKey .metadata.labels "x" }}')
     with pytest.raises(TemplateError, match="no entry for key"):
         _render_for_cluster(engine, "{{ .metadata.labels.x }}", strict=True)
+
+
+@pytest.mark.parametrize(
+    "call", ['required "a" .a', 'tpl "a" .', 'include "a" .', "toToml .", 'getHostByName "a"']
+)
+def test_function_that_only_helm_has_is_an_error_even_if_it_is_not_called(engine, call):
+    with pytest.raises(TemplateError, match=f'"{call.split()[0]}" not defined') as caught:
+        TemplateEvaluator(engine, True).render(
+            f"{{{{ if false }}}}{{{{ {call} }}}}{{{{ end }}}}", {}
+        )
+    assert caught.value.is_syntax_error
+
+
+def _render(engine, template, **parameters):
+    evaluator = TemplateEvaluator(engine, True)
+    return engine.run(lambda item: evaluator.render(item, parameters), [template])[0]
+
+
+@pytest.mark.slow
+def test_decoders_return_what_those_of_argocd_return(engine):
+    expected = {
+        "{{ (fromYaml .map).a }}": "1",
+        "{{ .map | fromYaml | toJson }}": '{"a":1}',
+        '{{ fromYaml "Error: none" -}} .': "map[Error:none].",
+        "{{ range $item := fromYamlArray .list }}{{ $item }};{{ end }}": "1;2;",
+        "{{ fromYamlArray .empty | len }}": "0",
+        "{{ index (fromJson (lower .list)) 1 }}": "2",
+        '{{ fromJson .empty | default "none" }}': "none",
+        '{{/* required */}}{{ $tpl := "include" }}{{ $tpl }}{{ .required | default 1e3 }}': (
+            "include1000"
+        ),
+    }
+    actual = _render(engine, list(expected), map="a: 1", list="[1, 2]", empty="")
+    assert actual == list(expected.values())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("template", ["{{ fromYaml .a }}", "{{ .a | fromYamlArray }}"])
+def test_invalid_yaml_fails_the_template(engine, template):
+    with pytest.raises(TemplateError, match=r"error (converting|unmarshaling)") as caught:
+        _render(engine, template, a="a: b: c")
+    assert caught.value.is_certain
+
+
+@pytest.mark.slow
+def test_local_cluster_without_a_secret_comes_last_and_has_no_metadata(argo):
+    name = """'{{ .name }}-{{ hasKey . "metadata" }}'"""
+    text = make_application_set("- clusters: {}", "apps/web", name, "goTemplate: true")
+    targets = argo({**APPS, "set.yaml": text}, argo_clusters=(ArgoCluster("prod"),))
+    assert [item.name.partition("/")[2] for item in targets] == ["prod-true", "in-cluster-false"]

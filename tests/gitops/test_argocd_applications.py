@@ -476,3 +476,41 @@ def test_component_that_the_kustomization_lists_is_not_added_again(argo, applica
     }
     (target,) = argo(files)
     assert target.spec.additions["components"] == ["../b"]
+
+
+@pytest.mark.parametrize(
+    ("namespace", "others", "files", "expected"),
+    [
+        ("argocd", (), ["web", "argocd_web"], "web"),
+        ("team", (), ["web", "team_web"], "team_web"),
+        ("team", (), ["web"], "web"),  # Argo CD may run in `team`.
+        ("team", ("root",), ["web"], "default"),
+    ],
+)
+def test_override_file_has_the_namespace_if_it_is_not_that_of_argocd(
+    argo, application, namespace, others, files, expected
+):
+    own = application("path: chart\nhelm: {releaseName: default}")
+    repository = {
+        "chart/Chart.yaml": "name: web",
+        "a.yaml": own.replace("namespace: argocd", f"namespace: {namespace}"),
+        **{f"{name}.yaml": application("path: chart", name) for name in others},
+        **{f"chart/.argocd-source-{name}.yaml": f"helm: {{releaseName: {name}}}" for name in files},
+    }
+    assert argo(repository)[0].spec.release == expected
+
+
+@pytest.mark.parametrize(
+    ("pattern", "expected"),
+    [
+        ("**/*.yaml", ["b", "z", "a/z", "a/x/1", "a-b/1", "x/1"]),
+        ("**/x/*.yaml", ["x/1", "a/x/1"]),
+        ("*/*.yaml", ["a/z", "a-b/1", "x/1"]),
+    ],
+)
+def test_files_of_a_directory_precede_its_subdirectories(argo, application, pattern, expected):
+    names = ["a-b/1", "a/x/1", "a/z", "b", "x/1", "z"]
+    files = {f"chart/v/{name}.yaml": "a: 1" for name in names}
+    source = f"path: chart\nhelm: {{valueFiles: ['v/{pattern}']}}"
+    (target,) = argo({**files, "chart/Chart.yaml": "name: web", "a.yaml": application(source)})
+    assert [layer.file for layer in target.spec.layers] == [f"chart/v/{n}.yaml" for n in expected]

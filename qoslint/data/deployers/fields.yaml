@@ -190,7 +190,7 @@
       - chartRef
       - values
       - valuesFrom[]: [kind, name, valuesKey, targetPath, optional, literal]
-      - postRenderers[]: [kustomize: ["patches[]", patchesStrategicMerge, patchesJson6902, images]]
+      - postRenderers[]: [kustomize: ["patches[]", "patchesStrategicMerge[]", "patchesJson6902[]", "images[]"]]
       - postRenderStrategy=combined
       - commonMetadata: [labels, annotations]
       - releaseName

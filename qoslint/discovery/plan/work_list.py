@@ -50,6 +50,7 @@ from qoslint.discovery.plan.remote_values import build_values_documents
 from qoslint.discovery.plan.unread_values import UnreadValueSearch
 from qoslint.discovery.result import Discovery, RenderBatch, UnreadValue, describe_targets
 from qoslint.discovery.targets import VALUES_SUMMARY, Part, PartKey, TargetStatus
+from qoslint.gitops.argocd.options import RESTRICTION_ERROR
 from qoslint.gitops.argocd.resolver import list_registered_clusters
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import TargetResolution
@@ -85,9 +86,6 @@ from qoslint.targets.shared_renders import SharedRenders
 
 _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""
-
-_RESTRICTED = "is not in or below"
-"""Part of the error that Kustomize gives for a file outside the kustomization's directory."""
 
 _TOO_DEEP = f"GitOps objects nested more than {_MAX_ROUNDS} levels deep are not checked."
 
@@ -592,7 +590,7 @@ def _is_as_presumed(loaded: RenderResult, presumed: RenderResult) -> bool:
 
 
 def _has_restriction_error(results: Iterable[RenderResult]) -> bool:
-    return any(_RESTRICTED in error.message for result in results for error in result.errors)
+    return any(RESTRICTION_ERROR in error.message for result in results for error in result.errors)
 
 
 def _lift_load_restriction(root: RenderTarget) -> RenderTarget:

@@ -32,6 +32,7 @@ from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
 
 GROUP = "argoproj.io"
+DEFAULT_NAMESPACE = "argocd"
 
 _VARIABLE = re.compile(r"\$(?:\{([^}]*)\}|([*#$@!?\-0-9])|([A-Za-z_][A-Za-z0-9_]*))")
 
@@ -44,6 +45,8 @@ class ArgoContext(NamedTuple):
     budget: ScanBudget
     clusters: tuple[ArgoCluster, ...] = ()
     """Only ApplicationSets need these."""
+    uses_default_namespace: bool = False
+    """Whether some Argo CD object is in `argocd`, which is then taken to be where Argo CD runs."""
 
     @property
     def has_all_clusters(self) -> bool:
@@ -280,6 +283,21 @@ class MergedSource(NamedTuple):
         yield from layers
 
 
+def _name_override_file(application: Application, directory: str, context: ArgoContext) -> str:
+    """Return the name of the override file of one Application (v1alpha1 InstanceName).
+
+    It includes the namespace if that is not Argo CD's own, which no Application states. A file with
+    such a name shows that it is not, and so do other objects in the default namespace.
+    """
+    namespace = application.object.namespace
+    qualified = f".argocd-source-{namespace}_{application.name}.yaml"
+    if namespace not in (None, DEFAULT_NAMESPACE):
+        path = join_under_root(directory, qualified)
+        if context.uses_default_namespace or (path and context.repository.is_file(path)):
+            return qualified
+    return f".argocd-source-{application.name}.yaml"
+
+
 def apply_overrides(
     source: ApplicationSource, directory: str, context: ArgoContext
 ) -> MergedSource:
@@ -290,8 +308,8 @@ def apply_overrides(
     """
     files = []
     merged: Fields = source.data
-    name = source.application.name
-    for file_name in (".argocd-source.yaml", f".argocd-source-{name}.yaml"):
+    own_name = _name_override_file(source.application, directory, context)
+    for file_name in (".argocd-source.yaml", own_name):
         path = join_under_root(directory, file_name)
         content = None if path is None or "/" in file_name else context.repository.read(path)
         if path is None or content is None:

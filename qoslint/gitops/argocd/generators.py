@@ -137,7 +137,7 @@ def _select_clusters(selector: LabelSelector, context: GeneratorContext) -> list
     is_selective = bool(selector.match_labels or selector.match_expressions)
     if context.argo.has_all_clusters:
         if not is_selective and not any(map(is_hub, known)):
-            matching.insert(0, IN_CLUSTER)
+            matching.append(IN_CLUSTER)
         return matching
     if context.is_override and is_selective:
         return matching  # Nothing shows that the override applies to an assumed cluster.
@@ -162,8 +162,11 @@ def _build_cluster_parameters(cluster: ArgoCluster, context: GeneratorContext) -
         # As a destination, this URL normalizes to the name of the cluster.
         "server": cluster.server or f"https://{cluster.name}",
         "project": cluster.project,
-        "metadata": {"labels": dict(cluster.labels), "annotations": dict(cluster.annotations)},
     }
+    if cluster != IN_CLUSTER:  # Without a Secret, it has no metadata.
+        # Whatever applies a Secret may annotate it, so its annotations are never missing.
+        metadata = {"labels": dict(cluster.labels), "annotations": dict(cluster.annotations)}
+        parameters["metadata"] = metadata
     return parameters if context.evaluator.go_template else dict(_flatten_parameters(parameters))
 
 

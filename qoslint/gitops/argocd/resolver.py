@@ -8,6 +8,7 @@ from functools import cache, partial
 
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.gitops.argocd.application import (
+    DEFAULT_NAMESPACE,
     GROUP,
     Application,
     ArgoContext,
@@ -59,7 +60,8 @@ def resolve_argocd_targets(
     sources = resolve_source_roots(repository, paths)
     yield from sources.notices
 
-    context = ArgoContext(repository, sources, ScanBudget())
+    uses_default = any(obj.namespace == DEFAULT_NAMESPACE for obj in deployers)
+    context = ArgoContext(repository, sources, ScanBudget(), uses_default_namespace=uses_default)
     expander = Expander(generator_outputs)
     secrets = [obj for obj in objects if obj.outline.is_cluster_secret]
     list_clusters = cache(partial(_list_clusters, repository=repository))
@@ -67,7 +69,7 @@ def resolve_argocd_targets(
     def resolve_set(obj: ObjectHandle, known: tuple[ObjectHandle, ...]) -> Iterator[object]:
         return expander.resolve(obj.load(), context._replace(clusters=list_clusters(known)))
 
-    roots_key = compute_digest(sources.roots)
+    roots_key = compute_digest(sources.roots, uses_default)
     jobs: list[Job] = [
         (("argocd", obj.key, roots_key), partial(_resolve_application, obj, context))
         for obj in applications

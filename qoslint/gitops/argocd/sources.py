@@ -50,6 +50,7 @@ from qoslint.gitops.globs import (
     compile_gobwas_glob,
     get_literal_prefix,
     has_wildcard,
+    sort_doublestar_matches,
 )
 from qoslint.gitops.known_fields import check_fields
 from qoslint.gitops.objects import (
@@ -202,7 +203,7 @@ def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[H
         if not name:
             continue
         try:
-            value = format_go_value(entry.get("value", ""))
+            value = "" if entry.get("value") is None else format_go_value(entry["value"])
         except ValueError:
             source.reject(f"Helm parameter '{name}' must be a string", "helm", "parameters")
         value = _escape_commas(source.expand_variables(value))
@@ -328,7 +329,7 @@ class _ValueFileResolver:
         is_match = compile_doublestar_glob(pattern)
         candidates = self._context.repository.list_files(get_literal_prefix(pattern))
         self._context.budget.spend(len(candidates))
-        return [file for file in candidates if is_match(file)]
+        return sort_doublestar_matches(filter(is_match, candidates), pattern)
 
     def _resolve_path(self, name: str, field_path: FieldPath) -> str:
         """Return the path in the tree of `$ref/file`, of a URL or of a file beside the chart."""

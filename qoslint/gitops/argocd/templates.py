@@ -10,6 +10,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.fields import Fields
+from qoslint.gitops.argocd.template_functions import NAMES, REPLACEMENTS
 from qoslint.gitops.go_templates import Dialect, GoTemplateEngine, join_output
 from qoslint.render.errors import TemplateError
 
@@ -62,7 +63,7 @@ def sanitize_name(name: str) -> str:
 
 
 _FAST_TEMPLATE_TAG = re.compile(r"\{\{.*\}\}")
-_FUNCTIONS = (("normalize", 'include "normalize"'), ("slugify", 'include "slug 50 true"'))
+_DIALECT = Dialect(functions=REPLACEMENTS, function_names=NAMES, is_cacheable=True)
 
 
 class TemplateEvaluator(NamedTuple):
@@ -84,7 +85,7 @@ class TemplateEvaluator(NamedTuple):
         """Like `render`, for a value that is rendered many times."""
         texts = list(template.texts)
         if self.go_template:
-            dialect = Dialect(self.strict, functions=_FUNCTIONS, is_cacheable=True)
+            dialect = _DIALECT._replace(strict=self.strict)
             outputs = self.engine.render(
                 texts, parameters, dialect, self._list_string_maps(parameters)
             )

@@ -34,7 +34,7 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.gitops.flux import artifacts
 from qoslint.gitops.flux.ignore import find_ignore_rules
-from qoslint.gitops.flux.kustomization import translate_common_metadata
+from qoslint.gitops.flux.kustomization import translate_common_metadata, translate_patches
 from qoslint.gitops.flux.references import (
     DataObject,
     FluxContext,
@@ -236,7 +236,6 @@ def _set_at_path(merged: dict[str, object], keys: list[str], marker: object) -> 
 HELM_RELEASE_GROUP = "helm.toolkit.fluxcd.io"
 
 _MAX_RELEASE_NAME_LENGTH = 53
-_POST_RENDERER_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "images")
 
 
 class FluxChartRef(NamedTuple):
@@ -363,10 +362,7 @@ def shorten_release_name(name: str) -> str:
 def _iter_post_renderers(spec: Fields) -> Iterator[PostRenderer]:
     """Yield the kustomizations for the output (internal/postrender BuildPostRenderers)."""
     for post_renderer in iter_mappings(spec.get("postRenderers")):
-        options = as_mapping(post_renderer.get("kustomize"))
-        fields = {name: list(iter_mappings(options.get(name))) for name in _POST_RENDERER_FIELDS}
-        kustomization = {name: value for name, value in fields.items() if value}
-        if kustomization:
+        if kustomization := translate_patches(as_mapping(post_renderer.get("kustomize"))):
             yield kustomization
     metadata = translate_common_metadata(spec.get("commonMetadata"))
     if metadata:

@@ -64,9 +64,29 @@ def translate_common_metadata(metadata: object) -> dict[str, object]:
     return fields
 
 
-KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
+def translate_patches(options: Fields) -> dict[str, object]:
+    """Return the patches and images of a Kustomization or post renderer as kustomization fields.
 
-_COPIED_FIELDS = ("patches", "patchesStrategicMerge", "patchesJson6902", "images")
+    Flux takes the two older kinds of patch as objects, and Kustomize as text.
+    """
+    operations = [
+        {**entry, "patch": json.dumps(entry["patch"])}
+        if isinstance(entry.get("patch"), list)
+        else entry
+        for entry in iter_mappings(options.get("patchesJson6902"))
+    ]
+    objects = iter_mappings(options.get("patchesStrategicMerge"))
+    fields = {
+        "patches": list(iter_mappings(options.get("patches"))),
+        # Kustomize would treat a single line as a path.
+        "patchesStrategicMerge": [json.dumps(item, indent=1) for item in objects if item],
+        "patchesJson6902": operations,
+        "images": list(iter_mappings(options.get("images"))),
+    }
+    return {name: value for name, value in fields.items() if value}
+
+
+KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
 
 
 class PostBuildVariables(NamedTuple):
@@ -151,7 +171,7 @@ def _build_additions(
     fields: dict[str, object] = {}
     names = {"namespace": "targetNamespace", "namePrefix": "namePrefix", "nameSuffix": "nameSuffix"}
     fields.update({key: get_str(spec, name) for key, name in names.items()})
-    fields.update({key: list(iter_mappings(spec.get(key))) for key in _COPIED_FIELDS})
+    fields.update(translate_patches(spec))
     fields["components"] = repository.list_components(spec, directory)
     fields.update(translate_common_metadata(spec.get("commonMetadata")))
     if not any(

@@ -21,12 +21,14 @@ class RenderError(Exception):
         remote: RemoteDependency | None = None,
         cacheable: bool = False,
         depends_on_values: bool = False,
+        depends_on_lookup: bool = False,
     ) -> None:
         """Store the error. `file` is relative to the root, and `line` is 1-based.
 
         `remote` is the dependency that the repository lacks, if any. `cacheable` marks an error
         that recurs for the same inputs, unless they use the time or randomness.
         `depends_on_values` marks one that other Helm values may avoid, unlike a syntax error.
+        `depends_on_lookup` marks one that a cluster may avoid by answering Helm's `lookup`.
         """
         super().__init__(message)
         self.message = message
@@ -35,6 +37,7 @@ class RenderError(Exception):
         self.remote = remote
         self.cacheable = cacheable
         self.depends_on_values = depends_on_values
+        self.depends_on_lookup = depends_on_lookup
         self.siblings: tuple[RenderError, ...] = ()
         """The other missing dependencies of the same chart."""
 

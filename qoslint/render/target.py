@@ -264,6 +264,8 @@ class MissingValue(NamedTuple):
     key: str
     file: str
     line: int
+    depends_on_lookup: bool = False
+    """As `RenderError.depends_on_lookup`."""
 
 
 InputRange: TypeAlias = tuple[str, int, int]

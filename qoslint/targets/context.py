@@ -31,6 +31,11 @@ from qoslint.source.worktree import WorkTree
 from qoslint.targets.checkout import Checkout
 from qoslint.targets.renderers import Renderers
 
+_DEPLOYERS_WITHOUT_LOOKUP = ("Application", "ApplicationSet")
+"""Argo CD runs `helm template`, which asks no cluster."""
+_LOOKUP_CAVEAT = "The template calls `lookup`, which finds nothing without a cluster"
+_LOOKUP_HELP = "To have the release checked, set the values that the chart would look up."
+
 
 class RenderContext(NamedTuple):
     """The state shared by all renders of a run."""
@@ -97,7 +102,9 @@ class RenderContext(NamedTuple):
         self, target: RenderTarget, value: MissingValue, inputs: tuple[str, ...]
     ) -> InvalidDocument:
         """Represent a Helm value that the target needs as an invalid document."""
-        [invalid] = self._iter_failures(target, [RenderError(value.key, value.file, value.line)])
+        key, file, line, depends_on_lookup = value
+        error = RenderError(key, file, line, depends_on_lookup=depends_on_lookup)
+        [invalid] = self._iter_failures(target, [error])
         message = f"{OBJECT} does not render without {value.key}, which no values file sets"
         return replace(invalid, message=message, inputs=inputs, depends_on_values=True)
 
@@ -127,6 +134,8 @@ class RenderContext(NamedTuple):
     ) -> Iterable[InvalidDocument]:
         for error in errors:
             caveat = "" if _fails_despite_placeholders(target, error) else target.caveat
+            if error.depends_on_lookup and target.deployer not in _DEPLOYERS_WITHOUT_LOOKUP:
+                caveat = _LOOKUP_CAVEAT
             local_reason = UnreadReason.UNSUPPORTED if caveat else UnreadReason.RENDER_FAILED
             reason = self._classify(target, error.remote) if error.remote else local_reason
             message, remote = self._describe(error.message, error.remote)
@@ -140,6 +149,8 @@ class RenderContext(NamedTuple):
             invalid = self._build_invalid_document(
                 target, message, location, reason, (location.file,)
             )
+            if caveat == _LOOKUP_CAVEAT:
+                invalid = replace(invalid, help=_LOOKUP_HELP)
             if RESTRICTION_ERROR in message:
                 invalid = replace(invalid, help=RESTRICTION_HELP)
             yield replace(invalid, remote=remote, depends_on_values=error.depends_on_values)

@@ -231,16 +231,23 @@ def _decode_notice(data: CachedJson) -> Notice:
 
 
 def _encode_error(error: RenderError) -> object:
-    return [error.message, error.file, error.line, error.remote, error.depends_on_values]
+    causes = error.depends_on_values, error.depends_on_lookup
+    return [error.message, error.file, error.line, error.remote, *causes]
 
 
 def _decode_error(data: CachedJson) -> RenderError:
-    message, file, line, remote, depends_on_values = data
+    message, file, line, remote, depends_on_values, depends_on_lookup = data
     if remote:
         url, is_chart, source = remote
         remote = RemoteDependency(url, is_chart, source and RemoteSource(*source))
     return RenderError(
-        message, file, line, remote=remote, cacheable=True, depends_on_values=depends_on_values
+        message,
+        file,
+        line,
+        remote=remote,
+        cacheable=True,
+        depends_on_values=depends_on_values,
+        depends_on_lookup=depends_on_lookup,
     )
 
 

@@ -215,6 +215,7 @@ class _PreparedChart(NamedTuple):
                     error.line,
                     cacheable=error.cacheable,
                     depends_on_values=True,
+                    depends_on_lookup=error.depends_on_lookup,
                 )
         return None
 
@@ -305,7 +306,7 @@ def _parse_chart_output(
         rendered.omitted,
         tested_groups=rendered.tested_groups,
         missing_values=tuple(
-            MissingValue(parameter.name, error.file, error.line)
+            MissingValue(parameter.name, error.file, error.line, error.depends_on_lookup)
             for error in prepared.value_errors
             for parameter in error.placeholders
         ),

@@ -23,6 +23,7 @@ from qoslint.render.helm.missing_values import (
 )
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
+from qoslint.render.helm.templates.lookups import may_depend_on_lookup
 from qoslint.render.helm.values import coalesce_values, find_defaults_error
 from qoslint.render.records import (
     ChartSpec,
@@ -82,17 +83,17 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
     message = f"chart {prepared.tree.name}: {summary}"
     if "parse error at (" in text:
         return RenderError(f"syntax error in {message}", file, line, cacheable=cacheable)
+    error = RenderError(message, file, line, cacheable=cacheable, depends_on_values=True)
     if "execution error at" in text and (absent := find_absent_apis(preceding, prepared.chart)):
         error = MissingApiError(message, file, line, cacheable=cacheable, depends_on_values=True)
         error.apis = tuple(absent)
-        return error
-    if placeholders := _find_placeholders(prepared, text, stack[-1]):
-        missing = MissingValueError(
-            message, file, line, cacheable=cacheable, depends_on_values=True
-        )
-        missing.placeholders = placeholders
-        return missing
-    return RenderError(message, file, line, cacheable=cacheable, depends_on_values=True)
+    elif placeholders := _find_placeholders(prepared, text, stack[-1]):
+        error = MissingValueError(message, file, line, cacheable=cacheable, depends_on_values=True)
+        error.placeholders = placeholders
+    if stack[0].file:  # Otherwise no action failed, but the schema or the YAML of the output.
+        merged = coalesce_values(prepared.tree, prepared.values)
+        error.depends_on_lookup = may_depend_on_lookup(prepared.tree, merged, stack[0])
+    return error
 
 
 def _find_placeholders(

@@ -57,7 +57,7 @@ _OPAQUE_FUNCTIONS = frozenset(
 """The functions whose result contains nothing of their arguments."""
 _CHOICE_FUNCTIONS = frozenset({"default", "coalesce", "ternary", "or", "and", "required"})
 """The functions that return one of their arguments unchanged."""
-_MUTATING_FUNCTIONS = frozenset(
+MUTATING_FUNCTIONS = frozenset(
     {"set", "merge", "mergeOverwrite", "mustMerge", "mustMergeOverwrite"}
 )
 
@@ -331,6 +331,7 @@ class _Tracer:
             base = expression.base
             if isinstance(base, str):
                 value = variables.get(base, _NOTHING)
+                step.has_variable |= base not in (DOT, "$")
             else:
                 value = self._evaluate(base, variables, step)
             result = self._descend(value, (frozenset([name]) for name in expression.steps))
@@ -486,13 +487,13 @@ def _extend_variable(variables: _Variables, name: str, value: _Value) -> None:
 
 def _get_mutated_variable(call: Call) -> str:
     match call.arguments:
-        case Reference(str(name), ()), *_ if call.function in _MUTATING_FUNCTIONS:
+        case Reference(str(name), ()), *_ if call.function in MUTATING_FUNCTIONS:
             return name
     return ""
 
 
 def _is_hidden_mutation(expression: Expression) -> bool:
     """Return whether a call changes a mapping that other templates may read by another name."""
-    if not isinstance(expression, Call) or expression.function not in _MUTATING_FUNCTIONS:
+    if not isinstance(expression, Call) or expression.function not in MUTATING_FUNCTIONS:
         return False
     return _get_mutated_variable(expression) in ("", DOT, "$")

@@ -35,6 +35,8 @@ class Step:
     result: Sequence[Key] = ()
     """The keys that the whole expression evaluates to; none if it can also be something else."""
     functions: set[str] = field(default_factory=set)
+    has_variable: bool = False
+    """Whether it reads a variable other than `$`."""
     fallback: Sequence[Key] = ()
     """The keys that it uses if all others are unset."""
     required: Sequence[tuple[str, Key]] = ()

@@ -1,0 +1,71 @@
+"""Whether a render may have failed only because `lookup` finds nothing without a cluster.
+
+    {{ $manager := lookup "apps/v1" "Deployment" "apps" "manager" }}
+    {{ if not $manager }}{{ fail "no manager" }}{{ end }}       may depend on the lookup
+    {{ required "no tag" .Values.tag }}                         fails in any cluster
+
+Results are not followed through variables. In a template that reaches a `lookup`, any variable may
+hold what it found, and so may any mapping once `set` or `merge` is called.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from qoslint.core.span import FileLine
+from qoslint.render.helm.charts import ChartTree, walk_charts
+from qoslint.render.helm.templates.data_flow import MUTATING_FUNCTIONS, trace_steps
+from qoslint.render.helm.templates.steps import Step, walk_steps
+from qoslint.render.helm.values import HelmValues
+
+_SIDE_EFFECTS = MUTATING_FUNCTIONS | {"break", "continue"}
+
+
+def may_depend_on_lookup(tree: ChartTree, merged: HelmValues, position: FileLine) -> bool:
+    """Return whether a cluster's answer to `lookup` could avoid a failure.
+
+    `position` is the outermost line in Helm's error, with Helm's name for its template.
+    """
+    texts = (content for node in walk_charts(tree) for content in node.files.values())
+    if "lookup" not in str(merged) and not any(b"lookup" in text for text in texts):
+        return False
+    by_template = defaultdict(list)
+    for step in trace_steps(tree, merged):
+        by_template[step.template].append(step)
+    if not by_template:  # The templates are too complex to follow.
+        return True
+
+    # Values and other files run only through `tpl`, which is not known to get any one of them.
+    snippets = [by_template[name] for name in by_template if "/templates/" not in name]
+    callers = {"lookup", "tpl"} if "lookup" in _list_functions(*snippets) else {"lookup"}
+    if position.file not in by_template:  # Helm does not name the caller of a `template` action.
+        return any(
+            callers & _list_functions(steps)
+            for steps in by_template.values()
+            if any(step.is_at(*position) for step in walk_steps(steps))
+        )
+
+    steps = by_template[position.file]
+    functions = _list_functions(steps)
+    if not functions & callers:
+        return False
+    deciding = list(_iter_enclosing(steps, position))
+    if not deciding or functions & _SIDE_EFFECTS:
+        return True
+    return any(
+        step.has_variable or callers & (step.functions | _list_functions(step.included))
+        for step in deciding
+    )
+
+
+def _list_functions(*groups: Iterable[Step]) -> set[str]:
+    return {name for steps in groups for step in walk_steps(steps) for name in step.functions}
+
+
+def _iter_enclosing(steps: Sequence[Step], position: FileLine) -> Iterator[Step]:
+    """Yield the steps on a line, and the conditions and loops around them."""
+    for step in steps:
+        inner = list(_iter_enclosing((*step.body, *step.otherwise), position))
+        if inner or step.is_at(*position):
+            yield from (step, *inner)

@@ -136,6 +136,8 @@ class Problem:
     """Other objects that cause the problem. A PATH that selects one also selects the problem."""
     is_pedantic: bool = False
     """Internal: whether to report it only where a rule of the pedantic preset would be."""
+    details: tuple[str, ...] = ()
+    """Internal: a list that continues the message, without final periods. It is never shortened."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -238,6 +240,14 @@ class Finding:
     """For a rendered object, the key on the finding's line and its ordinal, as in `memory:2`."""
     fingerprint: str = ""
     """The finding's identity across runs; assigned when a report is formatted."""
+    details: tuple[str, ...] = ()
+    """See `Problem.details`."""
+
+    @property
+    def full_message(self) -> str:
+        """The message with its details, for the formats that have no lists."""
+        sentences = (f"{line[:1].upper()}{line[1:]}." for line in self.details)
+        return " ".join((self.message, *sentences))
 
 
 @dataclass(frozen=True, slots=True)

@@ -104,7 +104,7 @@ def pair_workloads(clusters: ClusterPair) -> Iterator[WorkloadPair]:
     """Pair workloads by kind, namespace and name, then detect moves and renames.
 
     A move changes only the namespace. A rename keeps kind and namespace, and is matched by a unique
-    identical pod or, failing that, by a unique file.
+    identical pod, by unique container names in one chart or, failing that, by a unique file.
     """
     removed = list(clusters.before.workloads) if clusters.before else []
     added = list(clusters.after.workloads) if clusters.after else []
@@ -166,6 +166,14 @@ def _key_by_pod(evaluated: EvaluatedWorkload) -> Hashable:
     return pod and (obj.group, obj.kind, evaluated.namespace, evaluated.workload.spec_path, pod)
 
 
+def _key_by_containers(evaluated: EvaluatedWorkload) -> Hashable:
+    obj = evaluated.workload.object
+    if evaluated.effective is None or not obj.is_chart_output:
+        return None
+    names = tuple(container.name for container in evaluated.effective.authored.containers)
+    return obj.group, obj.kind, evaluated.namespace, obj.target, names
+
+
 def _key_by_file(evaluated: EvaluatedWorkload) -> Hashable:
     obj = evaluated.workload.object
     return obj.group, obj.kind, evaluated.namespace, evaluated.workload.spec_path, obj.file
@@ -175,5 +183,6 @@ _KEYS: tuple[tuple[WorkloadChangeType, _Key], ...] = (
     (WorkloadChangeType.RETAINED, _key_by_name),
     (WorkloadChangeType.MOVED, _key_without_namespace),
     (WorkloadChangeType.RENAMED, _key_by_pod),
+    (WorkloadChangeType.RENAMED, _key_by_containers),
     (WorkloadChangeType.RENAMED, _key_by_file),
 )

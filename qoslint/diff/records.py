@@ -143,8 +143,8 @@ class RankChange(NamedTuple):
     """The first few workloads that are no longer certain to be evicted before it."""
 
 
-class ChartBump(NamedTuple):
-    """A chart whose version changed."""
+class VersionChange(NamedTuple):
+    """A chart or remote source whose version changed."""
 
     name: str
     before: str
@@ -167,8 +167,6 @@ class WorkloadChange:
     """Source locations of the causes' fields."""
     base: str = ""
     """The display name of the base revision."""
-    bumps: tuple[ChartBump, ...] = ()
-    """Version changes of the charts that render the workload."""
     measured: tuple[MeasuredRequest, ...] = ()
     """The requests of the head workload that have measured usage."""
 

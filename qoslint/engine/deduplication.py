@@ -91,7 +91,7 @@ def _merge_across_clusters(
         path = format_field_path(first.ref.path)
         # Targets that share a declaration can fail for unrelated reasons.
         cause = first.template if first.rule.check.kind is DOCUMENT_CHECK else ""
-        field = (first.rule.page.code, first.location, path, cause)
+        field = (first.rule.page.code, first.location, path, cause, first.details)
         clusters = {item.affected.cluster for item in group}
         ordinal = max(counts[*field, cluster] for cluster in clusters)
         for cluster in clusters:
@@ -129,6 +129,7 @@ def _build_finding(
         targets=_list_targets(items, documents),
         is_chart_default=all(map(_is_chart_default, items)),
         values_keys=first.values_keys,
+        details=first.details,
         list_order=min(
             get_list_order(item.rule.page, item.severity, item.affected.evaluated) for item in items
         ),

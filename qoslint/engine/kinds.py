@@ -180,6 +180,7 @@ CHECK_KINDS = (
         subjects.collect_broken_references,
         requires=Input.CHANGE,
     ),
+    CheckKind("check_upgrade", "Upgrade", subjects.collect_upgrades, requires=Input.CHANGE),
     DOCUMENT_CHECK,
     SUPPRESSION_CHECK,
     NEW_SUPPRESSION_CHECK,

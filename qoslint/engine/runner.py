@@ -61,6 +61,7 @@ class Violation:
     values_keys: tuple[FieldPath, ...] = ()
     is_guessed: bool = False
     """Whether it would be an error, but rests on Helm values that another tool may replace."""
+    details: tuple[str, ...] = ()
 
     @property
     def message(self) -> str:
@@ -255,6 +256,7 @@ def _build_violation(
         help=advice,
         size=problem.size,
         values_keys=keys,
+        details=problem.details,
     )
 
 

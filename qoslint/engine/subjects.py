@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from qoslint.diff.impact import ChangeSet
     from qoslint.diff.records import WorkloadChange
     from qoslint.diff.references import BrokenReference
+    from qoslint.diff.upgrades import Upgrade
 
 
 class AffectedObject(NamedTuple):
@@ -78,6 +79,7 @@ class ChangeInput(NamedTuple):
     workloads: Sequence[WorkloadChange] = ()
     losses: Iterable[CoverageLoss] = ()
     references: Iterable[BrokenReference] = ()
+    upgrades: Iterable[Upgrade] = ()
 
 
 @dataclass(frozen=True)
@@ -291,6 +293,13 @@ def collect_broken_references(run: CheckInput) -> Iterator[CheckSubject]:
     for broken in run.change.references:
         after = broken.after
         yield CheckSubject(broken, (AffectedObject(after.user, after.cluster, after.evaluated),))
+
+
+def collect_upgrades(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each release or build whose pods change with the version of a source."""
+    for upgrade in run.change.upgrades:
+        affected = AffectedObject(upgrade.target, upgrade.cluster)
+        yield CheckSubject(upgrade, (affected,), upgrade.location)
 
 
 def _label_object(obj: KubeObject) -> str:

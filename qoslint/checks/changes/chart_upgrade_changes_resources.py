@@ -1,42 +1,24 @@
-"""QOS005: a new chart version changes resources or containers."""
+"""QOS005: a new version of a chart or remote base changes workloads, containers or amounts."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from qoslint.core.findings import OBJECT, Problem
-from qoslint.core.text import join_truncated
-from qoslint.diff.records import PropertyChange, WorkloadChange
+from qoslint.diff.upgrades import Upgrade
+
+_MAX_OTHER_LINES = 12
 
 
-def check_change(change: WorkloadChange) -> Iterator[Problem]:
-    """Report a workload whose resources or containers change with its chart version.
-
-    QOS001 covers QoS class changes.
-    """
-    differences = [
-        difference for difference in change.differences if _is_resource_change(difference)
-    ]
-    if not change.bumps or not differences or change.after is None:
-        return
-    bump = change.bumps[0]
+def check_upgrade(upgrade: Upgrade) -> Iterator[Problem]:
+    """Report the summary. Releases with the same change share a finding."""
+    memory_limits, others = upgrade.summary
+    if len(others) > _MAX_OTHER_LINES + 1:
+        omitted = len(others) - _MAX_OTHER_LINES
+        others = [*others[:_MAX_OTHER_LINES], f"and {omitted} more (list: qoslint diff)"]
     yield Problem(
-        change.primary_ref,
-        f"Chart {bump.name} {bump.before} → {bump.after} changes {OBJECT}: "
-        f"{join_truncated(map(_describe_difference, differences), len(differences))}.",
+        upgrade.ref,
+        f"Upgrading {upgrade.title} changes the pods of {OBJECT}.",
+        details=(*memory_limits, *others, upgrade.total),
+        group_key=upgrade.identity,
     )
-
-
-def _is_resource_change(difference: PropertyChange) -> bool:
-    field = difference.key.field
-    return field == "container" or field.startswith(("requests.", "limits."))
-
-
-def _describe_difference(difference: PropertyChange) -> str:
-    field, container = difference.key.field, difference.key.container
-    if field == "container":
-        nouns = {"init": "init container", "sidecar": "sidecar"}
-        noun = nouns.get(str(difference.after or difference.before), "container")
-        return f"{noun} {container!r} {'added' if difference.before is None else 'removed'}"
-    before, after = (value or "none" for value in (difference.before, difference.after))
-    return f"container {container!r} {field} {before} → {after}"

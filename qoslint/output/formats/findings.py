@@ -218,7 +218,7 @@ def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterat
 
 def format_message_with_help(finding: Finding) -> str:
     """Return the message and the finding's own help, for formats without a help field."""
-    message = sanitize_text(finding.message)
+    message = sanitize_text(finding.full_message)
     return (
         join_sentences(message, f"Help: {sanitize_text(finding.help)}") if finding.help else message
     )

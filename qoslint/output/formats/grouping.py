@@ -102,6 +102,9 @@ def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[Finding
 
 def _group_repeats(findings: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:
     """Yield a list for the wording that most findings share, and one for the others."""
+    if findings[0].details:  # An entry has no room for them.
+        yield from findings
+        return
     by_wording: dict[tuple[str, str], list[Finding]] = defaultdict(list)
     for finding in findings:
         by_wording[_get_wording(finding, report)].append(finding)

@@ -213,7 +213,7 @@ def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _FindingJs
         "rule": finding.rule,
         "name": names.get(finding.rule, ""),
         "severity": str(finding.severity),
-        "message": finding.message,
+        "message": finding.full_message,
         "help": finding.help,
         "at": _serialize_location(finding.location),
         "objects": list(finding.objects),

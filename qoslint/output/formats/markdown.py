@@ -98,7 +98,9 @@ def _format_row(item: Finding | FindingGroup, names: Mapping[str, str], lines: L
         message = "<br>".join(map(_escape, _describe_group(item)))
     else:
         location = _format_line(item.location)
-        message = _escape(format_message(item)) + _format_excerpt(item, lines)
+        message = _escape(format_message(replace(item, details=())))
+        message += "".join(f"<br>• {_escape(line)}" for line in item.details)
+        message += _format_excerpt(item, lines)
     rule = f"{item.rule} {names.get(item.rule, '')}".rstrip()
     return f"| {item.severity} | {_escape(location)} | {_escape(rule)} | {message} |"
 

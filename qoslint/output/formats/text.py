@@ -182,6 +182,7 @@ def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterat
     remark = "" if location.exact else f" nearest source of {_shorten_field(finding.field)}"
     if not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
+    yield from (f"  - {sanitize_text(line)}" for line in finding.details)
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]
     for note in related:
         text = f" {format_location(note.location)}: {sanitize_text(note.message)}"

@@ -8,24 +8,25 @@ from functools import cache, cached_property
 from typing import Unpack
 
 from qoslint.config.overrides import Options
-from qoslint.core.fields import Fields, as_mapping, as_str
 from qoslint.core.findings import Coverage, FieldRef, Location, Notice
 from qoslint.diff.compare import compare_clusters
 from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
-from qoslint.diff.records import ChartBump, Comparison, RevisionRef, RevisionSide, WorkloadChange
+from qoslint.diff.records import Comparison, RevisionRef, RevisionSide
 from qoslint.diff.references import BrokenReference, ReferenceReader, find_broken_references
+from qoslint.diff.upgrades import Upgrade
 from qoslint.engine.subjects import ChangeInput
 from qoslint.project.api import Paths, list_paths
 from qoslint.project.change.files import ChangedFiles
 from qoslint.project.change.gaps import (
+    drop_uncompared_workloads,
     list_uncompared_input,
     promote_new_failures,
     select_coverage_losses,
 )
 from qoslint.project.change.revisions import RevisionArguments, RevisionPair, check_out_revisions
 from qoslint.project.change.submodules import report_changed_submodules
-from qoslint.project.change.upgrades import attribute_upgrades
+from qoslint.project.change.upgrades import attribute_upgrades, find_upgraded_targets, find_upgrades
 from qoslint.project.load import load_request
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.request import RANKING_NEEDS
@@ -33,8 +34,6 @@ from qoslint.project.selection.footprint import collect_context_paths
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
 from qoslint.reports.diff.document import DiffDocument, build_diff_document
-from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import SkipReason
@@ -50,6 +49,7 @@ class ComparedRevisions:
     files: ChangedFiles
     comparison: Comparison
     locations: Mapping[RevisionRef, Location]
+    upgrades: Sequence[Upgrade]
 
     @cached_property
     def losses(self) -> list[CoverageLoss]:
@@ -60,19 +60,21 @@ class ComparedRevisions:
         """Return the document of `qoslint diff`."""
         revisions = self.pair.base.revision, self.pair.head.revision
         not_compared = list_uncompared_input(self.base, self.head)
-        return build_diff_document(*revisions, self.comparison, self.locations, not_compared)
+        return build_diff_document(
+            *revisions, self.comparison, self.locations, not_compared, self.upgrades
+        )
 
     def build_check_input(self) -> ChangeInput:
         """Return the input of the rules that compare revisions."""
         base_name, locations = self.pair.base.revision.label, self.locations
         changes = []
         for change in self.comparison.workloads:
-            bumps = change.bumps or tuple(_find_chart_bumps(change, self))
-            changes.append(replace(change, locations=locations, base=base_name, bumps=bumps))
+            changes.append(replace(change, locations=locations, base=base_name))
         impacts = group_by_cause(changes, locations)
         documents = frozenset(self.head.documents)
         change_set = ChangeSet(base_name, impacts, self.comparison.nodes, locations, documents)
-        return ChangeInput([change_set], changes, self.losses, self._iter_broken_references())
+        references = self._iter_broken_references()
+        return ChangeInput([change_set], changes, self.losses, references, self.upgrades)
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head
@@ -137,14 +139,18 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     head = promote_new_failures(base, head, files)
     submodules = report_changed_submodules(pair.base.submodules, pair.head.submodules, head)
     head = replace(head, discovery=head.discovery.add_notices(submodules))
-    comparison = attribute_upgrades(compare_clusters(base.clusters, head.clusters), base, head)
+    comparison = drop_uncompared_workloads(
+        compare_clusters(base.clusters, head.clusters), base, head
+    )
+    upgrades = list(find_upgrades(find_upgraded_targets(base, head), comparison, base, head))
+    comparison = attribute_upgrades(comparison, upgrades)
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))
     locations: dict[RevisionRef, Location] = {}
     for side, state in {RevisionSide.BASE: base, RevisionSide.HEAD: head}.items():
         refs = [sided_ref.ref for sided_ref in sided_refs if sided_ref.side is side]
         for ref, location in _locate_in_revision(refs, state):
             locations[RevisionRef(side, ref)] = location
-    return ComparedRevisions(pair, base, head, files, comparison, locations)
+    return ComparedRevisions(pair, base, head, files, comparison, locations, upgrades)
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,31 +192,6 @@ def compare(
         notices = tuple(_merge_notices(compared))
         coverage = compared.base.coverage, compared.head.coverage
         return DiffResult(compared.build_diff(), notices, *coverage)
-
-
-def _find_chart_bumps(change: WorkloadChange, compared: ComparedRevisions) -> Iterator[ChartBump]:
-    """Yield the workload's charts whose version changed."""
-    if change.before is None or change.after is None:
-        return
-    rendered = change.after.workload.object.document.source.rendered
-    if rendered is None:
-        return
-    for file in rendered.inputs:
-        if not file.endswith("Chart.yaml"):
-            continue
-        old = _read_chart_metadata(compared.base, file)
-        new = _read_chart_metadata(compared.head, file)
-        if old and new and old.get("version") != new.get("version"):
-            name = as_str(new.get("name"))
-            yield ChartBump(name, as_str(old.get("version")), as_str(new.get("version")))
-
-
-def _read_chart_metadata(state: ProjectState, file: str) -> Fields:
-    """Parse a Chart.yaml; an unreadable one gives an empty mapping."""
-    try:
-        return as_mapping(load_yaml(state.read_text(file) or ""))
-    except YamlError:
-        return {}
 
 
 def _locate_in_revision(

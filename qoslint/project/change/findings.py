@@ -30,6 +30,8 @@ def is_touched(group: Sequence[Violation], compared: ComparedRevisions) -> bool:
     for violation in group:
         file, span = violation.location.file, violation.location.span
         is_error = violation.severity is Severity.ERROR
+        if violation.location.remote_file and not is_error:
+            continue  # The line only refers to the source. An upgrade has its own summary.
         if files.has_edited_line(file, span) if is_error else files.is_near_edit(file, span):
             return True
         owner = violation.ref.object

@@ -11,12 +11,13 @@ from itertools import chain
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
+from qoslint.diff.records import Comparison
 from qoslint.discovery.targets import TargetStatus
 from qoslint.project.change.files import ChangedFiles
-from qoslint.project.selection.types import get_route
+from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import UnreadReason
-from qoslint.source.document import InvalidDocument, Route, parse_valid_documents
+from qoslint.source.document import Document, InvalidDocument, Route, parse_valid_documents
 from qoslint.source.locations import locate_field
 
 _TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED)
@@ -50,6 +51,42 @@ def list_uncompared_input(base: ProjectState, head: ProjectState) -> list[str]:
     """Name the changed targets, files and submodules whose pods one of the revisions lacks."""
     before, after = set(_iter_unread_input(base)), set(_iter_unread_input(head))
     return sorted({name for name, _ in before ^ after})
+
+
+def drop_uncompared_workloads(
+    comparison: Comparison, base: ProjectState, head: ProjectState
+) -> Comparison:
+    """Leave out the workloads that one revision lacks only because it could not read them."""
+    unread_at_base, unread_at_head = _find_unread_parts(base), _find_unread_parts(head)
+    changes = []
+    for change in comparison.workloads:
+        document = change.subject.workload.object.document
+        if change.after is None and not unread_at_head.isdisjoint(_iter_parts(document, base)):
+            continue
+        if change.before is None and not unread_at_base.isdisjoint(_iter_parts(document, head)):
+            continue
+        changes.append(change)
+    return replace(comparison, workloads=tuple(changes))
+
+
+def _find_unread_parts(state: ProjectState) -> set[TargetName | str]:
+    """Return the targets that do not render, and the files that do not parse."""
+    discovery = state.discovery
+    targets = ((target.name, target.route) for target in discovery.plan.unrendered)
+    broken = (item.source for item in discovery.invalid if item.reason is None)
+    return {*targets, *(source.name or source.path for source in broken)}
+
+
+def _iter_parts(document: Document, state: ProjectState) -> Iterator[TargetName | str]:
+    """Yield the target and file of a document, and of each GitOps object that leads to it."""
+    seen = set()
+    current: Document | InvalidDocument | None = document
+    while current is not None and id(current) not in seen:
+        seen.add(id(current))
+        source = current.source
+        yield from (name_target(current), source.name or source.path)
+        parent = source.rendered and source.rendered.declared_by
+        current = state.documents.get(parent) if parent else None
 
 
 def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, Hashable]]:

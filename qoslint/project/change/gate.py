@@ -23,6 +23,7 @@ from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.project.change.comparison import ComparedRevisions, compare_revisions
 from qoslint.project.change.findings import RepairedInput, is_touched, list_new_groups
 from qoslint.project.change.gaps import list_new_gaps, promote_new_assumptions
+from qoslint.project.change.overlap import list_explained_groups
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
 from qoslint.project.check import CheckResult, RuleRun, build_report, run_rules
@@ -125,17 +126,24 @@ def _select_findings(
     }
     new = list_new_groups(groups, _run_rules_at_base(compared.base, codes), compared)
     repaired = RepairedInput(compared)
-    shown, existing, uncovered = [], [], []
+    reported, promoted, existing, uncovered = [], [], [], []
     rows = zip(findings, groups, touched, guessed, new, strict=True)
     for finding, group, is_edited, is_guessed, is_new in rows:
         if is_new and is_guessed:  # The guess excuses only what was already there.
-            shown.append(replace(finding, severity=Severity.ERROR))
+            promoted.append(replace(finding, severity=Severity.ERROR))
         elif not (is_edited or is_new):
             existing.append(finding)
         elif not is_edited and finding.severity is not Severity.ERROR and repaired.hid(group):
             uncovered.append(finding)
         else:
-            shown.append(finding)
+            reported.append((finding, group))
+    explained = list_explained_groups([group for _, group in reported], compared)
+    shown = [
+        item
+        for (item, _), is_explained in zip(reported, explained, strict=True)
+        if not is_explained
+    ]
+    shown += promoted
     notices = []
     if uncovered:
         count = format_count(len(fold_chart_defaults(uncovered)), "older finding")

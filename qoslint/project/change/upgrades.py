@@ -1,63 +1,254 @@
-"""Attribution of changed pods to new versions of the remote sources that define them."""
+"""The targets whose charts or remote sources have another version, and the pods that this changes.
+
+A version comes from the record of a fetched source, from a Chart.yaml, or from the name of a chart
+archive. All pods of a Helm release belong to its upgrade, because even a library chart can change
+them. Of a Kustomize build, only those that come from the upgraded source do.
+"""
 
 from __future__ import annotations
 
+import posixpath
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.core.findings import FieldPart
+from qoslint.core.fields import as_list, get_field, get_str
+from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
+from qoslint.core.span import FieldPath, get_line_span
 from qoslint.diff.records import (
     CauseKind,
-    ChartBump,
     Comparison,
     FieldChange,
     RevisionRef,
     RevisionSide,
+    VersionChange,
     WorkloadChange,
+    WorkloadChangeType,
 )
+from qoslint.diff.upgrades import Upgrade, count_replicas
+from qoslint.discovery.targets import TargetStatus
+from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
-from qoslint.remote.lock import ResolvedSource
-from qoslint.source.document import LocationQuery
-from qoslint.source.remote import is_mounted, split_mount
+from qoslint.render.records import ChartSpec
+from qoslint.source.document import Document, LocationQuery, parse_valid_documents
+from qoslint.source.locations import locate_field
+from qoslint.source.remote import MOUNT_ROOT, split_mount
+
+_ARCHIVE = re.compile(r"(?P<name>.+?)-(?P<version>v?\d+\.\d+\.\d+.*)\.tgz")
+_DIGEST_LENGTH = 12
 
 
-def attribute_upgrades(
+class _Source(NamedTuple):
+    """A versioned input of a target. `path` is a directory or an archive."""
+
+    name: str
+    version: str
+    path: str
+    digest: str = ""
+    """Empty unless it is fetched."""
+
+    def contains(self, file: str) -> bool:
+        return not self.path or f"{file}/".startswith(f"{self.path}/")
+
+
+class _SourceChange(NamedTuple):
+    before: _Source
+    after: _Source
+
+    @property
+    def version(self) -> VersionChange:
+        """The versions, or the digests if a branch or tag has moved."""
+        before, after = self
+        if before.version != after.version:
+            return VersionChange(after.name, before.version, after.version)
+        digests = (item.digest.removeprefix("sha256:")[:_DIGEST_LENGTH] for item in self)
+        return VersionChange(after.name, *digests)
+
+
+class UpgradedTarget(NamedTuple):
+    """A target at both revisions, and its sources that differ, those of third parties first."""
+
+    before: TargetStatus
+    after: TargetStatus
+    sources: tuple[_SourceChange, ...]
+
+    @property
+    def is_release(self) -> bool:
+        """Whether it is a Helm release, and not a build or a directory."""
+        return bool(self.after.definition and isinstance(self.after.definition.spec, ChartSpec))
+
+
+def find_upgraded_targets(
+    base: ProjectState, head: ProjectState
+) -> dict[TargetName, UpgradedTarget]:
+    """Return the selected targets that render at both revisions, from other versions."""
+    before = {(item.name, item.route): item for item in base.discovery.plan.targets}
+    upgraded = {}
+    for new in head.selected.plan.targets:
+        old = before.get((new.name, new.route))
+        if old is None or old.digest == new.digest or not (old.definition and new.definition):
+            continue
+        if sources := tuple(_diff_sources(_list_sources(old, base), _list_sources(new, head))):
+            upgraded[new.name, new.route] = UpgradedTarget(old, new, sources)
+    return upgraded
+
+
+def _list_sources(target: TargetStatus, state: ProjectState) -> list[_Source]:
+    """Return the fetched sources, the archives, and then the other charts, outermost first."""
+    fetched, archives, charts = [], [], []
+    for source_id in dict.fromkeys(split_mount(file)[0] for file in target.inputs):
+        if source_id and (stored := state.loader.fetcher.mounts.find(source_id)):
+            url, _, version, digest, _ = stored.resolved
+            name = url.rpartition("/")[2].removesuffix(".git")
+            fetched.append(_Source(name, version, f"{MOUNT_ROOT}/{source_id}", digest))
+    for file in sorted(target.inputs, key=len):
+        directory, name = posixpath.split(file)
+        if split_mount(file)[0]:
+            continue
+        if match := _ARCHIVE.fullmatch(name):
+            archives.append(_Source(match["name"], match["version"], file))
+        elif name == "Chart.yaml" and (metadata := _read_document(state, file)):
+            version = str(get_field(metadata.data, "version"))
+            charts.append(_Source(get_str(metadata.data, "name"), version, directory))
+    return [*fetched, *archives, *charts]
+
+
+def _read_document(state: ProjectState, file: str) -> Document | None:
+    return next(iter(parse_valid_documents(file, state.read_text(file) or "")), None)
+
+
+def _diff_sources(before: Sequence[_Source], after: Sequence[_Source]) -> Iterator[_SourceChange]:
+    """Pair the versions that only one revision has by name, or a chart with its replacement."""
+    old_versions = {(item.name, item.version, item.digest) for item in before}
+    new_versions = {(item.name, item.version, item.digest) for item in after}
+    removed = [
+        item for item in before if (item.name, item.version, item.digest) not in new_versions
+    ]
+    for new in after:
+        if (new.name, new.version, new.digest) in old_versions:
+            continue
+        if old := next((item for item in removed if item.name == new.name), None):
+            removed.remove(old)
+            yield _SourceChange(old, new)
+
+
+def find_upgrades(
+    targets: Mapping[TargetName, UpgradedTarget],
+    comparison: Comparison,
+    base: ProjectState,
+    head: ProjectState,
+) -> Iterator[Upgrade]:
+    """Yield an upgrade for each target, cluster and set of versions that changes pods."""
+    groups: dict[tuple[TargetName, str, tuple[_SourceChange, ...]], list[WorkloadChange]]
+    groups = defaultdict(list)
+    for change in _iter_template_changes(comparison, base, head) if targets else ():
+        workload = change.subject.workload
+        name = name_target(workload.object.document)
+        if name in targets and "test" not in workload.tags:
+            sources = _select_sources(targets[name], change.subject)
+            if sources:
+                groups[name, change.subject.cluster, sources].append(change)
+    for (name, cluster, sources), changes in groups.items():
+        target = targets[name].after
+        upgrade = Upgrade(
+            target.name,
+            cluster,
+            tuple(dict.fromkeys(source.version for source in sources)),
+            tuple(changes),
+            FieldRef(ObjectId(target.document.source.id, 0, ()), ()),
+            _locate_version(sources[0].after, target, head),
+        )
+        if any(upgrade.summary):
+            yield upgrade
+
+
+def _iter_template_changes(
     comparison: Comparison, base: ProjectState, head: ProjectState
-) -> Comparison:
-    """List a version change first among the edits of a template, so findings point at it."""
-    changes = (_attribute_upgrade(change, base, head) for change in comparison.workloads)
+) -> Iterator[WorkloadChange]:
+    """Yield the changes that are not only due to the context, and those of the replicas."""
+    compared = set()
+    for change in comparison.workloads:
+        is_retained = change.change_type is WorkloadChangeType.RETAINED
+        if not is_retained or any(cause.kind is CauseKind.TEMPLATE for cause in change.causes):
+            compared.add(change.after)
+            yield change
+    before = {(item.cluster, item.label): item for item in _iter_workloads(base)}
+    for new in _iter_workloads(head):
+        old = before.get((new.cluster, new.label))
+        if old and new not in compared and count_replicas(old) != count_replicas(new):
+            yield WorkloadChange(WorkloadChangeType.RETAINED, old, new)
+
+
+def _iter_workloads(state: ProjectState) -> Iterator[EvaluatedWorkload]:
+    for cluster in state.clusters:
+        yield from cluster.workloads
+
+
+def _select_sources(
+    target: UpgradedTarget, evaluated: EvaluatedWorkload
+) -> tuple[_SourceChange, ...]:
+    """Return the changed sources that a workload comes from."""
+    if target.is_release:
+        return target.sources
+    file = evaluated.workload.object.origin_file
+    owners = [item for item in target.sources if any(side.contains(file) for side in item)]
+    return tuple(owners[:1])
+
+
+def _locate_version(source: _Source, target: TargetStatus, head: ProjectState) -> Location:
+    """Return the line that selects a version: in a Chart.yaml, or in the reference to a source."""
+    for file in sorted(target.inputs, key=len):
+        if posixpath.basename(file) != "Chart.yaml" or split_mount(file)[0]:
+            continue
+        metadata = _read_document(head, file)
+        if metadata and (path := _find_version_field(source, metadata)):
+            return Location(file, *locate_field(metadata, path))
+    for document in head.discovery.documents if source.digest else ():
+        rendered = document.source.rendered
+        if rendered is None or name_target(document) != (target.name, target.route):
+            continue
+        if not rendered.origins or source.contains(rendered.origins[document.number]):
+            query = LocationQuery(document, ("kind",), FieldPart.VERSION)
+            location = rendered.source_map.guess_location(query)
+            return Location(location.file, location.span)
+    assert target.definition is not None
+    file, line = target.definition.declared_at
+    return Location(file, get_line_span(head.read_text(file) or "", line))
+
+
+def _find_version_field(source: _Source, metadata: Document) -> FieldPath:
+    for number, dependency in enumerate(as_list(get_field(metadata.data, "dependencies"))):
+        if get_str(dependency, "name") == source.name:
+            return "dependencies", number, "version"
+    return ("version",) if posixpath.dirname(metadata.source.path) == source.path else ()
+
+
+def attribute_upgrades(comparison: Comparison, upgrades: Iterable[Upgrade]) -> Comparison:
+    """List a new version first among the edits of a remote template, so findings point at it."""
+    versions = {change: item.versions[0] for item in upgrades for change in item.changes}
+    changes = []
+    for change in comparison.workloads:
+        is_upgraded = change in versions and change.causes and _is_remote(change.subject)
+        changes.append(_add_version_edit(change, versions[change]) if is_upgraded else change)
     return replace(comparison, workloads=tuple(changes))
 
 
-def _attribute_upgrade(
-    change: WorkloadChange, base: ProjectState, head: ProjectState
-) -> WorkloadChange:
-    if change.before is None or change.after is None:
-        return change
-    old, new = _find_source(change.before, base), _find_source(change.after, head)
-    if old is None or new is None or old.digest == new.digest:
-        return change
-    before, after = (
-        item.digest.removeprefix("sha256:")[:12] if old.version == new.version else item.version
-        for item in (old, new)
-    )
-    name = new.url.rpartition("/")[2].removesuffix(".git")
-    ref = change.after.workload.object.field_ref(("kind",), FieldPart.VERSION)
-    edit = FieldChange(f"{name} version", before, after, RevisionRef(RevisionSide.HEAD, ref))
+def _is_remote(evaluated: EvaluatedWorkload) -> bool:
+    document = evaluated.workload.object.document
+    assert document.source.rendered is not None
+    query = LocationQuery(document, ("kind",), FieldPart.KEY)
+    return bool(document.source.rendered.source_map.guess_location(query).remote_file)
+
+
+def _add_version_edit(change: WorkloadChange, version: VersionChange) -> WorkloadChange:
+    ref = change.subject.workload.object.field_ref(("kind",), FieldPart.VERSION)
+    field = f"{version.name} version"
+    edit = FieldChange(field, version.before, version.after, RevisionRef(RevisionSide.HEAD, ref))
     causes = tuple(
         cause._replace(edits=(edit, *cause.edits)) if cause.kind is CauseKind.TEMPLATE else cause
         for cause in change.causes
     )
-    if causes == change.causes:
-        return change
-    return replace(change, causes=causes, bumps=(ChartBump(name, before, after),))
-
-
-def _find_source(evaluated: EvaluatedWorkload, state: ProjectState) -> ResolvedSource | None:
-    document = evaluated.workload.object.document
-    rendered = document.source.rendered
-    if rendered is None or not any(map(is_mounted, rendered.inputs)):
-        return None
-    location = rendered.source_map.guess_location(LocationQuery(document, ("kind",), FieldPart.KEY))
-    stored = state.loader.fetcher.mounts.find(split_mount(location.remote_file)[0])
-    return stored.resolved if stored else None
+    return replace(change, causes=causes)

@@ -36,6 +36,7 @@ from qoslint.project.selection.types import (
     TargetName,
     identify_document,
     may_overlap,
+    name_target,
 )
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec
@@ -137,7 +138,7 @@ def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
 
     # An edit to a file that a chart only may read, such as an image tag, is in no source line.
     unedited = _find_unedited(before.discovery.plan, after.discovery.plan, targets, edited)
-    targets -= unedited.difference(_name_target(document) for document in selected)
+    targets -= unedited.difference(name_target(document) for document in selected)
     targets |= _find_blockers(after.discovery.plan, targets)
 
     footprints = {footprint for _, footprint in differing}
@@ -297,11 +298,6 @@ def _find_unedited(
     return frozenset(name for name, state in index(after).items() if old.get(name) == state)
 
 
-def _name_target(document: Document | SkippedDocument) -> TargetName:
-    source = document.source
-    return source.rendered.target if source.rendered else "", source.route
-
-
 def _find_blockers(plan: Plan, changed: frozenset[TargetName]) -> set[TargetName]:
     """Return the failed targets that keep changed ones from being checked."""
     files = {item.blocked_by for item in plan.unrendered if (item.name, item.route) in changed}
@@ -315,7 +311,7 @@ def _iter_documents(
     discovery = revision.discovery
     documents: Iterable[Document | SkippedDocument] = (*discovery.documents, *discovery.unparsed)
     for document in documents:
-        name, route = _name_target(document)
+        name, route = name_target(document)
         file = document.source.name if name else document.source.path
         if (name, route, file) in parts or (name, route, "") in parts:
             yield document
@@ -348,7 +344,7 @@ def _iter_touched(
         if not all(layer.is_file for layer in target.values_layers)
     }
     for document in documents:
-        is_release = _name_target(document) in releases
+        is_release = name_target(document) in releases
         if is_release or path_filter.has_document(document.source, document.number):
             yield document
 

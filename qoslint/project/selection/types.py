@@ -120,6 +120,12 @@ def identify_document(document: Document | SkippedDocument) -> Hashable:
     return source.rendered and source.rendered.target, source.route, document.text
 
 
+def name_target(document: AnyDocument) -> TargetName:
+    """Return the target that renders a document, or fails to. Its name is "" for a plain file."""
+    rendered = document.source.rendered
+    return rendered.target if rendered else "", get_route(document)
+
+
 def get_route(document: AnyDocument) -> Route:
     """Return the route of a document, or of the target that failed to render it."""
     if isinstance(document, InvalidDocument) and document.route:

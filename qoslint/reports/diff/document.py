@@ -26,6 +26,7 @@ from qoslint.diff.records import (
     WorkloadChange,
     WorkloadChangeType,
 )
+from qoslint.diff.upgrades import Upgrade
 from qoslint.eviction.node_ranking import format_qualified_name
 from qoslint.k8s.api.pod import ContainerType
 from qoslint.output.documents import (
@@ -175,12 +176,39 @@ class NodeChangeJson(TypedDict):
     pods: list[str]
 
 
+class VersionChangeJson(TypedDict):
+    """A chart or remote source with another version."""
+
+    name: str
+    before: str
+    after: str
+
+
+class UpgradedTargetJson(TypedDict):
+    """A release or build in one cluster, and the line that selects its version."""
+
+    name: str
+    cluster: str
+    at: RevisionLocationJson
+
+
+class UpgradeJson(TypedDict):
+    """A new version, and the targets in which it makes the same change."""
+
+    versions: list[VersionChangeJson]
+    targets: list[UpgradedTargetJson]
+    summary: list[str]
+    """The change to the first target: new or lower memory limits first, and total requests last."""
+    workloads: list[WorkloadNameJson]
+
+
 class DiffDocument(TypedDict):
     """The result of `qoslint diff`."""
 
     schemaVersion: Literal[1]
     base: RevisionJson
     head: RevisionJson
+    upgrades: list[UpgradeJson]
     causes: list[CauseJson]
     workloads: list[WorkloadChangeJson]
     nodes: list[NodeChangeJson]
@@ -217,6 +245,7 @@ def build_diff_document(
     comparison: Comparison,
     locations: Mapping[RevisionRef, Location],
     not_compared: Iterable[str] = (),
+    upgrades: Iterable[Upgrade] = (),
 ) -> DiffDocument:
     """Build the document, with causes by impact and workloads by cluster and name."""
     impacts = group_by_cause(comparison.workloads, locations)
@@ -228,6 +257,7 @@ def build_diff_document(
         "schemaVersion": SCHEMA_VERSION,
         "base": {"name": base.name, "commit": base.commit},
         "head": {"name": head.name, "commit": head.commit},
+        "upgrades": _serialize_upgrades(upgrades),
         "causes": [_serialize_cause(impact, locations) for impact in impacts],
         "workloads": [
             _serialize_workload(change, numbers.get(change, ()), locations)
@@ -237,6 +267,26 @@ def build_diff_document(
         "unchanged": comparison.unchanged,
         "notCompared": list(not_compared),
     }
+
+
+def _serialize_upgrades(upgrades: Iterable[Upgrade]) -> list[UpgradeJson]:
+    entries: dict[str, UpgradeJson] = {}
+    for upgrade in sorted(upgrades, key=lambda item: not item.summary.memory_limits):
+        if upgrade.identity not in entries:
+            entries[upgrade.identity] = {
+                "versions": [
+                    {"name": name, "before": before, "after": after}
+                    for name, before, after in upgrade.versions
+                ],
+                "targets": [],
+                "summary": [*upgrade.summary.memory_limits, *upgrade.summary.others, upgrade.total],
+                "workloads": [],
+            }
+        entry = entries[upgrade.identity]
+        at: RevisionLocationJson = {"revision": "head", **serialize_location(upgrade.location)}
+        entry["targets"].append({"name": upgrade.target, "cluster": upgrade.cluster, "at": at})
+        entry["workloads"] += map(_serialize_name, upgrade.changes)
+    return list(entries.values())
 
 
 def _serialize_cause(impact: CauseImpact, locations: Mapping[RevisionRef, Location]) -> CauseJson:

@@ -27,6 +27,7 @@ from qoslint.reports.diff.document import (
     ResizeJson,
     RevisionJson,
     RevisionLocationJson,
+    UpgradeJson,
     ValueChangeJson,
     WorkloadChangeJson,
 )
@@ -69,16 +70,22 @@ def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
         return
     yield from _describe_uncompared(document)
     show_cluster = _has_several_clusters(document)
+    for upgrade in document["upgrades"]:
+        yield from ("", styled(_format_upgrade(upgrade), "strong"))
+        yield f"  {_format_upgraded_targets(upgrade, show_cluster)}"
+        yield from (f"    - {line}" for line in upgrade["summary"])
     groups: dict[tuple[int, ...], list[_Copies]] = defaultdict(list)
-    for copies in _group_copies(document["workloads"], document["causes"]):
+    listed = document["workloads"] if verbosity else _omit_upgraded(document)
+    for copies in _group_copies(listed, document["causes"]):
         cause_numbers = {number for item in copies for number in item["causes"]}
         groups[tuple(sorted(cause_numbers))].append(copies)
+    has_causes = bool(document["causes"] or document["upgrades"])
     for numbers, workloads in groups.items():
         yield ""
         causes = [document["causes"][number] for number in numbers]
         yield from _describe_causes(causes)
         if not causes:
-            yield styled("Other workloads" if document["causes"] else "Workloads", "strong")
+            yield styled("Other workloads" if has_causes else "Workloads", "strong")
         printed = {_format_edit(edit) for cause in causes for edit in cause["edits"]}
         for copies in workloads:
             yield f"  {_format_names(copies, show_cluster)} ({_format_locations(copies)})"
@@ -89,9 +96,9 @@ def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
         title, *lines = _describe_node(node, show_cluster)
         yield from ("", styled(title, "strong"))
         yield from (f"  {line}" for line in lines)
-    if groups or document["nodes"]:
+    if groups or document["nodes"] or document["upgrades"]:
         yield ""
-    hint = " Details: -v" if groups and not verbosity else ""
+    hint = " Details: -v" if document["workloads"] and not verbosity else ""
     yield styled(f"{_format_revisions(document)}{hint}", "faint")
 
 
@@ -102,8 +109,15 @@ def _build_markdown(
     for line in _describe_uncompared(document):
         yield from (escape_cell(line), "")
     show_cluster = _has_several_clusters(document)
-    workloads = [item for item in document["workloads"] if not _has_finding(item, findings)]
-    if described := len(document["workloads"]) - len(workloads):
+    upgrades = [item for item in document["upgrades"] if not _has_summary(item, findings)]
+    for upgrade in upgrades[:MAX_MARKDOWN_ROWS]:
+        targets = _format_upgraded_targets(upgrade, show_cluster)
+        yield from (f"**{escape_cell(_format_upgrade(upgrade))}**: {escape_cell(targets)}", "")
+        items = [f"- {escape_cell(line)}" for line in upgrade["summary"]]
+        yield from (*_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
+    listed = document["workloads"] if verbose else _omit_upgraded(document)
+    workloads = [item for item in listed if not _has_finding(item, findings)]
+    if described := len(listed) - len(workloads):
         yield from (f"The findings above describe {described} of them.", "")
     rows, groups = [], _group_copies(workloads, document["causes"])
     for copies in groups:
@@ -125,6 +139,48 @@ def _build_markdown(
     if items := [f"- {escape_cell('; '.join(cause))}" for cause in causes]:
         yield from ("**Causes**", "", *_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
     yield escape_cell(_format_revisions(document))
+
+
+def _format_upgrade(upgrade: UpgradeJson) -> str:
+    versions = [
+        f"{item['name']} {item['before']} → {item['after']}" for item in upgrade["versions"]
+    ]
+    return f"Upgrade of {join_truncated(versions, limit=2)}"
+
+
+def _format_upgraded_targets(upgrade: UpgradeJson, show_cluster: bool) -> str:
+    clusters: dict[tuple[str, str], list[str]] = defaultdict(list)
+    for target in upgrade["targets"]:
+        clusters[target["name"], _format_location(target["at"])].append(target["cluster"])
+    names = []
+    for (name, location), own in clusters.items():
+        suffix = f" in {_format_clusters(own)}" if show_cluster else ""
+        names.append(f"{name}{suffix} ({location})")
+    first, *others = names
+    return f"{first}, and likewise {join_truncated(others)}" if others else first
+
+
+def _omit_upgraded(document: DiffDocument) -> list[WorkloadChangeJson]:
+    """Return the workloads about which there is more to say than the summary of an upgrade does."""
+    upgraded = {
+        (item["cluster"], item["pod"])
+        for entry in document["upgrades"]
+        for item in entry["workloads"]
+    }
+    workloads = []
+    for item in document["workloads"]:
+        name = item["cluster"], f"{item['namespace']}/{item['kind']}/{item['name']}"
+        has_context = any(document["causes"][n]["kind"] != "template" for n in item["causes"])
+        if name not in upgraded or has_context or item["ranks"] or _is_newly_rejected(item):
+            workloads.append(item)
+    return workloads
+
+
+def _has_summary(upgrade: UpgradeJson, findings: Sequence[Finding]) -> bool:
+    """Return whether findings show the whole summary, which `check` may shorten."""
+    complete = [item for item in findings if len(item.details) >= len(upgrade["summary"])]
+    names = {name for finding in complete for name in finding.objects}
+    return all(target["name"] in names for target in upgrade["targets"])
 
 
 def _has_finding(workload: WorkloadChangeJson, findings: Sequence[Finding]) -> bool:
@@ -155,6 +211,8 @@ def _truncate(lines: Sequence[str], budget: int, notice: str) -> list[str]:
 
 def _has_several_clusters(document: DiffDocument) -> bool:
     clusters = {workload["cluster"] for workload in document["workloads"]}
+    for upgrade in document["upgrades"]:
+        clusters.update(target["cluster"] for target in upgrade["targets"])
     return len(clusters | {node["cluster"] for node in document["nodes"]}) > 1
 
 
@@ -175,7 +233,7 @@ def _rank_importance(workload: WorkloadChangeJson) -> tuple[bool, ...]:
 def _format_totals(document: DiffDocument) -> str:
     workloads, unchanged = document["workloads"], document["unchanged"]
     uncompared = format_count(len(document["notCompared"]), "changed source")
-    if not workloads and not document["nodes"]:
+    if not (workloads or document["nodes"] or document["upgrades"]):
         if document["notCompared"]:
             checked = format_count(unchanged, "checked workload")
             return f"{uncompared} not compared; {checked} unchanged"

@@ -87,7 +87,7 @@ def _serialize_findings(report: Report, lines: LineLookup) -> Iterator[dict[str,
         if rule.quotes_input or has_private_field(finding):
             message, advice, excerpt = rule.summary, "Run qoslint check for the details.", ""
         else:
-            message, advice = finding.message, finding.help or rule.help
+            message, advice = finding.full_message, finding.help or rule.help
             excerpt = "\n".join(_format_excerpt(finding.location, lines))
         yield {
             "rule": finding.rule,

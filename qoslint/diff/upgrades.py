@@ -1,0 +1,286 @@
+"""The summary of an upgrade: what a new version of a chart or remote base does to its pods.
+
+The reviewer of an upgrade sees one line with a version. The summary shows the rest, starting with
+what can kill a running pod:
+
+    new memory limit 192Mi for container 'redis' of StatefulSet db/redis
+    added Deployment db/exporter (1 replica, Burstable): container 'app' with requests memory=64Mi
+    StatefulSet db/redis: BestEffort → Burstable; container 'redis' requests.memory none → 128Mi
+    total requests: cpu unchanged, memory +192Mi
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.summary import get_pod_status
+from qoslint.cluster.admission.wording import describe_container
+from qoslint.core.findings import FieldRef, Location
+from qoslint.core.text import format_count, join_truncated
+from qoslint.diff.messages import format_transition
+from qoslint.diff.records import VersionChange, WorkloadChange
+from qoslint.k8s.api.pod import CPU, MEMORY, Container, ContainerType, Pod, Resources
+from qoslint.k8s.api.pod_resources import pod_requests
+from qoslint.k8s.api.quantity import QuantityFormat, format_bytes, new_quantity
+
+_MIB = 2**20
+
+
+class UpgradeSummary(NamedTuple):
+    """The lines of a summary, each without a final period."""
+
+    memory_limits: list[str]
+    """The lines with a new or lower memory limit, which must never be cut off."""
+    others: list[str]
+
+
+@dataclass(frozen=True, eq=False)
+class Upgrade:
+    """A release or build in one cluster whose pods change together with a version."""
+
+    target: str
+    cluster: str
+    versions: tuple[VersionChange, ...]
+    changes: tuple[WorkloadChange, ...]
+    """The changed workloads, including those that only get another number of replicas."""
+    ref: FieldRef
+    """The target as a whole."""
+    location: Location
+    """The line that selects the new version."""
+
+    @property
+    def title(self) -> str:
+        """The versions: `redis 18.19.4 → 19.0.0`."""
+        names = (f"{item.name} {item.before} → {item.after}" for item in self.versions)
+        return join_truncated(names, limit=2)
+
+    @cached_property
+    def summary(self) -> UpgradeSummary:
+        """The changes, other than of the total. It is empty if no amount or class changes."""
+        return _summarize(self.changes, lambda evaluated: evaluated.label)
+
+    @cached_property
+    def total(self) -> str:
+        """The line with the change in total requests."""
+        return _describe_total(self.changes)
+
+    @cached_property
+    def identity(self) -> str:
+        """A digest that is equal for releases with the same change, whatever their names."""
+        unnamed = _summarize(self.changes, lambda evaluated: evaluated.workload.object.kind)
+        content = repr((self.versions, *map(sorted, unnamed), self.total))
+        return hashlib.sha256(content.encode(errors="replace")).hexdigest()[:32]
+
+
+def count_replicas(evaluated: EvaluatedWorkload) -> int | None:
+    """Return the replicas, or the minimum of an autoscaler; None for a DaemonSet or if unknown."""
+    replicas = evaluated.workload.replicas
+    if replicas and evaluated.scalers:  # Zero replicas disable autoscaling.
+        return min(scaler.min_replicas for scaler in evaluated.scalers)
+    return replicas
+
+
+def _summarize(
+    changes: Sequence[WorkloadChange], name: Callable[[EvaluatedWorkload], str]
+) -> UpgradeSummary:
+    lowered: list[str] = []
+    added_with_limit: list[str] = []
+    others: list[str] = []
+    for change in sorted(changes, key=_rank_change):
+        before, after, label = change.before, change.after, name(change.subject)
+        if before is None or after is None:
+            has_limit = after and any(map(_has_memory_limit, _list_containers(after)))
+            line = f"{change.change_type} {label} {_describe_workload(change.subject)}"
+            (added_with_limit if has_limit else others).append(line)
+            continue
+        is_renamed = before.label != after.label
+        clauses = list(_describe_pod_changes(change, before, after))
+        for old, new in _pair_containers(before, after):
+            if old is None:
+                line = f"added to {label}: {_describe_amounts(new)}"
+                (added_with_limit if _has_memory_limit(new) else others).append(line)
+            elif new is None:
+                clauses.append(f"removed {_describe_amounts(old)}")
+            else:
+                if limit := _describe_lowered_limit(old.resources, new.resources):
+                    lowered.append(f"{limit} for {_name_container(new)} of {label}")
+                clauses += _describe_container_change(old, new, is_renamed)
+        if is_renamed:
+            label = f"renamed {name(before)} to {label}"
+        if clauses or is_renamed:
+            others.append(f"{label}: {'; '.join(clauses)}".removesuffix(": "))
+    return UpgradeSummary([*lowered, *added_with_limit], others)
+
+
+def _rank_change(change: WorkloadChange) -> tuple[bool, bool, int]:
+    """Order added workloads, changed ones and removed ones, each by their memory request."""
+    memory = _sum_requests(change.subject)[MEMORY]
+    return change.before is not None, change.after is None, -memory
+
+
+def _describe_workload(evaluated: EvaluatedWorkload) -> str:
+    facts = [get_pod_status(evaluated)]
+    replicas = count_replicas(evaluated)
+    if "hook" in evaluated.workload.tags:
+        facts.insert(0, "hook")
+    elif replicas is not None and _is_long_running(evaluated):
+        facts.insert(0, format_count(replicas, "replica"))
+    containers = "; ".join(map(_describe_amounts, _list_containers(evaluated)))
+    return f"({', '.join(facts)}): {containers}".removesuffix(": ")
+
+
+def _describe_pod_changes(
+    change: WorkloadChange, before: EvaluatedWorkload, after: EvaluatedWorkload
+) -> Iterator[str]:
+    if get_pod_status(before) != get_pod_status(after):
+        yield format_transition(get_pod_status(before), get_pod_status(after))
+    if priority := change.find_difference("priority"):
+        values = ("unknown" if value is None else value for value in priority[1:])
+        yield f"priority {format_transition(*values)}"
+    if count_replicas(before) != count_replicas(after):
+        yield f"replicas {format_transition(count_replicas(before), count_replicas(after))}"
+
+
+def _list_containers(evaluated: EvaluatedWorkload) -> list[Container]:
+    """Return the containers, main ones first. Pod-level resources are one without a name."""
+    if evaluated.effective is None:
+        return []
+    pod: Pod = evaluated.effective.pod
+    pod_level = [Container("", resources=pod.resources)] if pod.resources else []
+    return [*pod_level, *pod.containers, *pod.init_containers]
+
+
+def _pair_containers(
+    before: EvaluatedWorkload, after: EvaluatedWorkload
+) -> Iterator[tuple[Container, Container | None] | tuple[None, Container]]:
+    """Pair containers by name, and then those that seem to be renamed."""
+    if before.effective is None or after.effective is None:
+        return
+    is_single = len(before.effective.pod.containers) == len(after.effective.pod.containers) == 1
+    old = {container.name: container for container in _list_containers(before)}
+    new = {container.name: container for container in _list_containers(after)}
+    removed = [container for name, container in old.items() if name not in new]
+    for name, container in new.items():
+        if name in old:
+            yield old[name], container
+        elif former := [item for item in removed if _is_renamed(item, container, is_single)]:
+            removed.remove(former[0])
+            yield former[0], container
+        else:
+            yield None, container
+    for container in removed:
+        yield container, None
+
+
+def _is_renamed(old: Container, new: Container, is_single: bool) -> bool:
+    """Return whether both are the pod's only container, or have one type and image name."""
+    if old.type != new.type or not (old.name and new.name):
+        return False
+    images = {item.image.rpartition("/")[2].partition(":")[0] for item in (old, new)}
+    return len(images) == 1 or (is_single and new.type is ContainerType.CONTAINER)
+
+
+def _name_container(container: Container) -> str:
+    return describe_container(container if container.name else None)
+
+
+def _has_memory_limit(container: Container) -> bool:
+    return MEMORY in container.resources.limits
+
+
+def _describe_amounts(container: Container) -> str:
+    """Describe as `container 'app' with requests cpu=1 memory=1Gi, limits memory=1Gi`."""
+    blocks = []
+    for block, amounts in zip(("requests", "limits"), container.resources, strict=False):
+        if amounts:
+            blocks.append(" ".join([block, *(f"{key}={value}" for key, value in amounts.items())]))
+    return f"{_name_container(container)} with {', '.join(blocks) or 'no requests or limits'}"
+
+
+def _describe_lowered_limit(old: Resources, new: Resources) -> str:
+    """Describe a new or lower memory limit; empty if there is none. A limit of 0 is no limit."""
+    before, after = old.limits.get(MEMORY), new.limits.get(MEMORY)
+    if after is None or not after.nanos:
+        return ""
+    if before is None or not before.nanos:
+        return f"new memory limit {after}"
+    return f"lower memory limit {before} → {after}" if after.nanos < before.nanos else ""
+
+
+def _describe_container_change(
+    old: Container, new: Container, is_in_renamed_workload: bool
+) -> Iterator[str]:
+    """Yield the changed amounts. After a rename, yield the amounts even if they are the same."""
+    changes = []
+    for block in ("requests", "limits"):
+        before, after = getattr(old.resources, block), getattr(new.resources, block)
+        for key in sorted({*before, *after}):
+            if before.get(key) != after.get(key):
+                changes.append(
+                    f"{block}.{key} {format_transition(before.get(key), after.get(key))}"
+                )
+    is_renamed = _name_container(old) != _name_container(new)
+    prefix = f"{_name_container(old)} is now " if is_renamed else ""
+    if changes:
+        yield f"{prefix}{_name_container(new)} {', '.join(changes)}"
+    elif is_renamed or is_in_renamed_workload:
+        yield f"{prefix}{_describe_amounts(new)}"
+
+
+def _is_long_running(evaluated: EvaluatedWorkload) -> bool:
+    workload = evaluated.workload
+    return "hook" not in workload.tags and workload.object.kind not in ("Job", "CronJob")
+
+
+def _sum_requests(evaluated: EvaluatedWorkload) -> Counter[str]:
+    """Return the millicores and bytes of all replicas, or of one pod if their number is unknown."""
+    if evaluated.effective is None:
+        return Counter()
+    requests = pod_requests(evaluated.effective.pod, evaluated.effective.features)
+    replicas = count_replicas(evaluated)
+    totals: Counter[str] = Counter()
+    for key, quantity in requests.items():
+        amount = quantity.milli_value() if key == CPU else quantity.value()
+        totals[key] = amount * (1 if replicas is None else replicas)
+    return totals
+
+
+def _describe_total(changes: Sequence[WorkloadChange]) -> str:
+    """Sum the requests of the pods that keep running. DaemonSets have a sum of their own."""
+    replicated: Counter[str] = Counter()
+    per_node: Counter[str] = Counter()
+    unknown = 0
+    for change in changes:
+        before, after = change.before, change.after
+        if not _is_long_running(change.subject):
+            continue
+        if any(side and side.effective is None for side in (before, after)):
+            unknown += 1
+            continue
+        totals = per_node if change.subject.workload.object.kind == "DaemonSet" else replicated
+        totals.update(_sum_requests(after) if after else {})
+        totals.subtract(_sum_requests(before) if before else {})
+    text = f"total requests: {_describe_difference(replicated)}"
+    if per_node[CPU] or per_node[MEMORY]:
+        text += f"; on each node: {_describe_difference(per_node)}"
+    return f"{text} (without {format_count(unknown, 'unknown workload')})" if unknown else text
+
+
+def _describe_difference(totals: Counter[str]) -> str:
+    millicores, size = abs(totals[CPU]), abs(totals[MEMORY])
+    decimal = new_quantity(size, QuantityFormat.DECIMAL_SI).canonical()
+    memory = min(format_bytes(size), decimal, key=len)
+    if memory.rstrip("kKi").isdigit() and size > _MIB:  # A sum of binary and decimal amounts.
+        memory = f"{size / _MIB:.1f}Mi"
+    amounts = {CPU: f"{millicores}m" if millicores % 1000 else millicores // 1000, MEMORY: memory}
+    parts = []
+    for key, amount in amounts.items():
+        sign = "+" if totals[key] > 0 else "-"
+        parts.append(f"{key} {sign}{amount}" if totals[key] else f"{key} unchanged")
+    return ", ".join(parts)

@@ -5,7 +5,7 @@ what can kill a running pod:
 
     new memory limit 192Mi for container 'redis' of StatefulSet db/redis
     added Deployment db/exporter (1 replica, Burstable): container 'app' with requests memory=64Mi
-    StatefulSet db/redis: BestEffort → Burstable; container 'redis' requests.memory none → 128Mi
+    StatefulSet db/redis: BestEffort → Burstable; container 'redis': limits.memory none → 192Mi
     total requests: cpu unchanged, memory +192Mi
 """
 
@@ -196,11 +196,15 @@ def _has_memory_limit(container: Container) -> bool:
 
 def _describe_amounts(container: Container) -> str:
     """Describe as `container 'app' with requests cpu=1 memory=1Gi, limits memory=1Gi`."""
+    return f"{_name_container(container)} with {_format_resources(container.resources)}"
+
+
+def _format_resources(resources: Resources) -> str:
     blocks = []
-    for block, amounts in zip(("requests", "limits"), container.resources, strict=False):
+    for block, amounts in (("requests", resources.requests), ("limits", resources.limits)):
         if amounts:
             blocks.append(" ".join([block, *(f"{key}={value}" for key, value in amounts.items())]))
-    return f"{_name_container(container)} with {', '.join(blocks) or 'no requests or limits'}"
+    return ", ".join(blocks) or "no requests or limits"
 
 
 def _describe_lowered_limit(old: Resources, new: Resources) -> str:
@@ -227,8 +231,11 @@ def _describe_container_change(
                 )
     is_renamed = _name_container(old) != _name_container(new)
     prefix = f"{_name_container(old)} is now " if is_renamed else ""
-    if changes:
-        yield f"{prefix}{_name_container(new)} {', '.join(changes)}"
+    if changes and not (old.resources.to_nanos() and new.resources.to_nanos()):
+        amounts = (_format_resources(item.resources) for item in (old, new))
+        yield f"{prefix}{_name_container(new)}: {format_transition(*amounts)}"
+    elif changes:
+        yield f"{prefix}{_name_container(new)}: {', '.join(changes)}"
     elif is_renamed or is_in_renamed_workload:
         yield f"{prefix}{_describe_amounts(new)}"
 

@@ -7,12 +7,14 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.core.findings import OBJECT, Location, Notice
-from qoslint.core.span import FileLine, get_line_span
+from qoslint.core.findings import OBJECT, FieldPart, Location, Notice
+from qoslint.core.span import FieldPath, FileLine, format_field_path, get_line_span
 from qoslint.gitops.argocd.clusters import has_assumed_value
 from qoslint.gitops.argocd.options import RESTRICTION_ERROR, RESTRICTION_HELP
 from qoslint.remote.store import FetchFailure
 from qoslint.render.errors import RenderError, RendererUnavailableError
+from qoslint.render.helm.error_keys import find_named_key
+from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.parsing import KindFilter, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay
@@ -23,13 +25,21 @@ from qoslint.render.target import (
     RenderTarget,
     UnresolvedTarget,
 )
-from qoslint.source.document import InvalidDocument, RemoteDependency, RenderInfo, Source, SourceMap
+from qoslint.source.document import (
+    InvalidDocument,
+    LocationQuery,
+    RemoteDependency,
+    RenderInfo,
+    Source,
+    SourceMap,
+)
 from qoslint.source.loader import AliasBudget
-from qoslint.source.locations import FileSourceMap
-from qoslint.source.remote import MOUNT_ROOT, is_mounted, split_mount, strip_mounts
+from qoslint.source.locations import FileSourceMap, locate_query
+from qoslint.source.remote import MOUNT_ROOT, is_mounted, is_vendored, split_mount, strip_mounts
 from qoslint.source.worktree import WorkTree
 from qoslint.targets.checkout import Checkout
 from qoslint.targets.renderers import Renderers
+from qoslint.targets.source_maps import follow_layer
 
 _DEPLOYERS_WITHOUT_LOOKUP = ("Application", "ApplicationSet")
 """Argo CD runs `helm template`, which asks no cluster."""
@@ -140,20 +150,45 @@ class RenderContext(NamedTuple):
             reason = self._classify(target, error.remote) if error.remote else local_reason
             message, remote = self._describe(error.message, error.remote)
             source_id, inner = split_mount(error.file)
+            key, key_line = self._locate_named_key(target, error)
             if source_id:
                 message += f" (remote file {inner}:{error.line})"
             message = f"{message}. {caveat}" if caveat else message
             location = self.checkout.find_reference(target, FileLine(error.file, error.line))
             if target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
+            location, files = key_line or location, {location.file, (key_line or location).file}
             invalid = self._build_invalid_document(
-                target, message, location, reason, (location.file,)
+                target, message, location, reason, tuple(sorted(files))
             )
             if caveat == _LOOKUP_CAVEAT:
                 invalid = replace(invalid, help=_LOOKUP_HELP)
             if RESTRICTION_ERROR in message:
                 invalid = replace(invalid, help=RESTRICTION_HELP)
+            elif key_line:
+                advice = f"Change or remove the value `{format_field_path(key)}`."
+                invalid = replace(invalid, help=advice)
             yield replace(invalid, remote=remote, depends_on_values=error.depends_on_values)
+
+    def _locate_named_key(
+        self, target: RenderTarget, error: RenderError
+    ) -> tuple[FieldPath, FileLine | None]:
+        """Return the key that an error names, and the line of the release's values that sets it.
+
+        An expression that fails in a template of the repository may itself be what to edit.
+        """
+        if not (isinstance(target.spec, ChartSpec) and error.depends_on_values):
+            return (), None
+        is_third_party = is_mounted(error.file) or is_vendored(error.file)
+        if "(at {{" in error.message and not is_third_party:
+            return (), None
+        key = find_named_key(error.message, target.spec.layers)
+        if not key:
+            return (), None
+        layer, _ = locate_key_in_layers(target.spec.layers, key, FieldPart.KEY)
+        step = follow_layer(layer, key, self.checkout.read_text)
+        found = locate_query(step) if isinstance(step, LocationQuery) else step
+        return key, None if is_mounted(found.file) else FileLine(found.file, found.span.start.line)
 
     def _classify(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency

@@ -61,6 +61,7 @@ def make_document(workloads, causes=1, name="PriorityClass low"):
         "causes": entries,
         "workloads": workloads,
         "nodes": [],
+        "upgrades": [],
         "unchanged": 3,
         "notCompared": [],
     }

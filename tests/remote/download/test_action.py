@@ -18,5 +18,6 @@ def test_summary_reports_a_chart_upgrade(project, server, tmp_path_factory):
 
     summary = runner.run(since="HEAD").summary
 
-    assert "from Guaranteed to Burstable" in summary
-    assert "Chart web 1.0.0 → 2.0.0" in summary
+    assert "Upgrading web 1.0.0 → 2.0.0" in summary
+    assert summary.count("Guaranteed → Burstable") == 1
+    assert summary.count("total requests: cpu") == 1

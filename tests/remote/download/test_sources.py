@@ -271,7 +271,10 @@ def test_an_upgrade_is_reported_on_the_version_line(project, server, request, st
 
     assert "2.0.0" in line
     assert "from Guaranteed to Burstable: web version 1.0.0 → 2.0.0" in message
-    assert "web version: 1.0.0 → 2.0.0" in project.run("diff", "HEAD", "-o", "markdown").stdout
+    [(line, message)] = project.findings("QOS001,QOS005", "--since=HEAD")
+    assert "2.0.0" in line
+    assert "Guaranteed → Burstable" in message
+    assert "Upgrade of web 1.0.0 → 2.0.0" in project.run("diff", "HEAD", "-o", "markdown").stdout
 
 
 def test_values_and_versions_are_located_in_patches_generators_and_parameters(project, server):

@@ -118,6 +118,12 @@ def test_chart_upgrade_adds_init_container(history):
         == """\
 1 workload changed (1 with a new QoS class), 0 unchanged
 
+Upgrade of web 1.0.0 → 2.0.0
+  Application argocd/web (charts/web/Chart.yaml:3)
+    - added to Deployment shop/web-web: init container 'migrate' with no requests or limits
+    - Deployment shop/web-web: Guaranteed → Burstable
+    - total requests: cpu unchanged, memory unchanged
+
 Template of Deployment shop/web-web changed (charts/web/templates/web.yaml:12)
   init container 'migrate': none → present
   Deployment shop/web-web (charts/web/templates/web.yaml:4)

@@ -1,0 +1,56 @@
+"""The key of a release's values that an error of Helm names.
+
+The key is recognized in the text, and counts only if the release sets it:
+
+    at '/ingress': additional properties 'class' not allowed       ingress.class
+    - ingress.tls: Invalid type. Expected: array                   ingress.tls
+    wrong type for value (at {{ .Values.image.tag }})              image.tag, or image if it is text
+    `mode` has been removed, use `controller.replicas`             mode, the first one that is set
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from qoslint.core.span import FieldPath, walk_fields
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.values import merge_layers
+from qoslint.render.records import ValuesLayer
+
+_NAMED_KEY = re.compile(
+    r"at '(?P<pointer>[^' ]*)': (?:additional properties '(?P<extra>[^' ]+)')?"
+    r"|- (?P<parent>[\w.()-]+): (?:Additional property (?P<child>\S+))?"
+    r"|\bValues\.(?P<expression>[\w.]+)"
+    r"|[`'\"](?P<quoted>[\w.-]+)[`'\"]"
+    r"|\b(?P<word>[a-z]\w*(?:\.[\w-]+)+|[a-z]+[A-Z]\w*)"
+)
+
+
+def find_named_key(message: str, layers: Sequence[ValuesLayer]) -> FieldPath:
+    """Return the first key in an error message that the layers set, or () if there is none."""
+    try:
+        values = {key: value for key, value in walk_fields(merge_layers(layers)) if key}
+    except RenderError:
+        return ()
+    by_name = {tuple(map(str, key)): key for key in values}
+    in_subcharts = {name[1:]: key for name, key in by_name.items() if f" {name[0]}:" in message}
+    for name in _iter_names(message):
+        if key := by_name.get(name) or in_subcharts.get(name):
+            return key
+        for end in range(len(name) - 1, 0, -1):
+            if (parent := by_name.get(name[:end])) and not isinstance(values[parent], dict):
+                return parent
+    return ()
+
+
+def _iter_names(message: str) -> Iterator[tuple[str, ...]]:
+    for match in _NAMED_KEY.finditer(message):
+        if match["pointer"] is not None:
+            steps = [*match["pointer"].split("/"), match["extra"]]
+        elif match["parent"]:
+            steps = [*match["parent"].removeprefix("(root)").split("."), match["child"]]
+        else:
+            steps = (match["expression"] or match["quoted"] or match["word"]).split(".")
+        if name := tuple(filter(None, steps)):
+            yield name

@@ -1,0 +1,189 @@
+"""The summary of an upgrade, in `check --since` and `diff`."""
+
+import json
+
+import pytest
+
+from qoslint.render.helm.error_keys import find_named_key
+from qoslint.render.records import ValuesLayer
+from tests.project import sources
+
+slow = pytest.mark.slow
+SIZED = {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"memory": "1Gi"}}
+
+
+def workload(name, containers, kind="Deployment", **fields):
+    """Return a template. A string in place of a container's resources is a Helm expression."""
+    items = [
+        {"name": key, "image": f"{key}:1", "resources": value} for key, value in containers.items()
+    ]
+    template = {"metadata": {"labels": {"app": name}}, "spec": {"containers": items}}
+    spec = {"selector": {"matchLabels": {"app": name}}, "template": template, **fields}
+    text = sources.manifest("apps/v1", kind, f"{{{{ .Release.Name }}}}-{name}", "", spec=spec)
+    return text.replace('"<', "{{ toJson ").replace('>"', " }}")
+
+
+def chart(version, *templates, values="{}"):
+    return {
+        "vendor/db/Chart.yaml": f"apiVersion: v2\nname: db\nversion: {version}\n",
+        "vendor/db/values.yaml": values,
+        "vendor/db/templates/all.yaml": "\n---\n".join(templates),
+    }
+
+
+def release(name="a", **values):
+    spec = {"chart": {"spec": {"chart": "vendor/db", "sourceRef": sources.FLUX_SOURCE}}}
+    text = sources.manifest(
+        "helm.toolkit.fluxcd.io/v2", "HelmRelease", name, "shop", spec={**spec, "values": values}
+    )
+    return {f"apps/{name}.yaml": text}
+
+
+@pytest.fixture
+def upgrade(history):
+    """Return a function that commits two revisions, and gives the findings of the change."""
+    history.git("remote", "add", "origin", sources.URL)
+    flux = {
+        "cluster/source.yaml": sources.GIT_REPOSITORY,
+        "cluster/apps.yaml": sources.flux_kustomization("apps", "apps"),
+    }
+
+    def run(before, after, *options):
+        history.commit(flux | release() | before).commit(after)
+        result = history.run("check", "--since=HEAD~1", "--format=json", *options)
+        return json.loads(result.stdout)["findings"]
+
+    return run
+
+
+@slow
+def test_summary_has_memory_limits_first_and_the_total_last(history, upgrade):
+    lower = SIZED | {"limits": {"memory": "512Mi"}}
+    small, cache = {"requests": {"memory": "10Mi"}}, {"requests": {"cpu": "1", "memory": "9Gi"}}
+    before = chart(
+        "1.0.0",
+        workload("server", {"db": SIZED, "reloader": small}),
+        workload("old", {"old": SIZED}),
+        workload("proxy", {"proxy": small}),
+    )
+    after = chart(
+        "2.0.0",
+        workload("primary", {"db": lower, "reloader": small}),
+        workload("cache", {"cache": cache}, "StatefulSet", replicas=2),
+        workload("agent", {"agent": small}, "DaemonSet"),
+        workload("proxy", {"proxy": small}, replicas=3),
+    )
+    expected = [
+        "lower memory limit 1Gi → 512Mi for container 'db' of Deployment shop/a-primary",
+        "added StatefulSet shop/a-cache (2 replicas, Burstable): container 'cache' with requests "
+        "cpu=1 memory=9Gi",
+        "added DaemonSet shop/a-agent (Burstable): container 'agent' with requests memory=10Mi",
+        "renamed Deployment shop/a-server to Deployment shop/a-primary: container 'db': "
+        "limits.memory 1Gi → 512Mi; container 'reloader' with requests memory=10Mi",
+        "Deployment shop/a-proxy: replicas 1 → 3",
+        "removed Deployment shop/a-old (1 replica, Burstable): container 'old' with requests "
+        "cpu=100m memory=128Mi, limits memory=1Gi",
+        "total requests: cpu +1900m, memory +18324Mi; on each node: cpu unchanged, memory +10Mi",
+    ]
+
+    [finding] = upgrade(before, after, "--select=QOS00")
+
+    assert (finding["rule"], finding["at"]["line"]) == ("QOS005", 3)
+    assert "Lower memory limit 1Gi → 512Mi" in finding["message"]
+    assert history.changes("HEAD~1")["upgrades"][0]["summary"] == expected
+    for output in (history.run("check", "--since=HEAD~1").stdout, history.diff("HEAD~1")):
+        assert [line.split("- ", 1)[1] for line in output.split("\n") if "  - " in line] == expected
+
+
+@slow
+def test_memory_limits_are_never_cut_off(history, upgrade):
+    def build(version, resources):
+        return chart(version, *(workload(f"w{n}", {"app": resources}) for n in range(25)))
+
+    request = {"requests": {"memory": "128Mi"}}
+    others = release("b") | release("c", replicas=2)
+    extra = workload("extra", {"app": request}, replicas="<.Values.replicas>")
+    after = build("2.0.0", request | {"limits": {"memory": "192Mi"}})
+    after["vendor/db/templates/extra.yaml"] = extra
+
+    findings = upgrade(build("1.0.0", request) | others, after, "--select=QOS005")
+
+    shared, single = sorted((item["objects"] for item in findings), key=len, reverse=True)
+    assert (shared, single) == (
+        ["HelmRelease shop/a", "HelmRelease shop/b"],
+        ["HelmRelease shop/c"],
+    )
+    for output in ("text", "markdown"):
+        text = history.run("check", "--since=HEAD~1", f"--format={output}").stdout
+        assert text.count("new memory limit 192Mi") == 50
+        assert text.count("and 14 more") == 2
+    assert len(history.changes("HEAD~1")["upgrades"]) == 2
+
+
+@slow
+def test_a_moved_key_gives_the_summary_and_the_key(history, upgrade):
+    def build(version, key):
+        templates = (workload(name, {"app": f"<.Values.{key}>"}) for name in ("web", "worker"))
+        return chart(version, *templates, values="resources: {}\napp: {resources: {}}\n")
+
+    before = build("1.0.0", "resources") | release(resources=SIZED)
+
+    findings = upgrade(before, build("2.0.0", "app.resources"))
+
+    messages = {item["rule"]: item["message"] for item in findings}
+    assert sorted(item["rule"] for item in findings) == ["QOS005", "QOS711"]
+    assert "Burstable → BestEffort" in messages["QOS005"]
+    assert "`app.resources`" in messages["QOS711"]
+    without_summary = history.run("check", "--since=HEAD~1", "--ignore=QOS005").stdout
+    assert "QOS001" in without_summary
+    assert "QOS103" in without_summary
+
+
+@slow
+def test_a_failure_points_at_the_key_and_removes_nothing(history, upgrade):
+    template = workload("web", {"app": SIZED})
+    check = '{{ if .Values.auth.legacy }}{{ fail "auth.legacy is gone" }}{{ end }}\n'
+    before = chart("1.0.0", template) | release(auth={"user": "a", "legacy": True})
+
+    [finding] = upgrade(before, chart("2.0.0", check + template))
+
+    lines = (history.root / finding["at"]["file"]).read_text().split("\n")
+    assert '"legacy"' in lines[finding["at"]["line"] - 1]
+    assert (finding["severity"], finding["help"]) == (
+        "error",
+        "Change or remove the value `auth.legacy`.",
+    )
+    for revisions in (["HEAD~1", "HEAD"], ["HEAD", "HEAD~1", "--exact"]):
+        document = history.changes(*revisions)
+        assert (document["workloads"], document["notCompared"]) == ([], ["HelmRelease shop/a"])
+
+
+@slow
+@pytest.mark.parametrize("file", ["apps/a.yaml", "apps/kustomization.yaml"])
+def test_a_release_behind_a_broken_file_is_not_removed(history, upgrade, file):
+    before = chart("1.0.0", workload("web", {"app": SIZED}))
+    upgrade(before | {"apps/kustomization.yaml": "resources: [a.yaml]"}, {file: "kind: [\n"})
+
+    changes = history.changes("HEAD~1")["workloads"]
+
+    assert [item["name"] for item in changes if item["changeType"] == "removed"] == []
+
+
+@pytest.mark.parametrize(
+    ("message", "key"),
+    [
+        ("db: - at '/auth': additional properties 'legacy' not allowed", ("auth", "legacy")),
+        ("db: - at '': additional properties 'image' not allowed", ("image",)),
+        ("db: - at '/hosts/0': got string, want object", ("hosts", 0)),
+        ("db: - (root): Additional property image is not allowed", ("image",)),
+        ("db: - auth.legacy: Invalid type. Expected: string", ("auth", "legacy")),
+        ("cache: - at '/size': got number, want string", ("cache", "size")),
+        ("can't evaluate field tag in type string (at {{ .Values.image.tag }})", ("image",)),
+        ("replicaCount has been removed, set `auth.legacy`", ("replicaCount",)),
+        ("auth.password is required", ()),
+        ("the image cannot be pulled", ()),
+    ],
+)
+def test_key_named_by_an_error(message, key):
+    text = "{auth: {legacy: true}, image: db, hosts: [a], cache: {size: 1}, replicaCount: 1}"
+    assert find_named_key(f"chart db: {message}", [ValuesLayer("values.yaml", text)]) == key

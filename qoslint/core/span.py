@@ -38,6 +38,19 @@ def walk_fields(value: object, path: FieldPath = ()) -> Iterator[tuple[FieldPath
             yield from walk_fields(child, child_path)
 
 
+def omit_fields(value: object, paths: Iterable[FieldPath]) -> object:
+    """Return a value without the mapping entries at `paths`. Its other parts are not copied."""
+    below: dict[str | int, list[FieldPath]] = {}
+    for path in filter(None, paths):
+        below.setdefault(path[0], []).append(path[1:])
+    if below and isinstance(value, list):
+        return [omit_fields(item, below.get(index, ())) for index, item in enumerate(value)]
+    if below and isinstance(value, dict):
+        kept = (key for key in value if () not in below.get(key, ()))
+        return {key: omit_fields(value[key], below.get(key, ())) for key in kept}
+    return value
+
+
 _PLAIN_KEY = re.compile(r"[A-Za-z0-9_-]+")
 # Editors and GitHub end lines at LF, CRLF and a lone CR; YAML 1.1's other breaks are text to them.
 LINE_END = re.compile(r"\r\n|\n|\r")

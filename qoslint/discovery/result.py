@@ -53,14 +53,16 @@ class UnreadValue:
     suggestions: tuple[FieldPath, ...]
     """The most similar keys that have an effect."""
     location: Location
-    has_own_templates: bool
+    has_own_templates: bool = False
     """Whether the repository maintains the chart's templates."""
-    template: str
+    template: str = ""
     """The template that should read the key, or "" if nothing shows that one should."""
-    alternatives: tuple[FieldPath, ...]
+    alternatives: tuple[FieldPath, ...] = ()
     """The keys that are set for the same component, which apply instead."""
-    is_null: bool
+    is_null: bool = False
     """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
+    is_dropped: bool = False
+    """Whether it is a null that Argo CD removes before Helm reads the values."""
 
     @property
     def ref(self) -> FieldRef:
@@ -333,7 +335,7 @@ def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
         names = list(dict.fromkeys(target.name for target in targets))
         code = "QOS902" if target_reason in _REMOTE_REASONS else "QOS901"
         yield Notice(
-            f"{len(targets)} of {format_count(len(discovery.plan.targets), 'target')} not checked "
+            f"{len(targets)} of {format_count(discovery.plan.target_count, 'target')} not checked "
             f"{target_reason} ({code}): {join_truncated(names)}.",
             targets[0].files[-1],
         )

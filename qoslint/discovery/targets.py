@@ -18,10 +18,11 @@ from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.gitops.objects import DataReference
 from qoslint.render.parsing import UnreadReason
-from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer
 from qoslint.render.summary import TargetSummary
 from qoslint.render.target import CommandSpec, DirectorySpec, RenderTarget
 from qoslint.source.document import (
+    ApplyMethod,
     Document,
     DocumentKey,
     InvalidDocument,
@@ -64,6 +65,8 @@ class TargetStatus(NamedTuple):
     """See `RenderResult.blocked_by`."""
     layers: tuple[ValuesLayer, ...] = ()
     """The local values of a chart that could not be resolved."""
+    parameters: tuple[HelmParameter, ...] = ()
+    """As `layers`."""
     found_paths: tuple[str, ...] = ()
     """See `UnresolvedTarget.found_paths`."""
     unread_paths: tuple[str, ...] = ()
@@ -156,6 +159,12 @@ class Plan:
                 seen.update(new)
                 pending += new.values()
         return pending[count:]
+
+    @property
+    def target_count(self) -> int:
+        """The number of targets, without those that only hold the metadata of a Namespace."""
+        methods = (item.definition and item.definition.apply_method for item in self.targets)
+        return sum(method is not ApplyMethod.NAMESPACE_METADATA for method in methods)
 
     @cached_property
     def unrendered(self) -> list[TargetStatus]:

@@ -36,7 +36,7 @@ from qoslint.render.target import (
     TargetSpec,
     UnresolvedTarget,
 )
-from qoslint.source.document import Document, RemoteDependency, Source
+from qoslint.source.document import ApplyMethod, Document, RemoteDependency, Source
 from qoslint.source.recorder import Recorder
 
 _Target = TypeVar("_Target", bound=RenderTarget | UnresolvedTarget)
@@ -48,6 +48,7 @@ _OMITTED_DOCUMENT = Document(Source("", "", ""), 0, 0, None)
 register_constant("Document", _OMITTED_DOCUMENT)
 register_types(RenderTarget, UnresolvedTarget, Notice, NoticeKind, FileLine, RemoteDependency)
 register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer, UnreadReason)
+register_types(ApplyMethod)
 
 
 class DeployerRows:
@@ -165,6 +166,6 @@ def _outline_spec(spec: TargetSpec) -> tuple[TargetSpec, object]:
 
 
 def _outline_layer(layer: ValuesLayer) -> ValuesLayer:
-    layer = layer._replace(text=compute_digest(layer.text))
+    layer = layer._replace(text=compute_digest(layer.text, layer.omitted), omitted=())
     # The line in a rendered text changes with the objects before it, and locates nothing.
     return layer._replace(document=_OMITTED_DOCUMENT, line=0) if layer.document else layer

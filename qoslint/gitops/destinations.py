@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from qoslint.core.fields import Fields, get_field, get_str, iter_strings
+from qoslint.core.fields import Fields, get_field, get_str
 from qoslint.core.findings import Notice
+from qoslint.gitops.applying import find_default_method
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.target import RenderTarget
+from qoslint.source.document import ApplyMethod
 
 IN_CLUSTER = "in-cluster"
 """Argo CD's name for the cluster that it runs in."""
@@ -36,9 +38,8 @@ def add_destination(
         or get_str(spec, "destination", "server")
         or _name_remote_cluster(get_field(spec, "kubeConfig"), owner.namespace)
     )
-    if isinstance(resolution, RenderTarget):
-        options = iter_strings(get_field(spec, "syncPolicy", "syncOptions"))
-        resolution = resolution._replace(server_side_apply="ServerSideApply=true" in options)
+    if isinstance(resolution, RenderTarget) and resolution.apply_method is ApplyMethod.UNKNOWN:
+        resolution = resolution._replace(apply_method=find_default_method(owner.kind, spec))
     return resolution._replace(
         deployer=owner.kind,
         deployer_name=owner.name,

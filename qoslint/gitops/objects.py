@@ -9,13 +9,14 @@ from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str,
 from qoslint.core.findings import FieldPart, Notice
 from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine, get_at_path
+from qoslint.gitops.applying import find_apply_method, list_null_fields
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import TemplateError
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
-from qoslint.source.document import Document, LocationQuery, RemoteDependency
+from qoslint.source.document import ApplyMethod, Document, LocationQuery, RemoteDependency
 from qoslint.source.locations import find_field_line
 
 PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
@@ -145,6 +146,11 @@ class GitOpsObject(NamedTuple):
         rendered = self.document.source.rendered
         return self.assumption or (rendered.uncertainty if rendered else "")
 
+    @property
+    def apply_method(self) -> ApplyMethod:
+        """How the object itself reaches the API server. `data` is as it was before that."""
+        return find_apply_method(self.document.source, self.data)
+
     def is_certain(self, error: TemplateError, *, has_exact_parameters: bool) -> bool:
         """Return whether the controller fails on the object's templates too."""
         if error.is_syntax_error:
@@ -233,11 +239,12 @@ class GitOpsObject(NamedTuple):
     def build_layer(self, *path: str | int) -> ValuesLayer:
         """Return the Helm values in a field."""
         document, full_path = self.document, (*self.root, *path)
-        if document.source.rendered is not None:
-            return ValuesLayer(
-                document.source.id, document.text, full_path, document.line, document
-            )
-        return ValuesLayer(self.file, document.text, full_path, document.line)
+        if document.source.rendered is None:
+            return ValuesLayer(self.file, document.text, full_path, document.line)
+        layer = ValuesLayer(document.source.id, document.text, full_path, document.line, document)
+        if self.apply_method is ApplyMethod.CLIENT_SIDE:
+            return layer._replace(omitted=list_null_fields(get_at_path(self.data, path)))
+        return layer
 
 
 class _Owner(Protocol):

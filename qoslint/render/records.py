@@ -33,6 +33,8 @@ class ValuesLayer(NamedTuple):
     """The enclosing document if it was itself rendered. `file` is then not a real file."""
     is_generated: bool = False
     """Whether `text` was computed from the field at `line`, rather than read from `file`."""
+    omitted: tuple[FieldPath, ...] = ()
+    """The keys in the values that the deployer removes before Helm reads them, such as nulls."""
 
     @property
     def is_file(self) -> bool:

@@ -16,6 +16,7 @@ from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.source.document import (
+    ApplyMethod,
     Document,
     DocumentKey,
     InvalidDocument,
@@ -55,6 +56,8 @@ class InlineManifest(NamedTuple):
 
     text: str
     template: FieldPath
+    root: FieldPath = ()
+    """The part of the object that the template stands for."""
 
 
 class InlineSpec(NamedTuple):
@@ -120,7 +123,7 @@ class RenderTarget(NamedTuple):
     """The kind of the GitOps object that deploys the target; "" for a standalone target."""
     deployer_name: str = ""
     destination: str = ""
-    server_side_apply: bool = False
+    apply_method: ApplyMethod = ApplyMethod.UNKNOWN
     assumed_release: str = ""
     """The name of the Helm release, if it is only derived from the name of the chart."""
     is_configured: bool = False

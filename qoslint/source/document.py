@@ -58,6 +58,20 @@ class SourceMap(Protocol):
         ...
 
 
+class ApplyMethod(StrEnum):
+    """How an object is sent to the API server; see `gitops.applying`."""
+
+    UNKNOWN = "unknown"
+    CLIENT_SIDE = "client-side"
+    """Argo CD's default, which removes nulls."""
+    SERVER_SIDE = "server-side"
+    """Argo CD's `ServerSideApply=true`. The object may be only a patch."""
+    VERBATIM = "verbatim"
+    """Whole and with its nulls, as by Helm, Flux and Argo CD's `Replace=true`."""
+    NAMESPACE_METADATA = "namespace metadata"
+    """Argo CD's `managedNamespaceMetadata`, which adds to the metadata of a Namespace."""
+
+
 class RenderInfo(NamedTuple):
     """The provenance of a rendered text."""
 
@@ -78,7 +92,7 @@ class RenderInfo(NamedTuple):
     """The cluster that the objects are sent to; see `Route`."""
     in_chart_collection: bool = False
     """Whether it is one of several charts in a directory, rendered only with its defaults."""
-    server_side_apply: bool = False
+    apply_method: ApplyMethod = ApplyMethod.UNKNOWN
     has_unknown_variables: bool = False
     """Whether a `${NAME}` in the text may be a Flux variable whose value is not in Git."""
     declared_by: DocumentKey | None = None

@@ -12,12 +12,12 @@ from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path, get_line_span
 from qoslint.core.text import join_truncated
+from qoslint.gitops.applying import apply_as_deployer
 from qoslint.gitops.flux.substitution import (
     SubstitutionError,
     is_substitution_disabled,
     substitute_variables,
 )
-from qoslint.gitops.skipped_objects import drop_skipped_objects
 from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.kustomize import documents
 from qoslint.render.kustomize.build import build_overlay
@@ -82,7 +82,7 @@ def parse_output(
     return RenderResult(
         target=target,
         inputs=inputs,
-        parsed_files=tuple(drop_skipped_objects(item, target.deployer) for item in parsed_files),
+        parsed_files=tuple(apply_as_deployer(item, target) for item in parsed_files),
         failures=tuple(context.report_omitted(target, error) for error in output.omitted),
         sources=sources,
         output=output,
@@ -107,7 +107,7 @@ def _describe_render(
         stubbed_documents=output.stubbed_documents,
         in_chart_collection=_is_in_chart_collection(target, context),
         destination=target.destination,
-        server_side_apply=target.server_side_apply,
+        apply_method=target.apply_method,
         has_unknown_variables=has_encrypted_variables or not target.all_variables_known,
         uncertainty=target.output_caveat,
         declared_by=target.declared_by,

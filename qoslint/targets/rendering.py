@@ -373,8 +373,8 @@ def render_inline_targets(
         assert isinstance(target.spec, InlineSpec)
         manifests = {str(number): item for number, item in enumerate(target.spec.manifests)}
         texts = tuple(RenderedText(name, item.text) for name, item in manifests.items())
-        templates = {target.get_source_id(name): item.template for name, item in manifests.items()}
-        source_map = InlineSourceMap(target.spec.document, templates)
+        by_source = {target.get_source_id(name): item for name, item in manifests.items()}
+        source_map = InlineSourceMap(target.spec.document, by_source)
         parent = target.spec.document.source.rendered
         output = RenderOutput(parent.inputs if parent else (), texts)
         yield post_render_and_parse(target, output, source_map, context)

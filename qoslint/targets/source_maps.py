@@ -24,6 +24,7 @@ from qoslint.render.records import (
     RenderedTemplate,
     ValuesLayer,
 )
+from qoslint.render.target import InlineManifest
 from qoslint.source.document import Document, LocationQuery, parse_valid_documents
 from qoslint.source.locations import FileSourceMap, locate_field, locate_queries
 from qoslint.targets.checkout import Checkout
@@ -34,8 +35,8 @@ class InlineSourceMap:
     """The source map from generated objects to their templates in one document."""
 
     document: Document
-    templates: Mapping[str, FieldPath]
-    """The paths of the templates by source id."""
+    manifests: Mapping[str, InlineManifest]
+    """The generated objects by source id."""
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location of each field in its template."""
@@ -49,7 +50,8 @@ class InlineSourceMap:
             if source.rendered
             else FileSourceMap({source.id: source.path})
         )
-        path = (*self.templates[query.document.source.id], *query.path)
+        manifest = self.manifests[query.document.source.id]
+        path = (*manifest.template, *query.path[len(manifest.root) :])
         location = outer.guess_location(LocationQuery(self.document, path, query.part))
         return replace(location, exact=False)
 

@@ -117,12 +117,17 @@ class ValueUseFinder:
             if result:
                 yield name, pending[name].use._replace(unread=result.unread, failed=result.failed)
 
-    def _estimate_releases(self, targets: Sequence[RenderTarget]) -> list[_Estimate]:
-        directory = targets[0].directory
+    def load_tree(self, directory: str) -> ChartTree | None:
+        """Return the chart in a directory with its subcharts, or None if it cannot be read."""
         try:
             self._checkout.add_chart(directory)
-            tree = load_chart(self._checkout.directory, directory)
+            return load_chart(self._checkout.directory, directory)
         except (RenderError, CopyLimitError):
+            return None
+
+    def _estimate_releases(self, targets: Sequence[RenderTarget]) -> list[_Estimate]:
+        tree = self.load_tree(targets[0].directory)
+        if tree is None:
             return [_Estimate(ValueUse())] * len(targets)
         return [self._estimate(target, tree) for target in targets]
 

@@ -5,11 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from qoslint.gitops.applying import find_apply_method
 from qoslint.plugin import Problem, RejectionReason, RelatedField, WorkloadView
+from qoslint.source.document import ApplyMethod
 
 _NULL_HELP = (
     "A null or empty limit is stored as 0. For no limit, omit its key from the manifest; "
     "in a template, write the key only if it has a value."
+)
+_UNKNOWN_METHOD_HELP = (
+    "This depends on how the object is applied: client-side `kubectl apply` removes the null, "
+    "but Helm, Flux, `kubectl create` and server-side apply send it."
 )
 
 
@@ -20,5 +26,11 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         limit = (*block, "limits", resource)
         problem = workload.report_rejection(rejection)
         if workload.get(*limit) is None:
-            problem = replace(problem, help=_NULL_HELP)
+            problem = replace(problem, help=_advise_on_null(workload))
         yield replace(problem, related=(RelatedField(workload.ref(*limit), "limit set here"),))
+
+
+def _advise_on_null(workload: WorkloadView) -> str:
+    obj = workload.evaluated.workload.object
+    is_unknown = find_apply_method(obj.document.source, obj.data) is ApplyMethod.UNKNOWN
+    return f"{_NULL_HELP} {_UNKNOWN_METHOD_HELP}" if is_unknown else _NULL_HELP

@@ -12,11 +12,18 @@ _NULL_HELP = (
     "Set an amount, or move the null to values that are passed to the release, such as a file "
     "for `-f`. Not every version of Helm applies a null from a parent chart's values.yaml."
 )
+_DROPPED_HELP = (
+    "Pass the null as text: move it to a values file, or replace `valuesObject:` with `values: |`."
+)
 
 
 def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     """Report the value, with the keys that the chart reads instead."""
     message = f"`{format_field_path(value.key)}` has no effect on {OBJECT}"
+    if value.is_dropped:
+        message += ": Argo CD drops this null, so it removes no default."
+        yield Problem(value.ref, message, help=_DROPPED_HELP)
+        return
     if value.is_null:
         message += ": Helm ignores this null and keeps the dependency's default."
         yield Problem(value.ref, message, help=_NULL_HELP)

@@ -59,7 +59,7 @@ def compute_coverage(
         not_understood={reason: len(paths) for reason, paths in discovery.not_understood.items()},
         objects=len(workload_items) + other_kinds.total(),
         workloads=sum(len(item.workloads) for item in workload_items),
-        targets=len(discovery.plan.targets),
+        targets=discovery.plan.target_count,
         unrendered=Counter(str(entry.reason) for entry in discovery.plan.unrendered),
         unassigned_files=tuple(unassigned),
         pods=dict(sorted(pods.items())),

@@ -17,7 +17,9 @@ from qoslint.cluster.mutation.policies import POLICY_KINDS, find_mutating_polici
 from qoslint.cluster.mutation.webhooks import Webhooks
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
+from qoslint.gitops.objects import apply_merge_patch
 from qoslint.k8s.api.features import Features, resolve_features
+from qoslint.source.document import ApplyMethod, DocumentKey
 
 _Definitions: TypeAlias = Mapping[object, list[KubeObject]]
 """The objects with each kind, namespace and name. Declared ones precede generated ones."""
@@ -40,6 +42,7 @@ def load_policies(
     """Read the policies of a cluster. `find_objects` returns its objects of a group and kind."""
     supporting = [item.object for item in (*members.supporting, *members.context)]
     namespaces = {obj.name: obj for obj in supporting if obj.kind == "Namespace"}
+    namespaces.update(_merge_managed_namespaces(find_objects(("", "Namespace"))))
     used = {item.object.namespace or spec.namespace for item in members.workloads}
     targets = {name: namespaces.get(name) for name in sorted({*used, *namespaces})}
     declared = list(filter(is_scope_object, supporting))
@@ -81,6 +84,32 @@ def load_policies(
         spec.mutators,
     )
     return ClusterPolicies(webhooks, tuple(generated), tuple(notices))
+
+
+def _merge_managed_namespaces(objects: Iterable[KubeObject]) -> dict[str, KubeObject]:
+    """Return the Namespaces that have `managedNamespaceMetadata`, with all their metadata.
+
+    Argo CD adds it to the Namespace, unless the same Application has a manifest for that.
+    """
+    managed, manifests = [], {}
+    for obj in objects:
+        rendered = obj.document.source.rendered
+        if rendered and rendered.apply_method is ApplyMethod.NAMESPACE_METADATA:
+            managed.append(obj)
+        else:
+            manifests[obj.name] = obj
+    merged: dict[str, KubeObject] = {}
+    for obj in managed:
+        other = merged.get(obj.name) or manifests.get(obj.name, obj)
+        if _get_deployer(other) != _get_deployer(obj):
+            other = replace(other, data=apply_merge_patch(obj.data, other.data))
+        merged[obj.name] = other
+    return merged
+
+
+def _get_deployer(obj: KubeObject) -> DocumentKey | None:
+    rendered = obj.document.source.rendered
+    return rendered.declared_by if rendered else None
 
 
 def _index_definitions(

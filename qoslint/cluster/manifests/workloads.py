@@ -35,6 +35,7 @@ from qoslint.cluster.manifests.resource_blocks import find_resource_blocks, is_c
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.findings import FieldPart, FieldRef
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
+from qoslint.source.document import ApplyMethod
 from qoslint.source.encoding import is_sops_encrypted
 
 UNSERVED_TYPE = "unserved type"
@@ -351,7 +352,7 @@ def _is_server_side_applied(obj: KubeObject) -> bool:
     options = annotations.get("argocd.argoproj.io/sync-options", "")
     return "ServerSideApply=false" not in options and (
         "ServerSideApply=true" in options
-        or (rendered is not None and rendered.server_side_apply)
+        or (rendered is not None and rendered.apply_method is ApplyMethod.SERVER_SIDE)
         or annotations.get("kustomize.toolkit.fluxcd.io/ssa", "").lower() == "merge"
         or annotations.get("kustomize.toolkit.fluxcd.io/prune", "").lower() == "disabled"
     )

@@ -64,20 +64,10 @@
       - sourceHydrator: [drySource: *source, syncSource, hydrateTo]
       - syncPolicy:
           - syncOptions[]
+          - managedNamespaceMetadata: [labels, annotations]
           # No effect
           - automated
           - retry
-          # Other labels and annotations may turn on an injector or a policy.
-          - managedNamespaceMetadata:
-              - labels:
-                  - argocd.argoproj.io/managed-by
-                  - pod-security.kubernetes.io/audit
-                  - pod-security.kubernetes.io/audit-version
-                  - pod-security.kubernetes.io/enforce
-                  - pod-security.kubernetes.io/enforce-version
-                  - pod-security.kubernetes.io/warn
-                  - pod-security.kubernetes.io/warn-version
-              - annotations: [argocd.argoproj.io/sync-options, argocd.argoproj.io/sync-wave]
       # No effect
       - project
       - info

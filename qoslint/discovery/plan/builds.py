@@ -412,7 +412,8 @@ def _identify_inputs(target: RenderTarget) -> tuple[object, ...]:
 def _identify_contents(part: BuildPart) -> str:
     # Deployers skip different objects, and a file is parsed under its name.
     target = part.build.target
-    return compute_digest("contents", part.digest, part.file, target.deployer, target.namespace)
+    deployer = target.deployer, target.apply_method
+    return compute_digest("contents", part.digest, part.file, deployer, target.namespace)
 
 
 def _is_broken(result: RenderResult) -> bool:

@@ -26,7 +26,7 @@ from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, GITOPS_KINDS
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.value_use.search import UnreadKey
-from qoslint.render.helm.value_use.settings import Setting, iter_layer_settings
+from qoslint.render.helm.value_use.settings import Setting, iter_layer_settings, list_dropped_nulls
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.options import RenderOptions
@@ -95,7 +95,7 @@ class UnreadValueSearch:
             for item in self._list_releases(loaded)
             if item.status.reason in _RENDERED and is_selected(self._describe_inputs(item))
         ]
-        results: list[UnreadValue | Notice] = []
+        results: list[UnreadValue | Notice] = [*self._iter_dropped_nulls(loaded, is_selected)]
         unread: list[tuple[_Release, Setting, UnreadKey]] = []
         for release, use in self._pair_with_uses(releases):
             if use.failed:
@@ -116,6 +116,26 @@ class UnreadValueSearch:
             if is_editable and origin.identity not in used:
                 results.append(self._build_value(release, item, origin))
         return results
+
+    def _iter_dropped_nulls(
+        self, statuses: Iterable[TargetStatus], is_selected: Callable[[TargetStatus], bool]
+    ) -> Iterator[UnreadValue]:
+        """Yield the nulls that the deployer removes, even if the chart is not available."""
+        for status in statuses:
+            if not any(layer.omitted for layer in status.values_layers):
+                continue
+            name, tree, parameters = status.name.rpartition("/")[2], None, status.parameters
+            described = status
+            for release in self._list_releases([status]):
+                name, parameters = release.chart.release, release.chart.parameters
+                tree = None if status.reason else self._finder.load_tree(release.chart.directory)
+                described = self._describe_inputs(release)
+            if not is_selected(described):
+                continue
+            nulls = list_dropped_nulls(status.values_layers, parameters, tree)
+            for location, _, key in self._trace([(None, null) for null in nulls]):
+                if not (location.remote_file or is_mounted(location.file)):
+                    yield UnreadValue(status, name, key, (), location, is_dropped=True)
 
     def _list_releases(self, statuses: Iterable[TargetStatus]) -> list[_Release]:
         releases = []
@@ -279,7 +299,9 @@ class UnreadValueSearch:
             return self._find_parameter(release.target, source)
         key = setting.key[setting.depth :]
         step = enter_layer(self._files, source, key)
-        if isinstance(step, LocationQuery) or (step and self._files.get_value(step) is not None):
+        if isinstance(step, LocationQuery):
+            return step
+        if step and (setting.value is None or self._files.get_value(step) is not None):
             return step
         return follow_layer(source, key, self._files.read_text)  # a template, or an external file
 

@@ -10,6 +10,7 @@ from typing import NamedTuple, NoReturn
 
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_strings
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.gitops.applying import list_null_fields
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, is_hub
 from qoslint.gitops.globs import has_wildcard
 from qoslint.gitops.objects import (
@@ -85,7 +86,9 @@ class Application(NamedTuple):
         value = get_at_path(self.data, path)
         content = value if isinstance(value, str) else json.dumps(value)
         file, line = self.object.locate(*self.root, *path)
-        return ValuesLayer(file, content, (), line, is_generated=True)
+        # The controller copies a template without its nulls (applicationset/utils deeplyReplace).
+        nulls = list_null_fields(value)
+        return ValuesLayer(file, content, (), line, is_generated=True, omitted=nulls)
 
 
 class ApplicationSource(NamedTuple):
@@ -268,19 +271,24 @@ class MergedSource(NamedTuple):
         key = "values" if values_object is None else "valuesObject"
         if not values_object and not get_str(self.data, "helm", "values"):
             return
-        layers = [
-            ValuesLayer(file.file, file.text, ("helm", key))
-            for file in self.files
-            if get_field(file.data, "helm", key) is not None
-        ]
-        source_values = get_field(source.data, "helm", key)
-        if key == "values":
-            # A merge patch replaces strings, so only the last one counts.
-            layers = layers[-1:]
-            source_values = None if layers else source_values
-        if source_values is not None:
-            yield source.application.build_layer(*source.root, "helm", key)
+        layers = []
+        if get_field(source.data, "helm", key) is not None:
+            layers.append(source.application.build_layer(*source.root, "helm", key))
+        for file in self.files:
+            patch = get_field(file.data, "helm", key)
+            # A merge patch replaces a string, and its nulls only delete what came before.
+            if isinstance(patch, str) or _deletes_helm_field(file.data, key):
+                layers = []
+            if patch is not None:
+                layers.append(ValuesLayer(file.file, file.text, ("helm", key)))
+            if nulls := list_null_fields(patch):
+                layers = [item._replace(omitted=(*item.omitted, *nulls)) for item in layers]
         yield from layers
+
+
+def _deletes_helm_field(patch: Fields, key: str) -> bool:
+    options = patch.get("helm", {})
+    return options is None or as_mapping(options).get(key, "") is None
 
 
 def _name_override_file(application: Application, directory: str, context: ArgoContext) -> str:

@@ -39,7 +39,7 @@ from qoslint.gitops.destinations import add_destination
 from qoslint.gitops.globs import get_literal_prefix
 from qoslint.gitops.go_templates import gather
 from qoslint.gitops.known_fields import check_fields
-from qoslint.gitops.objects import GitOpsObject, TargetResolution, apply_merge_patch
+from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.gitops.repository import (
     REMOTES_ADVICE,
     LimitError,
@@ -48,6 +48,7 @@ from qoslint.gitops.repository import (
 )
 from qoslint.remote.references import format_remedy, normalize_repo_url
 from qoslint.render.errors import TemplateError
+from qoslint.render.helm.values import merge_maps
 from qoslint.render.secrets import iter_scalars
 from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
@@ -348,7 +349,8 @@ def _apply_template_patch(data: Fields, patch: str) -> Fields:
         raise TemplateError(message, is_certain=True) from error
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
         raise TemplateError("strategic merge directives in templatePatch are not supported")
-    return apply_merge_patch(data, as_mapping(change))
+    # Its nulls stay in place of the fields that they delete, so that those in values are reported.
+    return merge_maps(data, as_mapping(change))
 
 
 def _merge_generator_template(spec: Fields, generator: Fields) -> Fields:

@@ -30,7 +30,8 @@ from qoslint.core.fields import (
     iter_mappings,
     iter_strings,
 )
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.gitops.argocd.application import (
     Application,
     ApplicationSource,
@@ -41,6 +42,7 @@ from qoslint.gitops.argocd.application import (
     iter_sources,
 )
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, has_assumed_value
+from qoslint.gitops.argocd.namespaces import iter_namespace_targets
 from qoslint.gitops.argocd.options import LOAD_RESTRICTOR_NONE
 from qoslint.gitops.argocd.plugins import translate_plugin
 from qoslint.gitops.argocd.templates import format_go_value
@@ -74,6 +76,7 @@ from qoslint.remote.references import (
     format_remedy,
     normalize_repo_url,
 )
+from qoslint.render.helm.resource_settings import iter_nulls
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
@@ -83,7 +86,7 @@ from qoslint.render.records import (
 )
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
 from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
-from qoslint.source.document import RemoteDependency, parse_valid_documents
+from qoslint.source.document import ApplyMethod, RemoteDependency, parse_valid_documents
 from qoslint.source.locations import locate_query
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url
@@ -550,7 +553,8 @@ def resolve_application(
     """Yield a target for each source of the Application, or the reason it has none."""
     owner, spec = application.object, application.data.get("spec")
     fields = check_fields(owner, "Application", spec, *application.root, "spec")
-    for resolution in chain(fields, _resolve_sources(application, context)):
+    namespace = iter_namespace_targets(application)
+    for resolution in chain(fields, _resolve_sources(application, context), namespace):
         yield add_destination(resolution, application.object, application.data)
 
 
@@ -562,9 +566,10 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
     ref_sources = get_ref_sources(application)
     for source in app_sources:
         yield from source.check_revision(context)
-        if get_str(source.data, "ref") and not (source.data.keys() & {"chart", "path"}):
+        if get_str(source.data, "ref") and not _has_location(source):
             # This source only provides values files to the others.
             continue
+        yield from _report_assumed_nulls(source)
         try:
             root, directory = _locate_source(source, context)
             merged = apply_overrides(source, directory, context)
@@ -582,6 +587,24 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
                     application.object, "ApplicationSource", override.data, *source.path
                 )
             yield _build_target(source, spec)
+
+
+def _has_location(source: ApplicationSource) -> bool:
+    return any(source.data.get(key) is not None for key in ("chart", "path"))
+
+
+def _report_assumed_nulls(source: ApplicationSource) -> Iterator[Notice]:
+    """Yield a notice if a null should remove a default, and nothing says whether it is kept."""
+    owner = source.application.object
+    if source.application.root or owner.apply_method is not ApplyMethod.UNKNOWN:
+        return
+    for key, _ in islice(iter_nulls(get_field(source.data, "helm", "valuesObject")), 1):
+        yield Notice(
+            f"{source.title} is assumed to keep `{format_field_path(key)}: null`. Client-side "
+            "`kubectl apply` would drop the null; `helm.values` keeps it with any tool.",
+            *owner.locate(*source.path, "helm", "valuesObject", *key),
+            kind=NoticeKind.ASSUMPTION,
+        )
 
 
 def _add_known_inputs(

@@ -20,8 +20,8 @@ from qoslint.remote.references import RemoteChart, build_chart_source
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE
-from qoslint.render.target import UnresolvedTarget
-from qoslint.source.document import InvalidDocument
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.source.document import ApplyMethod, InvalidDocument
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import is_mounted
 
@@ -154,7 +154,8 @@ def label_targets(
         items = [error.unresolved._replace(directory=chart if isinstance(chart, str) else None)]
     title = f"{deployer} {name} ({variant})" if variant else f"{deployer} {name}"
     for item in items:
-        if isinstance(item, Notice):
-            yield item
-        else:
-            yield item._replace(name=title, deployer=deployer, variant=variant)
+        if isinstance(item, RenderTarget):
+            item = item._replace(apply_method=ApplyMethod.VERBATIM)
+        if not isinstance(item, Notice):
+            item = item._replace(name=title, deployer=deployer, variant=variant)
+        yield item

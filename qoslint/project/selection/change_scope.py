@@ -185,7 +185,7 @@ def _index_parts(revision: RevisionLoader) -> dict[Hashable, _PartName]:
     for part in plan.parts:
         settings = None
         if definition := part.target and part.target.definition:
-            settings = definition.namespace, definition.server_side_apply, definition.caveat
+            settings = definition.namespace, definition.apply_method, definition.caveat
         name = _name_part(part)
         index[name, part.digest, selector.locate_route(part.route), settings] = name
     return index
@@ -324,7 +324,7 @@ def _index_objects(
     index: dict[Hashable, tuple[Document | SkippedDocument, Footprint]] = {}
     for document in documents:
         footprint, info = selector.reader.read_effect(document), document.source.rendered
-        settings = info and (info.server_side_apply, info.uncertainty, info.is_partial)
+        settings = info and (info.apply_method, info.uncertainty, info.is_partial)
         place = selector.locate_route(document.source.route), footprint.namespaces
         index[identify_document(document), place, settings] = document, footprint
     return index

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.span import get_at_path
+from qoslint.core.span import get_at_path, omit_fields
 from qoslint.render.errors import RenderError
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartDependency, ChartTree
@@ -68,7 +68,7 @@ def _parse_layer(layer: ValuesLayer) -> HelmValues:
         return {}
     if not isinstance(value, dict):
         raise RenderError("values must be a mapping", layer.file, layer.line)
-    return value
+    return as_mapping(omit_fields(value, layer.omitted))
 
 
 def merge_maps(base: HelmValues, overrides: HelmValues) -> dict[str, object]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.span import FILE_START, FieldPath, Position, Span, get_at_path
+from qoslint.core.span import FILE_START, FieldPath, Position, Span, get_at_path, omit_fields
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.preparation import PreparedChart
@@ -142,6 +142,7 @@ def _search_layer(layer: ValuesLayer, key: FieldPath, highlight: _Highlight) -> 
     layer_values = get_at_path(value, layer.path)
     if isinstance(layer_values, str):
         return _search_embedded_yaml(layer, layer_values, key, highlight)
+    layer_values = omit_fields(layer_values, layer.omitted)
     depth = _count_existing_steps(layer_values, key)
     path = (*layer.path, *key[:depth])
     span = _locate_substring(layer, path, get_at_path(value, path), highlight.substring)

@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from typing import NamedTuple
 
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import iter_nulls, iter_settings
 from qoslint.render.helm.scopes import iter_own_charts
-from qoslint.render.helm.values import HelmValues, build_release_values, merge_layers
+from qoslint.render.helm.values import (
+    HelmValues,
+    build_release_values,
+    coalesce_values,
+    merge_layers,
+)
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer
 
 
@@ -63,3 +70,29 @@ def iter_release_settings(chart: ChartSpec) -> Iterator[Setting]:
         values: HelmValues = build_release_values((), [parameter], chart.directory)
         for key, value in iter_settings(values):
             yield Setting(key, value, parameter)
+
+
+def list_dropped_nulls(
+    layers: Sequence[ValuesLayer], parameters: Sequence[HelmParameter], tree: ChartTree | None
+) -> list[Setting]:
+    """Return the nulls that would remove a setting if the deployer passed them to Helm.
+
+    If the chart is not available, each null amount is taken to have a default.
+    """
+    dropped = []
+    with suppress(RenderError):
+        values = build_release_values(layers, parameters, "")
+        in_force = coalesce_values(tree, values) if tree else values
+        # A null can remove a setting, or a block that has one.
+        blocks = {key[: end + 1] for key, _ in iter_settings(in_force) for end in range(len(key))}
+        for index, layer in enumerate(layers):
+            if not layer.omitted:
+                continue
+            written = merge_layers([layer._replace(omitted=())])
+            later = build_release_values(layers[index + 1 :], parameters, "")
+            unknown = set() if tree else {key for key, _ in iter_nulls(written)}
+            candidates = (blocks | unknown).intersection(layer.omitted)
+            for key, value in walk_fields(written):
+                if value is None and key in candidates and get_at_path(later, key) is None:
+                    dropped.append(Setting(key, None, layer._replace(omitted=())))
+    return dropped

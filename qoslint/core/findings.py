@@ -160,7 +160,11 @@ def describe_values_keys(location: Location, keys: Sequence[FieldPath]) -> str:
     names = join_with_and(f"`{format_field_path(key)}`" for key in keys)
     if len(keys) > 1:
         return f"The Helm values to set are {names}."
-    return f"The Helm value to set is {names}." if keys and not location.exact else ""
+    if not keys:
+        return ""
+    # The line of `resources.web` has only `web:`, which does not show that it takes resources.
+    is_component = keys[0][-2:-1] == ("resources",) and keys[0][-1] not in ("requests", "limits")
+    return f"The Helm value to set is {names}." if is_component or not location.exact else ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -51,12 +51,16 @@ class UnreadValue:
     release: str
     key: FieldPath
     suggestions: tuple[FieldPath, ...]
-    """The most similar keys that have an effect."""
+    """The keys with an effect that are certainly meant."""
     location: Location
     has_own_templates: bool = False
     """Whether the repository maintains the chart's templates."""
+    is_documented: bool = False
+    """Whether the defaults of a third party's chart list the key."""
     template: str = ""
-    """The template that should read the key, or "" if nothing shows that one should."""
+    """The file in the repository that should read the key, or "" if there is none."""
+    open_keys: tuple[FieldPath, ...] = ()
+    """Without a suggestion, the keys of its kind that the chart reads and the user has not set."""
     alternatives: tuple[FieldPath, ...] = ()
     """The keys that are set for the same component, which apply instead."""
     is_null: bool = False

@@ -206,9 +206,9 @@ def _find_unindented_key(
 
 
 def _decode_unread_key(data: CachedJson) -> UnreadKey:
-    key, name, suggestions, alternatives, *flags = data
-    suggested, others = tuple(map(tuple, suggestions)), tuple(map(tuple, alternatives))
-    return UnreadKey(tuple(key), tuple(name), suggested, others, *flags)
+    key, name, suggestions, alternatives, open_keys, *flags = data
+    lists = [tuple(map(tuple, keys)) for keys in (suggestions, alternatives, open_keys)]
+    return UnreadKey(tuple(key), tuple(name), lists[0], lists[1], lists[2], *flags)
 
 
 def _decode_use(data: CachedJson) -> ValueUse:

@@ -8,6 +8,7 @@ from qoslint.core.span import FieldPath, format_field_path
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
 
+_MAX_OPEN_KEYS = 20
 _NULL_HELP = (
     "Set an amount, or move the null to values that are passed to the release, such as a file "
     "for `-f`. Not every version of Helm applies a null from a parent chart's values.yaml."
@@ -39,19 +40,28 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
 
 def _advise(value: UnreadValue) -> str:
     """Removing a setting that was meant to work ends the finding, and keeps the fault."""
-    if value.template and not value.has_own_templates:
-        return (
-            f"The chart documents it, but its template {value.template} does not read it. Upgrade "
-            "the chart or patch its output. Remove it only if you do not need it."
-        )
-    if value.alternatives:
+    if value.alternatives and not value.is_documented:
         keys = _join_keys(value.alternatives)
         return f"Remove it, and check the amounts in {keys}, which is set."
-    if value.has_own_templates:
+    sentences = []
+    if value.is_documented:
+        reader = f"its template {value.template} does" if value.template else "its templates do"
+        sentences.append(f"The chart documents it, but {reader} not read it.")
+        sentences.append("Upgrade the chart or patch its output.")
+    elif value.has_own_templates:
         template = f"the template {value.template}" if value.template else "a template"
-        return f"Read it in {template}. Remove it only if you do not need it."
-    return "Remove it."
+        sentences.append(f"Read it in {template}.")
+    if value.open_keys:
+        keys = _join_keys(value.open_keys[:_MAX_OPEN_KEYS])
+        if omitted := value.open_keys[_MAX_OPEN_KEYS:]:
+            keys += f", and {len(omitted)} more"
+        verb = "Or move" if sentences else "Move"
+        sentences.append(f"{verb} it to the right one of the keys that the chart reads: {keys}.")
+    if not sentences:
+        return "Remove it."
+    return " ".join([*sentences, "Remove it only if you do not need it."])
 
 
 def _join_keys(keys: Iterable[FieldPath]) -> str:
-    return " or ".join(f"`{format_field_path(key)}`" for key in keys)
+    *others, last = (f"`{format_field_path(key)}`" for key in keys)
+    return f"{', '.join(others)} or {last}" if others else last

@@ -347,7 +347,9 @@ class UnreadValueSearch:
             unread.suggestions,
             location,
             has_own_templates=unread.has_own_templates,
+            is_documented=unread.is_documented,
             template=unread.template,
+            open_keys=unread.open_keys,
             alternatives=unread.alternatives,
             is_null=unread.is_null,
         )

@@ -43,6 +43,13 @@ def is_resources_key(key: FieldPath) -> bool:
     return bool(key) and str(key[-1]).lower().endswith("resources")
 
 
+def is_component_key(key: FieldPath) -> bool:
+    """Return whether a key is like `resources.web`, which may hold one container's resources."""
+    if not is_resources_key(key[:-1]) or isinstance(key[-1], int):
+        return False
+    return key[-1] not in (*RESOURCE_SECTIONS, "claims", "enabled") and not is_amount_key(key)
+
+
 def is_priority_key(key: FieldPath) -> bool:
     """Return whether the last step is a name such as `priorityClassName` or `priority_class`."""
     name = str(key[-1]).lower().replace("_", "") if key else ""

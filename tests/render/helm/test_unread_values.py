@@ -1,6 +1,7 @@
 """QOS711 for each source of values, each reason to stay silent, selections and the cache."""
 
 import json
+import shutil
 import textwrap
 from unittest import mock
 
@@ -11,6 +12,7 @@ from qoslint import load
 from qoslint.cli.main import cli
 from qoslint.core import process
 from qoslint.render.helm.sourcemap import trials
+from tests.render.conftest import package_chart
 
 pytestmark = pytest.mark.slow
 
@@ -401,6 +403,7 @@ def test_sections_that_belong_beside_the_key_are_not_named_by_their_parent(repos
 
 SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
 SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
+OR_MOVE = "Or move it to the right one of the keys that the chart reads:"
 READ_IT = "Read it in the template web/templates/pod.yaml. Remove it only if you do not need it."
 
 
@@ -417,19 +420,20 @@ READ_IT = "Read it in the template web/templates/pod.yaml. Remove it only if you
                 )
             }
             | {"web/values.yaml": "other: {}\n" + SIDECAR},
-            READ_IT,
+            READ_IT.replace("Remove", f"{OR_MOVE} `other.resources`. Remove"),
         ),
         (
             chart(values=DEFAULTS + "vpa: {minAllowed: {cpu: 1}}"),
-            "Read it in a template. Remove it only if you do not need it.",
+            f"Read it in a template. {OR_MOVE} `server.resources.limits.cpu` or "
+            "`server.resources.requests.cpu`. Remove it only if you do not need it.",
         ),
         (wrapper(nest("db:", SIDECAR)), "Remove it."),
         (
             wrapper(
                 nest("db:", SIDECAR), defaults="server: {resources: {}, proxy: {resources: {}}}"
             ),
-            "The chart documents it, but its template db/templates/pod.yaml does not read it. "
-            "Upgrade the chart or patch its output. Remove it only if you do not need it.",
+            "The chart documents it, but its template web/charts/db/templates/pod.yaml does not "
+            "read it. Upgrade the chart or patch its output. Remove it only if you do not need it.",
         ),
         (
             chart(
@@ -450,6 +454,91 @@ def test_advice_spares_set_keys_and_third_party_templates(repository, check, fil
     [finding] = check()["findings"]
     assert finding["message"].endswith("because no template reads it.")
     assert finding["help"] == advice
+
+
+def pods(*keys):
+    return "---\n".join(
+        POD.replace("server.resources", key).replace("{{ .Chart.Name }}", f"p{number}")
+        for number, key in enumerate(keys)
+    )
+
+
+def build_defaults(*keys):
+    defaults = {"server": {}}
+    for key in keys:
+        parent = defaults
+        for step in key.split("."):
+            parent = parent.setdefault(step, {})
+    return json.dumps(defaults)
+
+
+@pytest.mark.parametrize(
+    ("read", "values", "listed"),
+    [
+        (
+            "store.resources tools.resources",
+            nest("route:", MISPLACED),
+            "`db.store.resources` or `db.tools.resources`",
+        ),
+        (
+            "store.resources tools.resources",
+            nest("route:", MISPLACED) + nest("tools:", MISPLACED),
+            "`db.store.resources`",
+        ),
+        (
+            "admission.container.resources cleanup.resources reports.resources",
+            MISPLACED,
+            "`db.cleanup.resources`, `db.reports.resources` or `db.admission.container.resources`",
+        ),
+        (
+            "store.resources.mon store.resources.osd tools.resources",
+            "route: {resources: {mon: {limits: {cpu: 1}}, osd: {limits: {memory: 1Gi}}}}",
+            "`db.store.resources`",
+        ),
+    ],
+)
+def test_without_a_certain_match_the_open_keys_are_listed(repository, check, read, values, listed):
+    keys = read.split()
+    repository.write(wrapper(nest("db:", values), pods(*keys), build_defaults(*keys)))
+    for _ in ("cold", "warm"):
+        [finding] = check()["findings"]
+        assert f"the keys that the chart reads: {listed}. Remove it only if" in finding["help"]
+
+
+def test_advice_names_the_template_by_its_path(repository, check):
+    files = chart("deploy/api", values=SIDECAR)
+    files["deploy/api/Chart.yaml"] = chart()["web/Chart.yaml"]
+    repository.write(files)
+    assert "template deploy/api/templates/pod.yaml." in check()["findings"][0]["help"]
+
+
+def test_advice_names_no_template_in_an_archive(repository, check):
+    defaults = "server: {resources: {}, proxy: {resources: {}}}"
+    repository.write(wrapper(nest("db:", SIDECAR), defaults=defaults))
+    directory = repository.root / "web/charts/db"
+    package_chart(directory, directory.with_name("db-1.0.0.tgz"))
+    shutil.rmtree(directory)
+    assert "but its templates do not read it." in check()["findings"][0]["help"]
+
+
+@pytest.mark.parametrize(
+    ("expression", "defaults"),
+    [
+        (".Values.resources.node", "{node: {}}"),
+        (".Values.resources.node", "{node: null, other: {limits: {cpu: 1}}}"),
+        ('(index .Values.resources "node")', "{}"),
+        ('(dict "requests" .Values.resources.node.requests)', "{node: {requests: {}}}"),
+        ("(ternary dict .Values.resources.node (not (empty .Values.resources.off)))", "{}"),
+    ],
+)
+def test_missing_request_names_the_key_of_its_component(repository, expression, defaults):
+    template = POD.replace(".Values.server.resources", expression)
+    repository.write(chart(template=template, values=f"server: {{}}\nresources: {defaults}"))
+    result = CliRunner().invoke(
+        cli, ["check", "--select=QOS103", "-o", "json", str(repository.root)]
+    )
+    [finding] = json.loads(result.stdout)["findings"]
+    assert finding["help"].endswith("The Helm value to set is `resources.node`.")
 
 
 def test_a_third_partys_default_for_its_own_dependency_is_not_the_users(repository, check):

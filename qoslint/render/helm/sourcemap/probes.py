@@ -92,7 +92,7 @@ class Prober:
             named = (key for key in self.unset_keys if key in self.reads.named)
             keys = chain(
                 sentinels.iter_resource_keys(self.merged),
-                sentinels.expand_resource_keys(self.merged, named),
+                sentinels.expand_resource_keys(self.merged, named, self.reads),
             )
             replacements = sentinels.create_sentinels(self.merged, keys)
             self.release.resource_probes = yield from self.probe(replacements)
@@ -105,7 +105,7 @@ class Prober:
         """
         if self.release.item_probes is None:
             in_items = (key for key in self.unset_keys if key not in self.reads.named)
-            keys = sentinels.expand_resource_keys(self.merged, in_items)
+            keys = sentinels.expand_resource_keys(self.merged, in_items, self.reads)
             replacements = sentinels.create_sentinels(self.merged, keys)
             self.release.item_probes = yield from self.probe(replacements)
         return self.release.item_probes

@@ -13,11 +13,13 @@ from qoslint.k8s.api import quantity
 from qoslint.render.helm.resource_settings import (
     RESOURCE_SECTIONS,
     is_amount_key,
+    is_component_key,
     is_preset_key,
     is_priority_key,
     is_resources_key,
     iter_settings,
 )
+from qoslint.render.helm.templates.data_flow import ValueReads
 from qoslint.render.helm.values import HelmValues, merge_maps
 
 MAX_SENTINELS = 5_000
@@ -80,10 +82,14 @@ def iter_resource_keys(merged: HelmValues) -> Iterator[FieldPath]:
             yield from _expand_key(merged, key)
 
 
-def expand_resource_keys(merged: HelmValues, keys: Iterable[FieldPath]) -> Iterator[FieldPath]:
-    """Yield the settings that the resource and priority keys among `keys` can have."""
+def expand_resource_keys(
+    merged: HelmValues, keys: Iterable[FieldPath], reads: ValueReads
+) -> Iterator[FieldPath]:
+    """Yield the settings that the resource and priority keys among the unset `keys` can have."""
     for key in keys:
-        if is_resources_key(key) or is_priority_key(key):
+        # Unlike `resources.web`, an option such as `resources.enabled` is only tested.
+        is_component = is_component_key(key) and reads.may_hold_resources(key)
+        if is_component or is_resources_key(key) or is_priority_key(key):
             yield from _expand_key(merged, key)
 
 
@@ -144,14 +150,16 @@ def _expand_key(merged: HelmValues, key: FieldPath) -> Iterator[FieldPath]:
 
 def _is_resources_mapping(key: FieldPath, value: object) -> bool:
     """Recognize a resources mapping by its content or, if it has none, by its name."""
+    if is_component_key(key) and isinstance(value, dict) and value.keys() <= {*RESOURCE_SECTIONS}:
+        return True
     if not is_resources_key(key):
         sections = (as_mapping(get_at_path(value, (name,))) for name in RESOURCE_SECTIONS)
         return any(not _UNITS.keys().isdisjoint(section) for section in sections)
     if not isinstance(value, dict):
         return value is None
     # `resources` can also hold one mapping per container.
-    return not any(
-        name in as_mapping(item) for item in value.values() for name in RESOURCE_SECTIONS
+    return not value.keys().isdisjoint(RESOURCE_SECTIONS) or not any(
+        is_component_key((*key, name)) and isinstance(item, dict) for name, item in value.items()
     )
 
 

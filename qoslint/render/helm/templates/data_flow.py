@@ -27,7 +27,7 @@ from typing import TypeAlias
 
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree
-from qoslint.render.helm.resource_settings import find_block
+from qoslint.render.helm.resource_settings import RESOURCE_SECTIONS, find_block
 from qoslint.render.helm.scopes import iter_scopes
 from qoslint.render.helm.templates.steps import ANY, Key, Step
 from qoslint.render.helm.templates.syntax import (
@@ -112,6 +112,15 @@ class ValueReads:
         depth = self.count_named_steps(key)
         is_entered = any(len(item) == depth and item in self._children for item in matches)
         return depth == len(key) or (depth >= len(find_block(key)) and not is_entered)
+
+    def may_hold_resources(self, key: FieldPath) -> bool:
+        """Return whether a key is written as a whole, or its `requests` or `limits` are read."""
+        return any(
+            item in self._written
+            or not self._children.get(item, set()).isdisjoint(RESOURCE_SECTIONS)
+            for item in self._iter_matches(key)
+            if len(item) == len(key)
+        )
 
     def count_named_steps(self, key: FieldPath) -> int:
         """Return the length of the longest prefix of `key` that a template evaluates."""

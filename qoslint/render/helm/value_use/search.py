@@ -37,14 +37,21 @@ from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.render.helm.templates.steps import Step, walk_steps
 from qoslint.render.helm.value_use.containers import ContainerIndex
-from qoslint.render.helm.value_use.suggestions import MAX_SUGGESTIONS, is_meant_for, suggest_keys
+from qoslint.render.helm.value_use.suggestions import (
+    is_certain_match,
+    is_meant_for,
+    list_destinations,
+    suggest_keys,
+)
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
 from qoslint.render.records import RenderedTemplate
+from qoslint.source.remote import is_mounted
 
 _SWITCHES = {"enabled": False, "enable": False, "create": False, "deploy": False, "disabled": True}
 """The conventional keys that turn a component off, with the value that does so."""
 MAX_CANDIDATES = 1000
 _MAX_NULLS = 20
+_MAX_SUGGESTIONS = 3
 _MAX_SUGGESTED_KEYS = 100
 _POD_FIELD = re.compile(r"\bcontainers:|\bimage:")
 _SERVING_KIND = re.compile(r"kind: (?:Deployment|StatefulSet|DaemonSet)")
@@ -58,13 +65,17 @@ class UnreadKey(NamedTuple):
     name: FieldPath
     """What to report: the whole block if no template reads any of it, or else the key."""
     suggestions: tuple[FieldPath, ...]
-    """The most similar keys that have an effect, and that the user has not set."""
+    """The keys that are certainly meant: they have an effect, and the user has not set them."""
     alternatives: tuple[FieldPath, ...]
     """The keys that the user has set for the same component, which apply instead."""
+    open_keys: tuple[FieldPath, ...]
+    """If nothing is certain, all keys of its kind with an effect that the user has not set."""
     has_own_templates: bool
     """Whether the repository maintains the templates that could read the key."""
+    is_documented: bool = False
+    """Whether the defaults of a third party's chart list the key, so that it should be read."""
     template: str = ""
-    """The template that should read the key, if it is the repository's or documents the key."""
+    """The file in the repository that should read the key, if there is one."""
     is_null: bool = False
     """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
 
@@ -148,7 +159,7 @@ def _find_ignored_nulls(prober: Prober, nulls: Sequence[FieldPath]) -> TrialTask
         with_changes, with_defaults = yield from prober.render([changed, restored])
         is_read = not sentinels.find_tokens(with_changes).isdisjoint(item.token for item in changed)
         if is_read and baseline.matches(with_defaults):
-            ignored.append(UnreadKey(null, null, (), (), has_own_templates=False, is_null=True))
+            ignored.append(UnreadKey(null, null, (), (), (), has_own_templates=False, is_null=True))
     return ignored
 
 
@@ -222,6 +233,7 @@ class _Suggester:
         self._tree, self._keys, self._reads = prober.prepared.tree, keys, prober.reads
         self._steps = list(walk_steps(prober.reads.steps))
         self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
+        self._destinations: dict[FieldPath, list[FieldPath]] = {}
         self._own_charts = dict(iter_own_charts(self._tree))
         self._declared = dict(_iter_declared_settings(self._tree, self._own_charts))
         self._aliases: dict[FieldPath, list[str]] = {}
@@ -256,31 +268,59 @@ class _Suggester:
             siblings = [other for other in candidates if other[: len(block)] == block]
             candidates = siblings or candidates
 
-        main_charts = [chart] if has_manifests(chart) else chart.subcharts
-        chart_names = [item.name for item in main_charts]
-        suggestions, alternatives = self._list_aliased_keys(scope, name), []
-        if suggestions:
-            candidates = []  # They belong to other charts than the one that the key names.
+        has_own_templates = scope in self._own_charts and has_manifests(chart)
+        is_documented = not has_own_templates and _has_key(
+            load_chart_defaults(chart), name[len(scope) :]
+        )
+        template = ""
+        if has_own_templates or is_documented:
+            template = _find_intended_template(chart, scope, name, self._steps)
+        unread = UnreadKey(key, name, (), (), (), has_own_templates, is_documented, template)
+        if aliased := self._list_aliased_keys(scope, name):
+            return unread._replace(suggestions=tuple(aliased))
+        return self._add_destinations(unread, candidates)
+
+    def _add_destinations(self, unread: UnreadKey, candidates: Sequence[FieldPath]) -> UnreadKey:
+        """Add the keys that are certainly meant, or else all to which the setting could move."""
+        key, name = unread.key, unread.name
+        scope, chart = find_scope(self._tree, key)
+        chart_names = [item.name for item in ([chart] if has_manifests(chart) else chart.subcharts)]
+        suggestions, alternatives, is_certain = [], [], True
         for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
             if self._containers.is_misdirected(name, other):
                 continue
+            pair = name[len(scope) :], other[len(scope) :]
             occupant = self._find_occupant(name, other)
             if occupant is None:
                 suggestions.append(other)
-            elif is_meant_for(name[len(scope) :], other[len(scope) :], chart_names):
+                is_certain &= is_certain_match(*pair, chart_names)
+            elif is_meant_for(*pair, chart_names):
                 alternatives.append(occupant)
-        has_own_templates = scope in self._own_charts and has_manifests(chart)
-        inner = name[len(scope) :]
-        is_meant = has_own_templates or _has_key(load_chart_defaults(chart), inner)
-        template = _find_intended_template(chart, scope, name, self._steps) if is_meant else ""
-        return UnreadKey(
-            key, name, tuple(suggestions), tuple(alternatives), has_own_templates, template
-        )
+
+        unset = self._list_unset_destinations(name, candidates)
+        # Amounts that are named after one container are offered to another only as a last resort.
+        open_keys = [other for other in unset if not self._containers.is_misdirected(name, other)]
+        is_only_choice = set(open_keys) <= set(suggestions)
+        if 0 < len(suggestions) <= _MAX_SUGGESTIONS and (is_certain or is_only_choice):
+            return unread._replace(suggestions=tuple(suggestions))
+        if not (open_keys or alternatives or unread.has_own_templates or unread.is_documented):
+            open_keys = unset
+        return unread._replace(alternatives=tuple(alternatives), open_keys=tuple(open_keys))
+
+    def _list_unset_destinations(
+        self, name: FieldPath, candidates: Sequence[FieldPath]
+    ) -> list[FieldPath]:
+        """Return the same keys for all settings of a block, which share one finding."""
+        if name not in self._destinations:
+            keys = [key for key in self._keys if key[: len(name)] == name][:_MAX_SUGGESTED_KEYS]
+            found = list_destinations(keys, name, candidates)
+            self._destinations[name] = [key for key in found if not self._find_occupant(name, key)]
+        return self._destinations[name]
 
     def _list_aliased_keys(self, scope: FieldPath, key: FieldPath) -> list[FieldPath]:
         """Return where a key belongs if it starts with the name of a dependency with aliases."""
         depth = len(scope) + 1
-        aliases = self._aliases.get(key[:depth], [])[:MAX_SUGGESTIONS]
+        aliases = self._aliases.get(key[:depth], [])[:_MAX_SUGGESTIONS]
         return [(*scope, alias, *key[depth:]) for alias in aliases]
 
     def _find_occupant(self, name: FieldPath, destination: FieldPath) -> FieldPath | None:
@@ -306,7 +346,7 @@ def _has_key(values: HelmValues, key: FieldPath) -> bool:
 def _find_intended_template(
     chart: ChartTree, scope: FieldPath, key: FieldPath, steps: Iterable[Step]
 ) -> str:
-    """Return the template that is most likely meant to read a key of a chart, or "" if none is.
+    """Return the file that is most likely meant to read a key, or "" if the repository has none.
 
     For `worker.resources`, that is the one with containers that reads the most of `.Values.worker`.
     A key such as `vpa.minAllowed.cpu` is not for a pod, so a template must read a part of it.
@@ -327,7 +367,8 @@ def _find_intended_template(
         if _POD_FIELD.search(text) if is_for_pod else any(mentions):
             is_named = any(str(part) in name for part in key[len(scope) : -1])
             ranks[name] = mentions, is_named, bool(_SERVING_KIND.search(text)), -len(name)
-    return f"{chart.name}/{max(ranks, key=ranks.__getitem__)}" if ranks else ""
+    file, archive_path = chart.locate_file(max(ranks, key=ranks.__getitem__, default=""))
+    return file if ranks and not archive_path and not is_mounted(file) else ""
 
 
 def _iter_declared_settings(

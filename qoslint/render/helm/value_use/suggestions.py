@@ -18,7 +18,6 @@ from qoslint.render.helm.resource_settings import (
     split_words,
 )
 
-MAX_SUGGESTIONS = 3
 _MIN_SIMILARITY = 0.75
 _RESOURCES = {
     "cpu": "cpu",
@@ -51,12 +50,34 @@ def suggest_keys(
     ranks = {other: _rank(key, other) for other in candidates}
     best = max(ranks.values(), default=None)
     inner = key[len(name) :]
-    suggestions = {
-        other[: -len(inner)] if inner and other[-len(inner) :] == inner else other
-        for other in candidates
-        if ranks[other] == best
-    }
-    return sorted(suggestions, key=str)[:MAX_SUGGESTIONS]
+    suggestions = {_strip_suffix(other, inner) for other in candidates if ranks[other] == best}
+    return sorted(suggestions, key=str)
+
+
+def list_destinations(
+    keys: Iterable[FieldPath], name: FieldPath, effective: Collection[FieldPath]
+) -> list[FieldPath]:
+    """Return every key that could replace `name`, which holds the settings `keys`. Best first."""
+    fitting: dict[FieldPath, tuple[float, ...]] = {}
+    others: dict[FieldPath, tuple[float, ...]] = {}
+    for key in keys:
+        inner = key[len(name) :]
+        for other in effective:
+            if not _is_same_kind(key, other):
+                continue
+            destination = _strip_suffix(other, inner)
+            if inner and destination == other:  # The block has another shape there.
+                others.setdefault(find_block(other), _rank(key, other))
+            else:
+                fitting.setdefault(destination, _rank(key, other))
+    ranks = fitting or others
+    return sorted(sorted(ranks, key=str), key=ranks.__getitem__, reverse=True)
+
+
+def is_certain_match(key: FieldPath, other: FieldPath, chart_names: Collection[str]) -> bool:
+    """Return whether the names of two keys of a chart show that one is meant for the other."""
+    is_nested = bool(_get_component(other)) and _is_same_component(other, key)
+    return is_nested or is_meant_for(key, other, chart_names)
 
 
 def is_meant_for(key: FieldPath, other: FieldPath, chart_names: Collection[str]) -> bool:
@@ -65,6 +86,10 @@ def is_meant_for(key: FieldPath, other: FieldPath, chart_names: Collection[str])
         return _is_same_component(key, other)
     main = {*_MAIN_COMPONENTS, *_get_component(tuple(chart_names))}
     return main.issuperset(_get_component(other))
+
+
+def _strip_suffix(key: FieldPath, suffix: FieldPath) -> FieldPath:
+    return key[: -len(suffix)] if suffix and key[-len(suffix) :] == suffix else key
 
 
 def _is_same_component(key: FieldPath, other: FieldPath) -> bool:

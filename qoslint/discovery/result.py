@@ -18,7 +18,7 @@ from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.objects import DataReference, is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
-from qoslint.render.records import list_values_files
+from qoslint.render.records import DroppedSettings, PatchResult, list_values_files
 from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
@@ -72,6 +72,31 @@ class UnreadValue:
     def ref(self) -> FieldRef:
         """The reference to the key in `TargetStatus.document`."""
         return FieldRef(ObjectId(self.target.document.source.id, 0, ()), self.key)
+
+
+class PatchUse(NamedTuple):
+    """A patch in one build, at the line to edit."""
+
+    target: TargetStatus
+    patch: PatchResult
+    location: Location
+    dropped: DroppedSettings | None = None
+
+    @property
+    def ref(self) -> FieldRef:
+        """A reference into `TargetStatus.document` that does not depend on the patch's index."""
+        name = f"{self.dropped.label} {self.dropped.part}" if self.dropped else self.patch.target
+        return FieldRef(ObjectId(self.target.document.source.id, 0, ()), ("patches", name.strip()))
+
+
+class PatchAudit(NamedTuple):
+    """The faulty patches of the selected targets."""
+
+    unmatched: tuple[PatchUse, ...] = ()
+    """Those that select nothing in any build."""
+    dropping: tuple[PatchUse, ...] = ()
+    notices: tuple[Notice, ...] = ()
+    """About the patches whose effect cannot be determined."""
 
 
 class RenderBatch(NamedTuple):
@@ -246,6 +271,7 @@ def _describe_result(result: RenderResult) -> TargetStatus:
         is_skipped=result.is_skipped,
         digest=result.digest,
         blocked_by=result.blocked_by,
+        patches=result.output.patches,
     )
     if not result.failures:
         return status

@@ -18,7 +18,7 @@ from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.gitops.objects import DataReference
 from qoslint.render.parsing import UnreadReason
-from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer
+from qoslint.render.records import ChartSpec, HelmParameter, PatchResult, ValuesLayer
 from qoslint.render.summary import TargetSummary
 from qoslint.render.target import CommandSpec, DirectorySpec, RenderTarget
 from qoslint.source.document import (
@@ -75,6 +75,8 @@ class TargetStatus(NamedTuple):
     """Whether it could not be resolved because it is in another repository."""
     directory: str | None = None
     """See `UnresolvedTarget.directory`."""
+    patches: tuple[PatchResult, ...] = ()
+    """Empty if it is skipped."""
 
     @property
     def values_layers(self) -> tuple[ValuesLayer, ...]:

@@ -137,6 +137,8 @@ CHECK_KINDS = (
     ),
     CheckKind("check_node", "NodeConfiguration", subjects.collect_nodes),
     CheckKind("check_unread_value", "UnreadValue", subjects.collect_unread_values),
+    CheckKind("check_unmatched_patch", "PatchUse", subjects.collect_unmatched_patches),
+    CheckKind("check_dropping_patch", "PatchUse", subjects.collect_dropping_patches),
     CheckKind(
         "check_unmatched_expectation",
         "UnmatchedExpectation",
@@ -176,7 +178,7 @@ CHECK_KINDS = (
     ),
     CheckKind(
         "check_broken_reference",
-        "BrokenReference",
+        "BrokenReference | PatchUse",
         subjects.collect_broken_references,
         requires=Input.CHANGE,
     ),

@@ -29,7 +29,7 @@ from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.config.loader import Config
 from qoslint.core.findings import FieldRef, Location, ObjectId
-from qoslint.discovery.result import UnreadValue
+from qoslint.discovery.result import PatchAudit, PatchUse, UnreadValue
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.plugin.pods import PodView
 from qoslint.plugin.workloads import AdmittedWorkload, NamespaceView, ObjectView, WorkloadView
@@ -80,6 +80,8 @@ class ChangeInput(NamedTuple):
     losses: Iterable[CoverageLoss] = ()
     references: Iterable[BrokenReference] = ()
     upgrades: Iterable[Upgrade] = ()
+    orphaned_patches: Iterable[PatchUse] = ()
+    """Those that selected an object before the change, and now select none."""
 
 
 @dataclass(frozen=True)
@@ -100,6 +102,7 @@ class CheckInput:
     invalid: Iterable[tuple[InvalidDocument, Sequence[str]]]
     """Each invalid document, with the names of its clusters if they are known."""
     unread_values: Iterable[UnreadValue]
+    patches: PatchAudit
     measured: Sequence[MeasuredRequest]
     change: ChangeInput
 
@@ -247,6 +250,25 @@ def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:
         yield CheckSubject(value, affected, value.location)
 
 
+def collect_unmatched_patches(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each patch with a setting that selects nothing, once for each selected build."""
+    return _collect_patches(run, run.patches.unmatched)
+
+
+def collect_dropping_patches(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each patch that drops settings, once for each part of an object that loses some."""
+    return _collect_patches(run, run.patches.dropping)
+
+
+def _collect_patches(run: CheckInput, uses: Iterable[PatchUse]) -> Iterator[CheckSubject]:
+    for use in uses:
+        clusters = sorted(run.router.find_names(use.target.route))
+        label = use.dropped.label if use.dropped else use.target.name
+        yield CheckSubject(
+            use, tuple(AffectedObject(label, name) for name in clusters), use.location
+        )
+
+
 def collect_unmatched_expectations(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each entry of `expect` that selects no pod, if the whole project is selected."""
     document = run.config.file.document if run.config.file else None
@@ -293,6 +315,7 @@ def collect_broken_references(run: CheckInput) -> Iterator[CheckSubject]:
     for broken in run.change.references:
         after = broken.after
         yield CheckSubject(broken, (AffectedObject(after.user, after.cluster, after.evaluated),))
+    yield from _collect_patches(run, run.change.orphaned_patches)
 
 
 def collect_upgrades(run: CheckInput) -> Iterator[CheckSubject]:

@@ -110,6 +110,7 @@ def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
         post_renderers=full.post_renderers,
         variables=full.variables,
         version_field=full.version_field,
+        patch_fields=full.patch_fields,
         digest="",
     )
 
@@ -135,6 +136,7 @@ def _outline(item: object) -> object:
             post_renderers=post_renderers,
             variables=None,
             version_field=None,
+            patch_fields=(),
             digest=digest,
         )
     if isinstance(item, UnresolvedTarget):

@@ -137,6 +137,7 @@ def _build_check_input(
         values=state.selected.values,
         invalid=invalid,
         unread_values=_iter_unread_values(state, notices),
+        patches=state.patches,
         measured=measured,
         change=change,
     )
@@ -268,7 +269,12 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
     )
     report = Report(
         findings=annotate_stdin_findings(tuple(findings), state.config.stdin),
-        notices=(*state.notices, *rule_run.notices, *report_stale_entries(stale)),
+        notices=(
+            *state.notices,
+            *state.patches.notices,
+            *rule_run.notices,
+            *report_stale_entries(stale),
+        ),
         rules=tuple(rule.describe() for rule in rule_run.rules),
         coverage=state.coverage,
         kubernetes=tuple(

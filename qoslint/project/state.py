@@ -17,7 +17,7 @@ from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.text import join_truncated
-from qoslint.discovery.result import Discovery
+from qoslint.discovery.result import Discovery, PatchAudit
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
 from qoslint.project.selection.selector import Selector
@@ -128,6 +128,11 @@ class ProjectState:
             *report_missing_namespaces(clusters),
             *report_assumptions(self.clusters),
         )
+
+    @cached_property
+    def patches(self) -> PatchAudit:
+        """The faulty patches of the selected targets. Finding them may build other targets."""
+        return self.loader.scanner.audit_patches(self.discovery, self.selected.plan.targets)
 
     def with_cluster(self, name: str) -> ProjectState:
         """Return the state with another of the loaded clusters selected, or all for ""."""

@@ -8,7 +8,8 @@ from types import MappingProxyType
 from typing import Literal, NamedTuple, TypeAlias
 
 from qoslint.core.findings import Location, Notice
-from qoslint.core.span import FieldPath
+from qoslint.core.serialization import register_types
+from qoslint.core.span import FieldPath, FileLine
 from qoslint.remote.references import normalize_repo_url
 from qoslint.render.errors import RenderError
 from qoslint.source.document import Document, RemoteDependency
@@ -151,11 +152,52 @@ class Overlay(NamedTuple):
     """Missing files to treat as empty."""
 
 
+class DroppedSettings(NamedTuple):
+    """The settings that a patch removes from one part of an object, without saying so."""
+
+    label: str
+    """The kind and name of the object."""
+    part: str
+    """Such as `container 'app'`; "" for the pod or the object as a whole."""
+    settings: str
+    advice: str
+    line: FileLine | None
+    """None if a deployer adds the patch."""
+
+
+class PatchResult(NamedTuple):
+    """What a patch with a setting, or one that drops a setting, does in one build."""
+
+    file: str
+    """The kustomization that lists it, or "" if a deployer adds it."""
+    field: FieldPath
+    """The list and the index. For a deployer, these follow an index into `patch_fields`."""
+    target: str
+    """Its `target` on one line."""
+    digest: str
+    """It identifies the text of the patch."""
+    selects: bool | None
+    """Whether it selects an object. None if the build may lack that object."""
+    advice: str
+    """If it selects nothing, the nearest object and how that differs."""
+    is_in_component: bool
+    dropped: tuple[DroppedSettings, ...]
+
+    def at_stage(self, stage: int) -> PatchResult:
+        """Attribute the patch to an entry of the deployer's `patch_fields`."""
+        dropped = tuple(item._replace(line=None) for item in self.dropped)
+        return self._replace(file="", field=(stage, *self.field), dropped=dropped)
+
+
+register_types(DroppedSettings, FileLine, PatchResult)
+
+
 class BuiltOverlay(NamedTuple):
-    """The YAML output of a build and the origin of each document."""
+    """The YAML output of a build, the origin of each document, and what its patches did."""
 
     text: str
     origins: tuple[DocumentOrigin, ...]
+    patches: tuple[PatchResult, ...] = ()
 
 
 def build_chart_remote(

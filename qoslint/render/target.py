@@ -14,7 +14,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
-from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.render.records import ChartSpec, Overlay, PatchResult, ValuesLayer
 from qoslint.source.document import (
     ApplyMethod,
     Document,
@@ -132,6 +132,8 @@ class RenderTarget(NamedTuple):
     """The source line of the GitOps object, which is not in `file` if the object was rendered."""
     version_field: LocationQuery | None = None
     """The field that selects the version of a remote source."""
+    patch_fields: tuple[LocationQuery, ...] = ()
+    """The mapping with the deployer's `patches`: one for a build, or one for each post renderer."""
     application: str = ""
     """The title of the Argo CD Application, if the target is one of its several sources."""
     source_number: int = 0
@@ -301,6 +303,7 @@ class RenderOutput(NamedTuple):
     """Whether an operator model reads the data of one of the `redacted` objects."""
     stubbed_files: tuple[tuple[str, FileLine], ...] = ()
     """The missing generator inputs that count as empty, each with the line that names it."""
+    patches: tuple[PatchResult, ...] = ()
 
 
 class RenderResult(NamedTuple):

@@ -30,7 +30,7 @@ from qoslint.render.helm.charts import (
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import parse_valid_documents
+from qoslint.source.document import Document, parse_valid_documents
 from qoslint.source.encoding import NotTextError, decode_text, read_text
 from qoslint.source.locations import find_field_line, locate_query
 from qoslint.source.remote import is_mounted, split_mount
@@ -252,6 +252,10 @@ class Checkout:
     def _collect_build_inputs(self, key: tuple[str, str]) -> BuildInputs:
         directory, additions = key
         return collect_build_inputs(directory, self._kustomizations, self._additions[additions])
+
+    def load_kustomization(self, directory: str) -> Document | None:
+        """Return the kustomization of a directory, or None if it is missing or invalid."""
+        return self._kustomizations.load(directory)[1]
 
     def find_reference(
         self, target: RenderTarget, location: FileLine, *, at_version: bool = False

@@ -219,16 +219,22 @@ def post_render_and_parse(
 ) -> RenderResult:
     """Apply the target's post renderers, then call `parse_output`."""
     texts: Sequence[RenderedText] = output.texts
+    patches = list(output.patches)
+    is_partial = bool(output.omitted or output.missing_values)
     try:
-        for kustomization in target.post_renderers:
-            texts, source_map = _apply_post_renderer(
-                target, texts, source_map, kustomization, context
-            )
+        for stage, kustomization in enumerate(target.post_renderers):
+            source_map = _apply_post_renderer(target, texts, source_map, kustomization, context)
+            texts = [RenderedText("", source_map.output.text)]
+            for item in source_map.output.patches:
+                selects = item.selects or (None if is_partial else item.selects)
+                patches.append(item.at_stage(stage)._replace(selects=selects))
     except RenderError as error:
         return context.fail(target, error)
     except RendererUnavailableError as error:
         return context.fail_at_declaration(target, error)
-    result = parse_output(target, output._replace(texts=tuple(texts)), context)
+    result = parse_output(
+        target, output._replace(texts=tuple(texts), patches=tuple(patches)), context
+    )
     return result._replace(source_map=source_map)
 
 
@@ -238,7 +244,7 @@ def _apply_post_renderer(
     source_map: SourceMap,
     kustomization: PostRenderer,
     context: RenderContext,
-) -> tuple[Sequence[RenderedText], SourceMap]:
+) -> PostRenderSourceMap:
     renderer = context.renderers.kustomize
     stream = [
         document
@@ -252,9 +258,7 @@ def _apply_post_renderer(
         raise RenderError(message, target.file, target.line) from error
     line = get_line_span(context.checkout.read_text(target.file) or "", target.line)
     target_location = Location(target.file, line)
-    return [RenderedText("", output.text)], PostRenderSourceMap(
-        stream, source_map, output, target_location
-    )
+    return PostRenderSourceMap(stream, source_map, output, target_location)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

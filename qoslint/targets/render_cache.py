@@ -17,6 +17,7 @@ from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_
 from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.heap_flags import HEAP_SETTINGS_FIELD, read_heap_settings
 from qoslint.core.package_data import hash_own_code
+from qoslint.core.serialization import decode_record, encode_record
 from qoslint.core.span import FileLine
 from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
 from qoslint.gitops.objects import DATA_KINDS
@@ -201,6 +202,7 @@ def encode_cache_entry(entry: RenderOutput) -> object:
         "stubbed_documents": sorted(entry.stubbed_documents),
         "tested_groups": sorted(entry.tested_groups),
         "redacted": sorted(entry.redacted),
+        "patches": encode_record(entry.patches),
         "errors": [_encode_error(error) for error in entry.errors],
     }
 
@@ -220,6 +222,7 @@ def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
         origins=tuple(data["origins"]),
         secret_ranges=tuple(data["secret_ranges"]),
         has_operator_config=data["has_operator_config"],
+        patches=decode_record(data["patches"]),
         stubbed_files=tuple((path, FileLine(*entry)) for path, entry in data["stubbed_files"]),
     )
     return restore_secrets(entry, read)

@@ -19,7 +19,6 @@ from qoslint.render.kustomize.inputs import BuildInputs, Omission
 from qoslint.render.kustomize.kustomization import InputRole
 from qoslint.render.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
 from qoslint.render.kustomize.renderers import KustomizeRenderer
-from qoslint.render.kustomize.unmatched_patches import iter_unmatched_patches
 from qoslint.render.parsing import has_any_kind
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay, RenderedChart
 from qoslint.render.target import (
@@ -156,17 +155,15 @@ def _parse_overlay_output(
         for item in prepared.omissions
         if item.is_secret
     )
-    assert isinstance(prepared.target.spec, Overlay)
-    inputs = context.checkout.find_inputs(prepared.target.spec)
-    unmatched = iter_unmatched_patches(
-        prepared.overlay, inputs, built.text, context.checkout.read_text
-    )
+    # The patches of a deployer are those of its first and only `patch_fields`.
+    patches = (item if item.file else item.at_stage(0) for item in built.patches)
     output = RenderOutput(
         prepared.inputs,
         (RenderedText("", built.text),),
-        (*skipped, *unmatched),
+        skipped,
         prepared.omission_errors,
         origins=tuple(origin.file for origin in built.origins),
+        patches=tuple(patches),
     )
     if prepared.absent is not None:
         kustomization = find_kustomization_file(

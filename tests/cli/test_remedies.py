@@ -112,12 +112,6 @@ CONFIGURABLE = {
         "a.yaml": "apiVersion: argoproj.io/v1alpha1\nkind: Workflow\nmetadata: {name: a}\n"
         'spec: {templates: [{name: t, resource: {manifest: "limits:\\n  cpu: 1"}}]}'
     },
-    "selects no object": {
-        **OVERLAY,
-        "app/kustomization.yaml": "resources: [web.yaml]\n"
-        "patches: [{path: patch.yaml, target: {kind: Job}}]",
-        "app/patch.yaml": POD % ("web", "2Gi"),
-    },
     "unknown program": {
         "a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
         "data: {pod.yaml: 'priorityClassName: high'}"

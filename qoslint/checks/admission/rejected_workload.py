@@ -7,7 +7,11 @@ from dataclasses import replace
 
 from qoslint.analysis.rejections import drop_defaulted_request_rejections
 from qoslint.cluster.manifests.api_types import suggest_served_type
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.errors import find_closest_match
+from qoslint.core.fields import get_field, get_str, iter_mappings
+from qoslint.core.span import get_at_path
+from qoslint.core.text import join_truncated
 from qoslint.k8s.api.pod import COMPUTE_RESOURCES
 from qoslint.plugin import FieldPath, Problem, RejectionReason, WorkloadView
 
@@ -23,7 +27,31 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
 def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:
     if path in (("apiVersion",), ("kind",)):
         return suggest_served_type(workload.evaluated.workload.object)
+    if path[-1:] == ("image",):
+        return _suggest_container(workload.evaluated.workload.object, path[:-1])
     if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in COMPUTE_RESOURCES:
         return ""
     match = find_closest_match(str(path[-1]).lower(), COMPUTE_RESOURCES)
     return f"Did you mean {match!r}?" if match else ""
+
+
+def _suggest_container(obj: KubeObject, path: FieldPath) -> str:
+    """A patch that names no existing container adds one. Giving it an image would hide that."""
+    container = get_at_path(obj.data, path)
+    if not obj.is_rendered or get_field(container, "image") is not None:
+        return ""
+    pod = get_at_path(obj.data, path[:-2])
+    lists = {}
+    for key in ("containers", "initContainers"):
+        for item in iter_mappings(get_field(pod, key)):
+            if item.get("image"):
+                lists[get_str(item, "name")] = key
+    name = get_str(container, "name")
+    match = find_closest_match(name, lists)
+    rendered = obj.document.source.rendered
+    if match is None and not (lists and rendered and rendered.origins):
+        return ""
+    if match == name:
+        return f"Did you mean to patch {name!r} under `{lists[name]}`?"
+    names = join_truncated(map(repr, [match] if match else lists), separator=" or ")
+    return f"Did you mean {names}? A patch that names another container adds it to the pod."

@@ -6,13 +6,20 @@ from collections.abc import Iterator
 
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.diff.references import PATH, VARIABLE, BrokenReference
+from qoslint.discovery.result import PatchUse
 
 _MOVED_OBJECT = "If it is in another repository, add that repository's URL to `context`."
 _MOVED_PATH = "If it is in another repository, refer to it there."
 
 
-def check_broken_reference(broken: BrokenReference) -> Iterator[Problem]:
+def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Problem]:
     """Report the reference. The users of one missing object share a finding."""
+    if isinstance(broken, PatchUse):
+        target = broken.patch.target
+        message = f"This patch no longer selects an object ({target}), so its settings are lost."
+        advice = f"{broken.patch.advice} If the object is gone for good, delete the patch."
+        yield Problem(broken.ref, message, help=advice, group_key=str(broken.location))
+        return
     after, before = broken
     if after.kind == VARIABLE:
         yield _report_variable(broken)

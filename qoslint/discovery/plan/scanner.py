@@ -44,6 +44,7 @@ from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_aff
 from qoslint.discovery.plan.skipped_values import list_skipped_values, read_skipped_values
 from qoslint.discovery.result import (
     Discovery,
+    PatchAudit,
     RenderBatch,
     UnreadValue,
     add_targets,
@@ -278,6 +279,12 @@ class Scanner:
     ) -> list[UnreadValue | Notice]:
         """Return the settings without effect in the selected targets. This may render again."""
         return self._work_list.find_unread_values(discovery, is_selected) if self._work_list else []
+
+    def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
+        """Return the faulty patches of the selected targets. This may build other targets."""
+        return (
+            self._work_list.audit_patches(discovery, selected) if self._work_list else PatchAudit()
+        )
 
 
 def _open_store(

@@ -45,10 +45,17 @@ from qoslint.discovery.plan.gitops_resolver import (
     GitOpsResolver,
     drop_overridden_objects,
 )
+from qoslint.discovery.plan.patch_audit import PatchAuditor
 from qoslint.discovery.plan.plain_files import PlainFile, PlainFiles
 from qoslint.discovery.plan.remote_values import build_values_documents
 from qoslint.discovery.plan.unread_values import UnreadValueSearch
-from qoslint.discovery.result import Discovery, RenderBatch, UnreadValue, describe_targets
+from qoslint.discovery.result import (
+    Discovery,
+    PatchAudit,
+    RenderBatch,
+    UnreadValue,
+    describe_targets,
+)
 from qoslint.discovery.targets import VALUES_SUMMARY, Part, PartKey, TargetStatus
 from qoslint.gitops.argocd.options import RESTRICTION_ERROR
 from qoslint.gitops.argocd.resolver import list_registered_clusters
@@ -439,6 +446,11 @@ class WorkList:
         """Return the settings without effect in the selected targets. This may render again."""
         search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
         return search.run(is_selected)
+
+    def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
+        """Return the faulty patches of the selected targets. This may build other targets."""
+        auditor = PatchAuditor(self._runner, discovery.plan.targets, self._complete_statuses)
+        return auditor.run(selected)
 
     def _complete_statuses(self, statuses: Sequence[TargetStatus]) -> list[TargetStatus]:
         """Return the statuses with the values that a skipped target lacks."""

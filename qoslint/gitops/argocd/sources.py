@@ -632,6 +632,9 @@ def _build_target(
     if is_mounted(target.directory):
         version_field = application.object.build_query(*source.path, "targetRevision")
         target = target._replace(version_field=version_field)
+    if isinstance(spec, Overlay) and "patches" in spec.additions:
+        options = application.object.build_query(*source.path, "kustomize")
+        target = target._replace(patch_fields=(options,))
     return target._replace(
         name=source.title,
         namespace=_get_destination_namespace(source) or None,

@@ -309,6 +309,7 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         namespace=release.namespace,
         version_field=_find_version_field(chart_ref, context) if is_mounted(directory) else None,
         post_renderers=tuple(_iter_post_renderers(spec)),
+        patch_fields=tuple(_iter_post_renderer_fields(obj)),
         is_other_revision=any(check_source_revision(source, context)),
         has_values_from=bool(spec.get("valuesFrom")),
     )
@@ -367,6 +368,13 @@ def _iter_post_renderers(spec: Fields) -> Iterator[PostRenderer]:
     metadata = translate_common_metadata(spec.get("commonMetadata"))
     if metadata:
         yield metadata
+
+
+def _iter_post_renderer_fields(obj: GitOpsObject) -> Iterator[LocationQuery]:
+    """Yield the field of each kustomization that `_iter_post_renderers` takes from the list."""
+    for index, item in enumerate(as_list(get_field(obj.data, "spec", "postRenderers"))):
+        if any(_iter_post_renderers({"postRenderers": [item]})):
+            yield obj.build_query("spec", "postRenderers", index, "kustomize")
 
 
 def _find_chart_ref(obj: GitOpsObject, context: FluxContext) -> FluxChartRef | None:

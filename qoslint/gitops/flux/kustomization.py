@@ -150,6 +150,7 @@ def resolve_kustomization(
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,
+        patch_fields=(obj.build_query("spec"),) if "patches" in additions else (),
         version_field=find_version_field(source_ref, obj, context.objects)
         if is_mounted(directory)
         else None,

@@ -15,6 +15,7 @@ from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
 from qoslint.diff.records import Comparison, RevisionRef, RevisionSide
 from qoslint.diff.references import BrokenReference, ReferenceReader, find_broken_references
 from qoslint.diff.upgrades import Upgrade
+from qoslint.discovery.result import PatchUse
 from qoslint.engine.subjects import ChangeInput
 from qoslint.project.api import Paths, list_paths
 from qoslint.project.change.files import ChangedFiles
@@ -33,6 +34,7 @@ from qoslint.project.request import RANKING_NEEDS
 from qoslint.project.selection.footprint import collect_context_paths
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
+from qoslint.render.records import PatchResult
 from qoslint.reports.diff.document import DiffDocument, build_diff_document
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet
@@ -73,8 +75,24 @@ class ComparedRevisions:
         impacts = group_by_cause(changes, locations)
         documents = frozenset(self.head.documents)
         change_set = ChangeSet(base_name, impacts, self.comparison.nodes, locations, documents)
-        references = self._iter_broken_references()
-        return ChangeInput([change_set], changes, self.losses, references, self.upgrades)
+        references, patches = self._iter_broken_references(), self.orphaned_patches
+        return ChangeInput([change_set], changes, self.losses, references, self.upgrades, patches)
+
+    @cached_property
+    def orphaned_patches(self) -> list[PatchUse]:
+        """The selected patches that had an object at the base revision, and now have none."""
+        return [use for use in self.head.patches.unmatched if self._had_object(use)]
+
+    def _had_object(self, use: PatchUse) -> bool:
+        """Find the patch at the base by its `target` or, if that was edited, by its text."""
+        patch = use.patch
+        origin = self.files.find_origin(patch.file) if patch.file else ""
+        kept = {(item.target, item.digest) for item in _iter_siblings(self.head, use, patch.file)}
+        for old in _iter_siblings(self.base, use, origin):
+            is_retargeted = old.digest == patch.digest and (old.target, old.digest) not in kept
+            if old.selects and (old.target == patch.target or is_retargeted):
+                return True
+        return False
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head
@@ -112,6 +130,13 @@ class ComparedRevisions:
         file = before.provider.file
         is_excluded = file in self.head.discovery.skipped.get(SkipReason.EXCLUDED, ())
         return is_excluded and self.head.read_text(file) == self.base.read_text(file)
+
+
+def _iter_siblings(state: ProjectState, use: PatchUse, file: str) -> Iterator[PatchResult]:
+    """Yield the patches of the kustomization `file` or, for "", of the same deployer."""
+    for target in state.discovery.plan.targets:
+        if file or target.name == use.target.name:
+            yield from (item for item in target.patches if item.file == file)
 
 
 def _read_references(state: ProjectState) -> ReferenceReader:

@@ -342,7 +342,7 @@ def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
             for name in group.names:
                 yield (group.cause, name), f"{name} ({group.cause})"
     tool_files = set(discovery.tool_files)
-    for notice in state.notices:
+    for notice in (*state.notices, *state.patches.notices):
         if notice.kind is NoticeKind.UNCHECKED and notice.file not in tool_files:
             for subject in notice.subjects or [notice.message]:
                 yield subject, subject.rstrip(".")

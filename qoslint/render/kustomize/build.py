@@ -16,7 +16,9 @@ import os
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cache, partial
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -25,6 +27,7 @@ from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_str, iter_strings
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult, run_process
 from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.span import get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.documents import read_checkout_file
@@ -36,6 +39,7 @@ from qoslint.render.kustomize.helm_command import (
 from qoslint.render.kustomize.inputs import (
     BuildInputs,
     KustomizationLoader,
+    TextReader,
     collect_build_inputs,
     find_value_line,
 )
@@ -46,12 +50,28 @@ from qoslint.render.kustomize.origins import (
     match_objects,
     match_origins,
 )
+from qoslint.render.kustomize.patching.markers import (
+    Marker,
+    Patch,
+    build_marker,
+    find_markers,
+    list_patches,
+    may_lose_markers,
+    remove_markers,
+    select_marked,
+)
+from qoslint.render.kustomize.patching.results import (
+    is_reportable,
+    iter_patch_results,
+    run_tripwires,
+)
 from qoslint.render.kustomize.renderers import KUBECTL_ENVIRONMENT, KustomizeRenderer
 from qoslint.render.kustomize.sandbox import BuildSandbox, reject_alias_bombs, reject_symlinks
-from qoslint.render.parsing import ResourceId
+from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.paths import join_path
+from qoslint.source.stream import split_documents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _MAX_MESSAGE_LENGTH = 400
@@ -244,8 +264,67 @@ def build_overlay(
     reject_symlinks(checkout, inputs)
     reject_alias_bombs(checkout, inputs)
     with BuildSandbox(checkout, overlay, inputs) as sandbox:
-        output = run_build(sandbox, overlay, renderer, limits)
-        return _resolve_output(sandbox.root, overlay, inputs, output)
+
+        def build(markers: Sequence[Marker]) -> KustomizeOutput:
+            sandbox.write({}, overlay.additions, markers)
+            return run_build(sandbox, overlay, renderer, limits)
+
+        read = partial(read_checkout_file, checkout)
+        patches = list_patches(overlay, inputs, read)
+        marked = select_marked(patches)
+        output, has_markers = _build_with_markers(marked, build)
+        texts, origins = _resolve_output(sandbox.root, overlay, inputs, output)
+
+        found = set(find_markers(output.text))
+        verdicts: dict[int, bool | None] = {
+            number: number in found for number, item in enumerate(marked) if is_reportable(item)
+        }
+        missing = {number: marked[number] for number in verdicts if number not in found}
+        if not has_markers or not all(item.is_secret for item in inputs.omissions):
+            verdicts |= dict.fromkeys(missing)
+        elif missing and may_lose_markers(patches, inputs, read):
+            verdicts |= run_tripwires(missing, build)
+
+    read_source = partial(_read_source, cache(read), texts, origins, output.inflated)
+    return BuiltOverlay(
+        kustomize_documents.DOCUMENT_SEPARATOR.join(map(remove_markers, texts)),
+        origins,
+        tuple(iter_patch_results(marked, verdicts, texts, read_source)),
+    )
+
+
+def _build_with_markers(
+    patches: Sequence[Patch], build: Callable[[Sequence[Marker]], KustomizeOutput]
+) -> tuple[KustomizeOutput, bool]:
+    """Return the output, and whether it has markers. Only a build without them may fail."""
+    try:
+        return build([build_marker(item, number) for number, item in enumerate(patches)]), True
+    except RenderError as error:
+        if not (patches and error.cacheable):
+            raise
+    return build(()), False
+
+
+def _read_source(
+    read: TextReader,
+    texts: Sequence[str],
+    origins: Sequence[DocumentOrigin],
+    inflated: Iterable[InflatedTemplate],
+    index: int,
+) -> object:
+    """Return a built object as its manifest or chart has it, or None."""
+    file, number, root = origins[index]
+    if number is not None:
+        for chunk in islice(split_documents(read(file) or ""), number, number + 1):
+            for document in parse_valid_documents(file, chunk.text):
+                return get_at_path(document.data, root)
+    built = kustomize_documents.scan_built_id(texts[index])
+    for template in (item for item in inflated if file.endswith(item.file)):
+        for document in parse_valid_documents(file, template.text):
+            identity = get_resource_id(document.data)
+            if identity.kind == built.kind and identity.name in built.name:
+                return document.data
+    return None
 
 
 def collect_overlay_inputs(checkout: Path, overlay: Overlay) -> BuildInputs:
@@ -259,8 +338,8 @@ def _create_loader(checkout: Path) -> KustomizationLoader:
 
 def _resolve_output(
     checkout: Path, overlay: Overlay, inputs: BuildInputs, output: KustomizeOutput
-) -> BuiltOverlay:
-    """Replace the origin annotations in the output by the source document of each object."""
+) -> tuple[list[str], tuple[DocumentOrigin, ...]]:
+    """Return the built documents without their origin annotations, and the source of each."""
     annotated = list(kustomize_documents.split_build_output(output.text))
     documents = _recover_lost_origins(checkout, inputs, annotated, output.wrapper)
     root = checkout.resolve()
@@ -272,8 +351,8 @@ def _resolve_output(
         files.append(file if file in inputs.files else kustomization_file)
 
     origins = _find_origins(checkout, documents, files, output)
-    return BuiltOverlay(
-        kustomize_documents.DOCUMENT_SEPARATOR.join(document.text for document in documents),
+    return (
+        [document.text for document in documents],
         tuple(item._replace(file=inputs.find_original(item.file)) for item in origins),
     )
 

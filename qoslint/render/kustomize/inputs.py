@@ -105,6 +105,8 @@ class BuildInputs(NamedTuple):
     fetched: tuple[FetchedInput, ...] = ()
     plugin_files: tuple[str, ...] = ()
     """The files that Kustomize reads as plugin configurations."""
+    build_order: tuple[str, ...] = ()
+    """The directories, each after those that it includes."""
 
     def find_original(self, path: str) -> str:
         """Return the mounted path for a copy of a fetched file, and any other path unchanged."""
@@ -150,6 +152,7 @@ def collect_build_inputs(
         tuple(collector.omissions),
         tuple(collector.fetched),
         tuple(collector.plugin_files),
+        tuple(collector.build_order),
     )
 
 
@@ -212,6 +215,7 @@ class _InputCollector:
         self.omissions: list[Omission] = []
         self.fetched: list[FetchedInput] = []
         self.plugin_files: dict[str, None] = {}
+        self.build_order: list[str] = []
 
     def visit_directory(self, directory: str, additions: Mapping[str, object]) -> None:
         """Collect a directory's inputs. The build reports a missing kustomization."""
@@ -232,7 +236,7 @@ class _InputCollector:
             # Additions have no line in the kustomization file.
             parsed = _parse_kustomization(as_mapping(normalize_fields(dict(additions))))
             self._visit_kustomization(directory, parsed, lambda _: (path, 1))
-        self._ancestors.pop()
+        self.build_order.append(self._ancestors.pop())
 
     def _visit_kustomization(
         self,

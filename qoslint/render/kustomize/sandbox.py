@@ -11,7 +11,7 @@ import posixpath
 import re
 import shutil
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path, PurePosixPath
@@ -30,6 +30,7 @@ from qoslint.render.kustomize.documents import (
 from qoslint.render.kustomize.inputs import BuildInputs, FetchedInput, Omission
 from qoslint.render.kustomize.kustomization import InputRole, merge_additions
 from qoslint.render.kustomize.omissions import build_placeholders, remove_entries
+from qoslint.render.kustomize.patching.markers import Marker, insert_markers
 from qoslint.render.kustomize.plugin_configs import normalize_configs, normalize_inline_configs
 from qoslint.render.kustomize.spelling import normalize_fields
 from qoslint.render.records import Overlay
@@ -91,8 +92,13 @@ class BuildSandbox:
         """Remove all files."""
         self._cleanup.__exit__(kind, error, traceback)
 
-    def write(self, texts: Mapping[str, str], additions: Mapping[str, object]) -> None:
-        """Undo earlier writes, then write `texts` by path and apply `additions`."""
+    def write(
+        self,
+        texts: Mapping[str, str],
+        additions: Mapping[str, object],
+        markers: Sequence[Marker] = (),
+    ) -> None:
+        """Undo earlier writes, then write `texts` by path and apply `additions` and `markers`."""
         for file in self._changed:
             self._copy_file(file)
         self._changed = set(texts)
@@ -103,7 +109,7 @@ class BuildSandbox:
         # These come last, because a fetched chart can put any file below its directory.
         self._remove_unverified_kustomizations()
         self._write_plugin_configs(texts)
-        for file, kustomization in self._edit_kustomizations(texts, additions).items():
+        for file, kustomization in self._edit_kustomizations(texts, additions, markers).items():
             self._write_text(file, dump_document(normalize_inline_configs(kustomization)))
 
     def _copy_fetched(self, item: FetchedInput) -> None:
@@ -136,7 +142,7 @@ class BuildSandbox:
                     self._write_text(path, normalize_configs(text))
 
     def _edit_kustomizations(
-        self, texts: Mapping[str, str], additions: Mapping[str, object]
+        self, texts: Mapping[str, str], additions: Mapping[str, object], markers: Sequence[Marker]
     ) -> dict[str, Mapping[str, object]]:
         """Return each kustomization by file, without URLs and omissions and with `additions`."""
         contents: dict[str, Mapping[str, object]] = {}
@@ -159,9 +165,11 @@ class BuildSandbox:
             path = posixpath.join(posixpath.dirname(file), _PLACEHOLDERS_FILE)
             self._write_text(path, "\n---\n".join(map(dump_document, self._placeholders)))
             contents[file] = merge_additions(contents[file], {"resources": [_PLACEHOLDERS_FILE]})
+        for file in {marker.file for marker in markers} - {""}:
+            contents[file] = insert_markers(contents[file], file, markers)
         if additions:
             top = self._kustomization
-            additions = as_mapping(normalize_fields(dict(additions)))
+            additions = insert_markers(as_mapping(normalize_fields(dict(additions))), "", markers)
             contents[top] = merge_additions(contents.get(top, {}), additions)
         return contents
 

@@ -1,0 +1,16 @@
+"""QOS713: a patch removes a setting without saying so."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.discovery.result import PatchUse
+from qoslint.plugin import OBJECT, Problem
+
+
+def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
+    """Report the part of the patch that replaces the settings."""
+    assert use.dropped is not None
+    _, part, settings, advice, _ = use.dropped
+    owner = f"{part} of {OBJECT}" if part else OBJECT
+    yield Problem(use.ref, f"This patch drops {settings} from {owner}.", help=advice)

@@ -1,0 +1,14 @@
+"""QOS712: a patch with a setting selects no object in any build that uses it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.discovery.result import PatchUse
+from qoslint.plugin import Problem
+
+
+def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
+    """Report the `target`, with the nearest object. All builds share one finding."""
+    message = f"This patch selects no object ({use.patch.target}), so its settings have no effect."
+    yield Problem(use.ref, message, help=use.patch.advice, group_key=str(use.location))

@@ -1,0 +1,215 @@
+"""The patches of the selected targets that select nothing or drop a setting, at their lines.
+
+One entry can serve many builds: it may be in a component, in the template of an ApplicationSet, or
+in a Flux object that several clusters share. It is a mistake only if none of them has the object.
+So if a patch selects nothing in a selected build, its other users are built too.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from qoslint.core.fields import as_list, get_str
+from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
+from qoslint.core.serialization import compute_digest
+from qoslint.core.span import FieldPath, FileLine, get_line_span
+from qoslint.discovery.result import PatchAudit, PatchUse
+from qoslint.discovery.targets import TargetStatus
+from qoslint.gitops.argocd.clusters import has_assumed_value
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS
+from qoslint.render.records import Overlay, PatchResult
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import LocationQuery
+from qoslint.source.locations import locate_field, locate_queries
+from qoslint.source.remote import is_mounted
+from qoslint.targets.runner import RenderRunner
+
+
+class _User(NamedTuple):
+    """A target that uses a patch, and the patch's `PatchResult.field` in that target."""
+
+    status: TargetStatus
+    field: FieldPath
+
+
+class PatchAuditor:
+    """The search among the targets of one revision."""
+
+    def __init__(
+        self,
+        runner: RenderRunner,
+        targets: Sequence[TargetStatus],
+        complete: Callable[[Sequence[TargetStatus]], list[TargetStatus]],
+    ) -> None:
+        """Store the arguments. `complete` adds the data of targets that are not loaded."""
+        self._runner = runner
+        self._checkout = runner.context.checkout
+        self._targets = targets
+        self._complete = complete
+        self._verdicts: dict[object, bool | None] = {}
+
+    def run(self, selected: Iterable[TargetStatus]) -> PatchAudit:
+        """Return the faulty patches of the selected targets, and the undetermined ones."""
+        unmatched, dropping, undetermined = [], [], defaultdict(list)
+        for status in selected:
+            for patch in status.patches:
+                for dropped in patch.dropped:
+                    location = self._locate_line(dropped.line) if dropped.line else None
+                    location = location or self._locate(status, patch, "patch")
+                    dropping.append(PatchUse(status, patch, location, dropped))
+                selects = patch.selects or self._selects_anywhere(status, patch)
+                if not selects:
+                    use = PatchUse(status, patch, self._locate(status, patch, "target"))
+                    if selects is False:
+                        unmatched.append(use)
+                    elif _is_editable(use):
+                        undetermined[use.location.file].append(use)
+        return PatchAudit(
+            tuple(filter(_is_editable, unmatched)),
+            tuple(filter(_is_editable, dropping)),
+            tuple(map(_report_undetermined, undetermined.values())),
+        )
+
+    def _selects_anywhere(self, status: TargetStatus, patch: PatchResult) -> bool | None:
+        """Return whether a patch selects an object in any build, or None if that is not known."""
+        if patch.file:
+            users = [_User(item, patch.field) for item in self._list_readers(status, patch)]
+        else:
+            users = self._list_declared_users(status, patch)
+        key = patch.file, tuple((item.name, item.route, field) for item, field in users)
+        if key not in self._verdicts:
+            verdict: bool | None = False
+            # The loaded ones need no build.
+            for user in sorted(users, key=lambda item: item.status.is_skipped):
+                selects = self._selects(user, patch.file)
+                verdict = verdict if selects is False else selects
+                if verdict:
+                    break
+            self._verdicts[key] = verdict
+        return self._verdicts[key]
+
+    def _selects(self, user: _User, file: str) -> bool | None:
+        status, results = user.status, user.status.patches
+        if status.definition is None or status.blocked_by:
+            return None
+        [target] = (item.definition for item in self._complete([status]))
+        assert target is not None
+        if status.is_skipped:
+            [result] = self._runner.render([target])
+            results = result.output.patches
+        for item in results:
+            if (item.file, item.field) == (file, user.field):
+                is_doubtful = not file and _may_differ(target, item)
+                return item.selects or (None if is_doubtful else item.selects)
+        return None
+
+    def _list_readers(self, status: TargetStatus, patch: PatchResult) -> list[TargetStatus]:
+        """Return the builds that may give other objects to a patch in a kustomization."""
+        if patch.is_in_component:
+            return [item for item in self._targets if patch.file in item.inputs]
+        # It sees only its own resources, unless a deployer adds a component to them.
+        readers = [status]
+        for item in self._targets:
+            spec = item.definition.spec if item.definition else None
+            is_extended = isinstance(spec, Overlay) and "components" in spec.additions
+            if is_extended and spec and spec.directory == posixpath.dirname(patch.file):
+                readers.append(item)
+        return readers
+
+    def _list_declared_users(self, status: TargetStatus, patch: PatchResult) -> list[_User]:
+        """Return the targets whose deployers get a patch from the same line."""
+        assert status.definition is not None
+        file, own = status.definition.declared_at.file, _User(status, patch.field)
+        users, candidates = [own], []
+        for item in self._complete([*filter(_has_deployer_patches, self._targets)]):
+            assert item.definition is not None
+            is_neighbor = item.definition.declared_at.file == file
+            for field, text in _iter_deployer_patches(item.definition):
+                is_own = (item.name, item.route, field) == (status.name, status.route, patch.field)
+                if not is_own and (is_neighbor or compute_digest(text) == patch.digest):
+                    candidates.append(_User(item, field))
+        if candidates:
+            lines = self._locate_declared([own, *candidates], "patch")
+            users += (
+                item for item, line in zip(candidates, lines[1:], strict=True) if line == lines[0]
+            )
+        for item in self._targets:  # The same object, or its template, may lack a source elsewhere.
+            is_same = item.name == status.name or item.declared_by == status.declared_by
+            if item.definition is None and is_same:
+                users.append(_User(item, patch.field))
+        return users
+
+    def _locate_declared(self, users: Sequence[_User], key: str) -> list[Location]:
+        """Locate a key of the patches that deployers add. This may render the deployers again."""
+        steps: list[LocationQuery | Location] = []
+        for status, (stage, *field) in users:
+            target = status.definition
+            assert target is not None
+            if int(stage) < len(target.patch_fields):
+                owner = target.patch_fields[int(stage)]
+                steps.append(
+                    LocationQuery(owner.document, (*owner.path, *field, key), FieldPart.KEY)
+                )
+            else:
+                steps.append(self._locate_line(target.declared_at))
+        located = locate_queries(step for step in steps if isinstance(step, LocationQuery))
+        locations = [located[step] if isinstance(step, LocationQuery) else step for step in steps]
+        return [Location(i.file, i.span, i.exact, i.remote_file) for i in locations]
+
+    def _locate(self, status: TargetStatus, patch: PatchResult, key: str) -> Location:
+        if not patch.file:
+            return self._locate_declared([_User(status, patch.field)], key)[0]
+        document = self._checkout.load_kustomization(posixpath.dirname(patch.file))
+        assert document is not None
+        span, _ = locate_field(document, (*patch.field, key), FieldPart.KEY)
+        return Location(self._checkout.resolve(patch.file) or patch.file, span)
+
+    def _locate_line(self, line: FileLine) -> Location:
+        span = get_line_span(self._checkout.read_text(line.file) or "", line.line)
+        return Location(self._checkout.resolve(line.file) or line.file, span)
+
+
+def _is_editable(use: PatchUse) -> bool:
+    return not (use.location.remote_file or is_mounted(use.location.file))
+
+
+def _has_deployer_patches(status: TargetStatus) -> bool:
+    target = status.definition
+    if target and isinstance(target.spec, Overlay) and "patches" in target.spec.additions:
+        return True
+    return bool(target and target.post_renderers)
+
+
+def _iter_deployer_patches(target: RenderTarget) -> Iterator[tuple[FieldPath, str]]:
+    """Yield the `PatchResult.field` and the text of each patch that a deployer adds."""
+    stages = [target.spec.additions] if isinstance(target.spec, Overlay) else target.post_renderers
+    for stage, content in enumerate(stages):
+        for key in PATCH_FIELDS:
+            for index, entry in enumerate(as_list(content.get(key))):
+                yield (stage, key, index), get_str(entry, "patch")
+
+
+def _may_differ(target: RenderTarget, patch: PatchResult) -> bool:
+    """Return whether the deployer may have another `target` for its patch, or other objects."""
+    if "${" in patch.target:
+        return True
+    if target.fleet_reason and isinstance(target.spec, Overlay):
+        return has_assumed_value(f"{patch.target} {target.spec.additions.get('components')}")
+    return bool(target.caveat)
+
+
+def _report_undetermined(uses: Sequence[PatchUse]) -> Notice:
+    """Return one notice for the patches of a file."""
+    first = uses[0].location
+    subjects = tuple(dict.fromkeys(f"patch for {use.patch.target}" for use in uses))
+    count = "this patch" if len(subjects) == 1 else f"{len(subjects)} patches"
+    return Notice(
+        f"The effect of {count} is unknown: no object is selected, but a build is incomplete.",
+        first.file,
+        first.span.start.line,
+        NoticeKind.UNCHECKED,
+        subjects,
+    )

@@ -1,0 +1,150 @@
+"""The settings that a patch removes without saying so.
+
+Kustomize knows no merge keys for a custom resource, so this patch of a Rollout replaces the whole
+container, and its limit is lost:
+
+    base    containers: [{name: app, resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}}}]
+    patch   containers: [{name: app, resources: {requests: {memory: 2Gi}}}]
+
+The markers show which patches were applied to an object, and the output shows what is gone. The
+text of those patches is read only to find the one that replaced it, and whether that was stated.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+
+from qoslint.core.errors import format_suggestion_sentence
+from qoslint.core.fields import as_list, get_field, get_str
+from qoslint.core.findings import FieldPart
+from qoslint.core.span import FileLine
+from qoslint.core.text import join_truncated, truncate
+from qoslint.render.kustomize.patching.markers import Patch
+from qoslint.render.kustomize.patching.writes import (
+    Effect,
+    NamedPath,
+    Write,
+    get_named_field,
+    is_custom_resource,
+    iter_settings,
+    iter_writes,
+)
+from qoslint.render.kustomize.sourcemap.leaves import InputDocument, locate_input_field
+from qoslint.render.records import DroppedSettings
+
+_CONTAINER_LISTS = ("containers", "initContainers")
+_MAX_LENGTH = 80
+
+
+def iter_dropped_settings(
+    source: object, built: object, applied: Mapping[int, Patch]
+) -> Iterator[tuple[int, DroppedSettings]]:
+    """Yield what an object loses between its manifest and the output, by the number of the patch.
+
+    `applied` has the patches that selected the object, in order.
+    """
+    settings = dict(iter_settings(source))
+    culprits: dict[NamedPath, tuple[int, Write]] = {}
+    replacing = {Effect.REPLACE}
+    if is_custom_resource(built):
+        replacing.add(Effect.REPLACE_IF_CUSTOM)
+    for number, patch in applied.items():
+        for write in iter_writes(patch.data, built):
+            written = dict(iter_settings(write.value, write.path))
+            for path in [path for path in settings if path[: len(write.path)] == write.path]:
+                if write.effect is Effect.REMOVE:
+                    del settings[path]
+                if write.effect is Effect.REMOVE or path in written:
+                    culprits.pop(path, None)
+                elif write.effect in replacing:
+                    culprits.setdefault(path, (number, write))
+            settings |= written
+
+    lost: dict[tuple[int, NamedPath, NamedPath], list[str]] = defaultdict(list)
+    writes = {}
+    for path, (number, write) in culprits.items():
+        if get_named_field(built, path) is None and _is_accidental(path, write, source, built):
+            owner = _get_owner(path, write)
+            name = path[-1] if path[-1] == "priorityClassName" else ".".join(path[-2:])
+            lost[number, write.path, owner].append(f"{name} {settings[path]}")
+            writes[number, write.path] = write
+    for (number, path, owner), names in lost.items():
+        patch, write = applied[number], writes[number, path]
+        label = f"{get_str(built, 'kind')} {get_str(built, 'metadata', 'name')}"
+        yield (
+            number,
+            DroppedSettings(
+                truncate(label, _MAX_LENGTH),
+                _describe_owner(owner, built),
+                join_truncated(truncate(name, _MAX_LENGTH) for name in names),
+                _advise(owner, write, built),
+                _locate_write(patch, write),
+            ),
+        )
+
+
+def _get_owner(setting: NamedPath, write: Write) -> NamedPath:
+    """Return the path of the innermost list item that has a setting, or else of its parent."""
+    ends = [end for end, step in enumerate(setting, start=1) if step.startswith("[")]
+    if ends:
+        return setting[: ends[-1]]
+    return setting[: setting.index("resources")] if "resources" in setting else write.path
+
+
+def _is_accidental(setting: NamedPath, write: Write, source: object, built: object) -> bool:
+    """Rule out that a whole item is replaced by another, or that a list is replaced on purpose."""
+    owner = _get_owner(setting, write)
+    if get_named_field(built, owner) is not None:
+        return True
+    is_container = owner[:-1] == write.path and write.path[-1] in _CONTAINER_LISTS
+    if write.effect is not Effect.REPLACE_IF_CUSTOM or not is_container:
+        return False
+    for item in as_list(write.value):
+        path = (*write.path, f"[{get_str(item, 'name')}]")
+        is_new = get_named_field(source, path) is None
+        if path == owner or (is_new and get_field(item, "image")):
+            return False
+    return True
+
+
+def _describe_owner(owner: NamedPath, built: object) -> str:
+    if owner[-2:-1] and owner[-2] in _CONTAINER_LISTS:
+        return truncate(f"container '{owner[-1][1:-1]}'", _MAX_LENGTH)
+    is_pod = get_field(get_named_field(built, owner), "containers") is not None
+    return "" if is_pod or not owner else f"`{_format_path(owner)}`"
+
+
+def _format_path(path: NamedPath) -> str:
+    return truncate(".".join(path).replace(".[", "["), _MAX_LENGTH)
+
+
+def _advise(owner: NamedPath, write: Write, built: object) -> str:
+    key = next((step for step in reversed(write.path) if not step.startswith("[")), "")
+    if write.effect is Effect.REPLACE:
+        replaced = f"`{_format_path(write.path[write.path.index(key) :])}`" if key else "the object"
+        return (
+            f"It replaces all of {replaced}. Repeat the settings here, or patch only the fields "
+            "that change."
+        )
+    advice = f"Kustomize replaces the whole `{key}` list of a custom resource."
+    if get_named_field(built, owner) is not None:
+        return f"{advice} Repeat the settings here, or use a JSON patch for the fields that change."
+    for item in as_list(write.value):
+        suggestion = format_suggestion_sentence(get_str(item, "name"), [owner[-1][1:-1]])
+        if suggestion and not get_field(item, "image"):
+            return f"{advice} This one has a container '{get_str(item, 'name')}'.{suggestion}"
+    return f"{advice} Repeat the container here, or use a JSON patch for the fields that change."
+
+
+def _locate_write(patch: Patch, write: Write) -> FileLine | None:
+    assert patch.document is not None
+    source = InputDocument(patch.document)
+    if not source.file:
+        if patch.owner is None:
+            return None
+        is_plain = patch.field[0] == "patchesStrategicMerge"
+        field = patch.field if is_plain else (*patch.field, "patch")
+        source = InputDocument(patch.document, (InputDocument(patch.owner), field))
+    location = locate_input_field(source, write.field, FieldPart.KEY)
+    return FileLine(location.file, location.span.start.line)

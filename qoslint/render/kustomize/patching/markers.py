@@ -1,0 +1,213 @@
+"""Markers, by which Kustomize shows the objects that each patch selects.
+
+Kustomize skips a patch whose `target` selects nothing, and the build succeeds. So the copy of the
+kustomization gets a second patch with the same target, directly before it:
+
+    patches:
+      - {target: {name: web}, patch: '[{"op": "add", "path": "/MARKER-0", "value": "x"}]'}
+      - {target: {name: web}, path: memory.yaml}
+
+The objects with the top-level field `MARKER-0` are those that `memory.yaml` was applied to. An
+annotation would not do, because patches often replace all of them.
+
+A marker is the same type of patch as the original, and so has no side effect that the original
+lacks. It disappears if its object is deleted later. A *tripwire* settles that case: it is a marker
+that fails the build if it selects anything.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+from uuid import uuid4
+
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
+from qoslint.core.span import FieldPath
+from qoslint.render.kustomize.documents import dump_document
+from qoslint.render.kustomize.inputs import BuildInputs, TextReader
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
+from qoslint.render.kustomize.patching.writes import Effect, Write, is_custom_resource, iter_writes
+from qoslint.render.parsing import has_setting
+from qoslint.render.records import Overlay
+from qoslint.source.document import Document, parse_valid_documents
+from qoslint.source.paths import join_path
+
+_PREFIX = f"marker-{uuid4().hex}-"
+"""Random, so that no input can forge a marker."""
+_MARKER = re.compile(rf"{_PREFIX}(\d+)")
+_MARKER_LINE = re.compile(rf"^{_PREFIX}\d+: x\n", re.MULTILINE)
+
+_KEYS_WITHOUT_SETTINGS = frozenset(
+    {
+        *("metadata", "selector", "replicas", "image", "command", "args", "env", "envFrom"),
+        *("ports", "volumes", "volumeMounts", "tolerations", "affinity", "rules", "data"),
+    }
+)
+"""Patches often replace these, and need no marker for it."""
+
+
+class Patch(NamedTuple):
+    """An entry of a list of patches or, if that has no `target`, one of its documents."""
+
+    owner: Document | None
+    """The kustomization, or None if a GitOps controller adds the entry."""
+    field: FieldPath
+    """The list and the index in it."""
+    target: Fields | None
+    text: str
+    document: Document | None
+    """None if the text does not parse. Its source is the file, or "" if it is inline."""
+    writes: Sequence[Write]
+
+    @property
+    def data(self) -> object:
+        """The operations of a JSON patch, or the partial object of a strategic merge patch."""
+        return self.document.data if self.document else None
+
+    @property
+    def deletes_object(self) -> bool:
+        """Whether it deletes the objects that it selects."""
+        return get_str(self.data, "$patch") == "delete"
+
+    @property
+    def has_setting(self) -> bool:
+        """Whether it sets or removes a setting, even in a string of Helm values."""
+        if self.deletes_object:
+            return False
+        return any(write.has_setting for write in self.writes) or has_setting(self.text)
+
+    @property
+    def may_drop(self) -> bool:
+        """Whether it replaces a mapping or list that may have settings."""
+        is_merged = not is_custom_resource(self.data) and (
+            self.target is None or self.target.get("kind") == get_str(self.data, "kind")
+        )
+        effects = [Effect.REPLACE] if is_merged else [Effect.REPLACE, Effect.REPLACE_IF_CUSTOM]
+        return any(
+            write.effect in effects
+            and isinstance(write.value, dict | list)
+            and _KEYS_WITHOUT_SETTINGS.isdisjoint(write.path)
+            for write in self.writes
+        )
+
+
+def list_patches(overlay: Overlay, inputs: BuildInputs, read: TextReader) -> list[Patch]:
+    """Return the patches of a build, in the order in which Kustomize applies them."""
+    patches: list[Patch] = []
+    for directory in inputs.build_order:
+        owner = inputs.kustomizations.get(directory)
+        for key in PATCH_FIELDS:
+            if owner:
+                patches += _iter_patches(owner, key, get_field(owner.data, key), directory, read)
+            if directory == overlay.directory:
+                patches += _iter_patches(None, key, overlay.additions.get(key), directory, read)
+    return patches
+
+
+def _iter_patches(
+    owner: Document | None, key: str, entries: object, directory: str, read: TextReader
+) -> Iterator[Patch]:
+    for index, entry in enumerate(as_list(entries)):
+        if isinstance(entry, str):
+            entry = {"patch" if "\n" in entry else "path": entry}
+        file = join_path(directory, get_str(entry, "path")) if get_str(entry, "path") else ""
+        text = (read(file) or "") if file else get_str(entry, "patch")
+        documents = [item for item in parse_valid_documents(file, text) if item.data]
+        target = get_field(entry, "target")
+        if isinstance(target, dict):
+            document = documents[0] if documents else None
+            writes = [*iter_writes(document.data)] if document else []
+            yield Patch(owner, (key, index), target, text, document, writes)
+        elif not get_field(entry, "options"):  # One document may rename the object of the next.
+            for item in documents:
+                if get_str(item.data, "metadata", "name"):
+                    writes = [*iter_writes(item.data)]
+                    yield Patch(owner, (key, index), None, item.text, item, writes)
+
+
+def select_marked(patches: Sequence[Patch]) -> list[Patch]:
+    """Return the patches that need a marker. Each one makes the build slower."""
+    if not any(patch.may_drop for patch in patches):
+        # Kustomize fails if a patch without a target finds no object.
+        return [patch for patch in patches if patch.target is not None and patch.has_setting]
+    return [patch for patch in patches if _may_change_settings(patch)]
+
+
+def _may_change_settings(patch: Patch) -> bool:
+    removes = any(
+        write.effect is Effect.REMOVE and _KEYS_WITHOUT_SETTINGS.isdisjoint(write.path)
+        for write in patch.writes
+    )
+    return not patch.deletes_object and (removes or patch.has_setting or patch.may_drop)
+
+
+def may_lose_markers(patches: Iterable[Patch], inputs: BuildInputs, read: TextReader) -> bool:
+    """Return whether a build may delete or replace an object after a patch has selected it."""
+    for patch in patches:
+        if any(not write.path and write.effect is not Effect.KEEP for write in patch.writes):
+            return True
+    if inputs.charts or any(
+        get_field(item.data, "transformers") for item in inputs.kustomizations.values()
+    ):
+        return True
+    files = (file for file, role in inputs.files.items() if role is not InputRole.DATA)
+    return any("local-config" in (read(file) or "") for file in files)
+
+
+class Marker(NamedTuple):
+    """An entry to insert before a patch. `file` is "" for the additions of a controller."""
+
+    file: str
+    field: FieldPath
+    entry: object
+
+
+def build_marker(patch: Patch, number: int) -> Marker:
+    """Return the marker of a patch."""
+    name = f"{_PREFIX}{number}"
+    body: object = [{"op": "add", "path": f"/{name}", "value": "x"}]
+    if patch.target is None:
+        metadata = as_mapping(get_field(patch.data, "metadata"))
+        body = {
+            **{key: get_str(patch.data, key) for key in ("apiVersion", "kind")},
+            "metadata": {key: metadata[key] for key in ("name", "namespace") if key in metadata},
+            name: "x",
+        }
+    elif isinstance(patch.data, dict):
+        body = {"kind": "Marker", "metadata": {"name": "marker"}, name: "x"}
+    return _build_entry(patch, body)
+
+
+def build_tripwire(patch: Patch, number: int) -> Marker:
+    """Return a marker that fails the build, with its name in the error, if it selects anything."""
+    return _build_entry(patch, [{"op": "remove", "path": f"/{_PREFIX}{number}"}])
+
+
+def _build_entry(patch: Patch, body: object) -> Marker:
+    text = f"{dump_document(body)}\n"
+    is_plain = patch.field[0] == "patchesStrategicMerge"
+    entry = text if is_plain else {"patch": text, "target": patch.target}
+    return Marker(patch.owner.source.path if patch.owner else "", patch.field, entry)
+
+
+def insert_markers(
+    content: Mapping[str, object], file: str, markers: Iterable[Marker]
+) -> Mapping[str, object]:
+    """Return the kustomization in `file` with its markers, which are in the order of a build."""
+    result = dict(content)
+    for marker in reversed([item for item in markers if item.file == file]):
+        key, index = str(marker.field[0]), int(marker.field[1])
+        entries = as_list(result[key])
+        result[key] = [*entries[:index], marker.entry, *entries[index:]]
+    return result
+
+
+def find_markers(text: str) -> list[int]:
+    """Return the sorted numbers of the markers in a built document or an error message."""
+    return sorted(map(int, _MARKER.findall(text)))
+
+
+def remove_markers(text: str) -> str:
+    """Return a built document as it would be without markers."""
+    return _MARKER_LINE.sub("", text)

@@ -1,0 +1,248 @@
+"""Patches that select nothing, lose their object in a change, or drop a setting."""
+
+import json
+from unittest import mock
+
+import pytest
+
+from qoslint.render.kustomize import build
+from tests.cli.test_gate import gate
+
+__all__ = ["gate"]
+pytestmark = pytest.mark.slow
+
+URL = "https://example.com/acme/deploy"
+GIT = {".git/config": f'[remote "origin"]\n\turl = {URL}\n'}
+WORKLOAD = """\
+apiVersion: %s
+kind: %s
+metadata: {name: %s}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers: %s
+"""
+SIZE = "resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 256Mi}}"
+APP = f"{{name: app, image: app, {SIZE}}}"
+RESOURCES = "/spec/template/spec/containers/0/resources"
+RAISE = json.dumps([{"op": "replace", "path": f"{RESOURCES}/limits/memory", "value": "300Mi"}])
+
+
+def deployment(name, containers=f"[{APP}]"):
+    return WORKLOAD % ("apps/v1", "Deployment", name, containers)
+
+
+def rollout(containers):
+    return WORKLOAD % ("argoproj.io/v1alpha1", "Rollout", "web", containers)
+
+
+def patch_for(name):
+    return f"{{target: {{kind: Deployment, name: '{name}'}}, patch: '{RAISE}'}}"
+
+
+def list_findings(report, rule):
+    return [item for item in report.findings if item.rule == rule]
+
+
+def list_gaps(report):
+    return [item.file for item in report.notices if "no object is selected" in item.message]
+
+
+def shared_component(name):
+    files = {"size/kustomization.yaml": f"kind: Component\npatches: [{patch_for(name)}]"}
+    for app in ("web", "api"):
+        files[f"{app}/app.yaml"] = deployment(app)
+        content = f"namespace: {app}\nresources: [app.yaml]\ncomponents: [../size]"
+        files[f"{app}/kustomization.yaml"] = content
+    return files
+
+
+@pytest.mark.parametrize("paths", [(), ("api",)])
+@pytest.mark.parametrize(("name", "count"), [("web", 0), ("wbe", 1)])
+def test_component_needs_an_object_in_one_build(repository, name, count, paths):
+    repository.write({**shared_component(name), **GIT})
+    report = repository.check(*paths)
+    assert (len(list_findings(report, "QOS712")), list_gaps(report)) == (count, [])
+
+
+def test_project_without_dead_patches_is_built_once(repository):
+    repository.write(shared_component("web"))
+    with mock.patch.object(build, "run_process", wraps=build.run_process) as builds:
+        assert not repository.check().findings
+    assert builds.call_count == 2
+
+
+@pytest.mark.parametrize("resource", ["https://example.com/base//web?ref=v1", "missing"])
+def test_patch_of_an_incomplete_build_is_unchecked(repository, resource):
+    files = shared_component("wbe")
+    files["api/kustomization.yaml"] = f"resources: [app.yaml, '{resource}']\ncomponents: [../size]"
+    report = repository.write(files).check()
+    assert (list_findings(report, "QOS712"), list_gaps(report)) == ([], ["size/kustomization.yaml"])
+
+
+APPLICATION_SET = f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: apps}}
+spec:
+  generators: [{{list: {{elements: [{{app: web}}, {{app: api}}]}}}}]
+  template:
+    metadata: {{name: '{{{{app}}}}'}}
+    spec:
+      destination: {{name: prod}}
+      source:
+        repoURL: {URL}
+        path: '{{{{app}}}}'
+        kustomize:
+          patches:
+            - {patch_for("web")}
+            - {patch_for("{{app}}")}
+            - {patch_for("{{app}}-prod")}
+"""
+
+
+@pytest.mark.parametrize("paths", [(), ("api",)])
+def test_template_needs_an_object_in_one_application(repository, paths):
+    files = {**shared_component(".*"), **GIT, "apps.yaml": APPLICATION_SET}
+    [finding] = list_findings(repository.write(files).check(*paths), "QOS712")
+    assert (finding.location.file, finding.location.span.start.line) == ("apps.yaml", 17)
+
+
+def test_patch_for_the_output_of_a_release(repository):
+    release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web}}"
+    content = f"resources: [release.yaml]\npatches: [{patch_for('web')}]"
+    repository.write({"kustomization.yaml": content, "release.yaml": release})
+    [finding] = list_findings(repository.check(), "QOS712")
+    assert "`postRenderers`" in finding.help
+
+
+def test_comment_suppresses_unmatched_patch(repository):
+    content = f"resources: [a.yaml]\npatches:\n- {patch_for('x')} # qoslint: ignore[QOS712] soon"
+    repository.write({"kustomization.yaml": content, "a.yaml": deployment("web")})
+    assert not repository.check().findings
+
+
+OVERLAY = "resources: [../base]\npatches:\n- %s\n"
+PATCHED = {
+    "base/kustomization.yaml": "resources: [web.yaml]",
+    "base/web.yaml": deployment("web"),
+    "prod/kustomization.yaml": OVERLAY % patch_for("web"),
+}
+
+
+@pytest.mark.parametrize(
+    ("change", "status", "codes"),
+    [
+        ({"base/web.yaml": deployment("shop")}, 1, ["QOS010"]),
+        ({"prod/kustomization.yaml": OVERLAY % patch_for("wbe")}, 1, ["QOS010"]),
+        (
+            {"prod/kustomization.yaml": OVERLAY % f"{patch_for('web')}\n- {patch_for('api')}"},
+            0,
+            ["QOS712"],
+        ),
+        (
+            {
+                "base/web.yaml": deployment("shop"),
+                "prod/kustomization.yaml": OVERLAY % patch_for("shop"),
+            },
+            0,
+            [],
+        ),
+    ],
+    ids=["object renamed", "target edited", "new patch", "both renamed"],
+)
+def test_change(repository, gate, change, status, codes):
+    repository.write(PATCHED).commit()
+    result, output = gate(change)
+    found = [word for word in output.split() if word.startswith("QOS")]
+    assert (result, found) == (status, codes), output
+
+
+def test_change_is_not_blamed_for_an_old_unmatched_patch(repository, gate):
+    repository.write({**PATCHED, "prod/kustomization.yaml": OVERLAY % patch_for("x")}).commit()
+    status, output = gate({"base/web.yaml": deployment("shop")}, "--fail-on", "warning")
+    assert status == 0, output
+
+
+def json_patch(*operations):
+    body = [{"op": op, "path": RESOURCES + path, "value": value} for op, path, value in operations]
+    return json.dumps(body)
+
+
+SIDECAR = f"{{name: proxy, image: proxy, {SIZE}}}"
+REQUESTS = "resources: {requests: {cpu: 100m, memory: 128Mi}%s}"
+DROPS = {
+    "custom resource": (
+        rollout(f"[{APP}]"),
+        [rollout(f"[{{name: app, image: app, {REQUESTS % ''}}}]")],
+        "drops limits.memory 256Mi from container 'app' of Rollout web",
+    ),
+    "other container": (
+        rollout(f"[{APP}, {SIDECAR}]"),
+        [rollout(f"[{APP}]")],
+        "from container 'proxy'",
+    ),
+    "misspelled": (rollout(f"[{APP}]"), [rollout(f"[{{name: ap, {SIZE}}}]")], "mean 'app'?"),
+    "whole field": (
+        deployment("web"),
+        [json_patch(("add", "/requests", {"memory": "200Mi"}))],
+        "drops requests.cpu 100m",
+    ),
+    "from an earlier patch": (
+        deployment("web"),
+        [
+            deployment("web", "[{name: app, resources: {limits: {cpu: 2}}}]"),
+            json_patch(("replace", "/limits", {"memory": "200Mi"})),
+        ],
+        "drops limits.cpu 2",
+    ),
+    "replaced list": (
+        deployment("web"),
+        [deployment("web", f"[{{$patch: replace}}, {{name: app, image: a, {REQUESTS % ''}}}]")],
+        "drops limits.memory",
+    ),
+    "removed first": (
+        deployment("web"),
+        [json_patch(("remove", "/requests/cpu", None), ("add", "/requests", {"memory": "200Mi"}))],
+        None,
+    ),
+    "emptied": (
+        rollout(f"[{APP}]"),
+        [rollout(f"[{{name: app, image: app, {REQUESTS % ', limits: {}'}}}]")],
+        None,
+    ),
+    "restored": (
+        rollout(f"[{APP}]"),
+        [rollout("[{name: app, image: app}]"), rollout(f"[{APP}]")],
+        None,
+    ),
+    "another container": (rollout(f"[{APP}]"), [rollout(f"[{SIDECAR}]")], None),
+}
+
+
+@pytest.mark.parametrize("name", DROPS)
+def test_dropped_settings(repository, name):
+    manifest, patches, expected = DROPS[name]
+    files = {f"{index}.yaml": text for index, text in enumerate(patches)}
+    entries = [
+        {"path": file, "target": {"name": "web"} if text.startswith("[") else None}
+        for file, text in files.items()
+    ]
+    content = json.dumps({"resources": ["web.yaml"], "patches": entries})
+    repository.write({**files, "web.yaml": manifest, "kustomization.yaml": content})
+    report = repository.check()
+    assert not list_findings(report, "QOS901")
+    findings = list_findings(report, "QOS713")
+    assert [item.location.file for item in findings] == ([[*files][-1]] if expected else [])
+    assert all(expected in f"{item.message} {item.help}" for item in findings)
+
+
+@pytest.mark.parametrize("name", ["ap", "main"])
+def test_misspelled_container_is_not_told_to_add_an_image(repository, name):
+    patch = deployment("web", f"[{{name: {name}, {SIZE}}}]")
+    content = "resources: [web.yaml]\npatches: [path: patch.yaml]"
+    files = {"kustomization.yaml": content, "web.yaml": deployment("web"), "patch.yaml": patch}
+    [finding] = list_findings(repository.write(files).check(), "QOS213")
+    assert (finding.location.file, finding.help[:19]) == ("patch.yaml", "Did you mean 'app'?")

@@ -155,7 +155,7 @@ def test_directory_that_is_skipped_by_default(attempt, base, status):
 POLICY_TEST = "{apiVersion: cli.kyverno.io/v1alpha1, kind: Test, resources: [pod.yaml]}"
 PATCHING = """\
 configMapGenerator: [{name: data}]
-patches: [{path: pod.yaml, target: {labelSelector: app=other}}]
+patches: [{path: pod.yaml, target: {kind: ConfigMap}}]
 """
 
 
@@ -174,7 +174,7 @@ def test_new_patch_or_test_input_is_no_manifest(attempt, reader, is_deployed, st
     assert result[0] == status, result
 
 
-def test_new_patch_whose_target_does_not_exist_warns(attempt):
-    patching = PATCHING.replace("labelSelector: app=other", "kind: Job")
+def test_new_patch_whose_target_does_not_exist_fails(attempt):
+    patching = PATCHING.replace("kind: ConfigMap", "kind: Job")
     status, output = attempt({"new/pod.yaml": NEW_BAD, "new/kustomization.yaml": patching})
-    assert (status, "selects no object" in output) == (0, True), output
+    assert (status, "selects no object" in output) == (1, True), output

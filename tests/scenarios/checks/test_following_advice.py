@@ -651,7 +651,7 @@ CASES = [
 ]
 
 
-FOLLOWED_SEPARATELY = {"QOS009", "QOS217", "QOS711", "QOS907"}
+FOLLOWED_SEPARATELY = {"QOS009", "QOS217", "QOS711", "QOS907", "QOS712", "QOS713"}
 NOT_ABOUT_RESOURCES = {
     *(1, 2, 3, 4, 5, 6, 7, 8, 10),  # what a change does
     *(152, 211, 215, 216),  # what is known about the cluster
@@ -704,6 +704,35 @@ def test_advice_gives_the_intended_pod(repository, case):
         for item in report.findings
         if item.rule == case.rule or item.severity > Severity.NOTE
     ]
+
+
+OVERLAY = """
+namespace: shop
+resources: [app.yaml]
+patches:
+  - target: {name: web, namespace: shop}
+    patch: |
+      - {op: add, path: /spec/template/spec/containers/0/resources/requests, value: {memory: 900Mi}}
+"""
+
+
+@pytest.mark.slow
+def test_patch_is_repaired_in_two_steps(repository):
+    manifest = app("{requests: {cpu: 1, memory: 1Gi}, limits: {memory: 1Gi}}")
+    repository.write({"app.yaml": manifest.replace(", namespace: shop", "")})
+    report, _ = check_and_describe(repository.write({"kustomization.yaml": OVERLAY}))
+    assert [item.rule for item in report.findings] == ["QOS712"]
+    assert "Remove `namespace` from `target`" in report.findings[0].help
+
+    overlay = OVERLAY.replace(", namespace: shop", "")
+    report, _ = check_and_describe(repository.write({"kustomization.yaml": overlay}))
+    [finding] = [item for item in report.findings if item.rule == "QOS713"]
+    assert "drops requests.cpu 1 " in finding.message
+    assert "Repeat the settings here" in finding.help
+
+    overlay = overlay.replace("{memory", "{cpu: 1, memory")
+    report, pods = check_and_describe(repository.write({"kustomization.yaml": overlay}))
+    assert (report.findings, pods) == ((), ["Burstable app 1/0 900Mi/1Gi"])
 
 
 def test_every_default_rule_about_resources_is_followed():

@@ -109,9 +109,16 @@ class ProjectState:
     @cached_property
     def coverage(self) -> Coverage:
         """The coverage of the selection."""
-        return compute_coverage(
+        coverage = compute_coverage(
             self.selected, self.inventory, self.clusters, self.config.ignored_fields
         )
+        change = self.selection.change
+        if change is None or change.footprints == change.own_footprints:
+            return coverage
+        # Otherwise every commit would be told about all the old gaps of its cluster.
+        narrow = replace(self.selection, change=replace(change, footprints=change.own_footprints))
+        own = replace(self, request=replace(self.request, selection=narrow))
+        return replace(coverage, unchecked=own.coverage.unchecked)
 
     @cached_property
     def notices(self) -> tuple[Notice, ...]:

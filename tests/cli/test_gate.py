@@ -40,6 +40,24 @@ spec:
   source: {repoURL: https://charts.example, chart: cache, targetRevision: 1.0.0}
   destination: {name: in-cluster, namespace: shop}
 """
+UNMODELED = """\
+apiVersion: example.com/v1
+kind: Cache
+metadata: {name: sessions, namespace: shop}
+spec: {resources: {limits: {memory: %s}}}
+"""
+JOB = """\
+apiVersion: batch/v1
+kind: Job
+metadata: {name: migrate, namespace: kube-system}
+spec:
+  template:
+    spec:
+      priorityClassName: system-cluster-critical
+      restartPolicy: Never
+      containers: [{name: c, image: x}]
+"""
+"""It may preempt any pod, so the rules read the whole cluster after every change."""
 CONFIG = ".qoslint.yaml"
 CLUSTER = "clusters: [{name: prod, paths: [apps]%s}]\n"
 STRICT = ("--fail-on", "warning", "--require-complete")
@@ -185,6 +203,21 @@ def test_require_complete_fails_only_on_new_gaps(repository, gate, change, expec
     status, output = gate(change, "--require-complete")
     assert status == bool(expected), output
     assert (f"newly unchecked: {expected}" in output) == bool(expected)
+
+
+@pytest.mark.parametrize(
+    ("change", "is_listed"),
+    [
+        ({"apps/pod.yaml": LARGE}, False),
+        ({"apps/cache.yaml": UNMODELED % "2Gi"}, True),
+        ({"apps/limits.yaml": LIMITS % "8Gi"}, True),
+    ],
+)
+def test_old_gap_is_listed_only_if_the_change_reaches_it(repository, gate, change, is_listed):
+    base = {"apps/pod.yaml": GOOD, "apps/cache.yaml": UNMODELED % "1Gi", "apps/job.yaml": JOB}
+    repository.write({CONFIG: CLUSTER % "", **base}).commit()
+    status, output = gate(change)
+    assert (status, "Not checked: Cache shop/sessions" in output) == (0, is_listed), output
 
 
 def test_require_complete_counts_other_tools(repository, qoslint):

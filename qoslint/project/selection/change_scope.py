@@ -141,12 +141,12 @@ def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
     targets -= unedited.difference(name_target(document) for document in selected)
     targets |= _find_blockers(after.discovery.plan, targets)
 
-    footprints = {footprint for _, footprint in differing}
+    footprints = own_footprints = frozenset(footprint for _, footprint in differing)
     clusters = _widen_to_clusters(footprints, targets, selectors[-1])
     if max(_find_extent(revision, clusters) for revision in revisions) >= Extent.CLUSTER:
-        footprints = {clusters}
+        footprints = frozenset([clusters])
     identities = frozenset(map(identify_document, selected))
-    return Change(targets, unedited, files, identities, frozenset(footprints))
+    return Change(targets, unedited, files, identities, footprints, own_footprints)
 
 
 def _load_changed_parts(before: RevisionLoader, after: RevisionLoader) -> set[_PartName]:

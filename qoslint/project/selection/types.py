@@ -72,7 +72,9 @@ class Change:
     documents: frozenset[Hashable]
     """The objects of those targets that differ, or whose source does; see `identify_document`."""
     footprints: frozenset[Footprint]
-    """Those of the objects that differ."""
+    """Those of the objects that differ, or their whole clusters if a rule reads that much."""
+    own_footprints: frozenset[Footprint]
+    """Those of the objects that differ, whatever the rules read."""
 
     def has_source_of(self, document: AnyDocument) -> bool:
         """Return whether a document, or the text that it is written in, changed."""

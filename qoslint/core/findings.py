@@ -273,7 +273,7 @@ class NoticeKind(StrEnum):
 
     INFO = "info"
     HINT = "hint"
-    """A way to shorten the report. It is printed even if other notices have no room."""
+    """What to leave out, or what a guess has. It is printed even if other notices have no room."""
     UNCHECKED = "unchecked"
     """A gap that `Coverage` does not count. Printed in every human-readable format."""
     ASSUMPTION = "assumption"

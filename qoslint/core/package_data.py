@@ -13,7 +13,7 @@ _PACKAGE_DIR = Path(__file__).resolve().parents[1]
 _SEARCH_DIRS = (_PACKAGE_DIR / "data", _PACKAGE_DIR / "_data", _PACKAGE_DIR.parent)
 _HASHED_DIRECTORIES = (
     *("core", "discovery", "gitops", "k8s", "remote", "render", "source", "targets"),
-    *("data/apis", "data/deployers"),
+    *("data/apis", "data/deployers", "data/layout"),
 )
 """All code and data that discovery and rendering use."""
 

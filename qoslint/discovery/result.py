@@ -13,6 +13,7 @@ from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.inference.left_out import LeftOut, report_left_out
 from qoslint.discovery.inference.other_tools import ToolFile
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
@@ -20,7 +21,7 @@ from qoslint.gitops.objects import DataReference, is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.records import DroppedSettings, PatchResult, list_values_files
 from qoslint.render.target import RenderResult, UnresolvedTarget
-from qoslint.source.document import Document, InvalidDocument, SkippedDocument
+from qoslint.source.document import Document, InvalidDocument, Route, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
 from qoslint.source.worktree import SkipReason
 
@@ -122,6 +123,9 @@ class RenderBatch(NamedTuple):
     """The values files of standalone charts, including those of charts that never render."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
     """See `Discovery.pairings`."""
+    left_out: tuple[LeftOut, ...] = ()
+    helmfile_charts: Mapping[str, str] = MappingProxyType({})
+    """See `Discovery.helmfile_charts`."""
 
 
 class Discovery(NamedTuple):
@@ -159,6 +163,19 @@ class Discovery(NamedTuple):
     """By file, a remedy that is more precise than the one for its reason."""
     enclosing_charts: Mapping[str, str] = MappingProxyType({})
     """For each file that no target reads, the chart around it, if that reads its settings."""
+    left_out: tuple[LeftOut, ...] = ()
+    helmfile_charts: Mapping[str, str] = MappingProxyType({})
+    """For each Chart.yaml that a helmfile names, that helmfile, if it was not evaluated."""
+
+    @property
+    def guessed_routes(self) -> dict[Route, str]:
+        """For each standalone chart that another tool may give other values, that tool's file."""
+        files = {route: file for file, gap in self.tools.items() for route in gap.guessed}
+        for target in self.plan.targets if self.helmfile_charts else ():
+            file = self.helmfile_charts.get(target.route.file)
+            if file and target.definition and target.definition.is_standalone_chart:
+                files.setdefault(target.route, file)
+        return files
 
     def add_notices(self, notices: Iterable[Notice]) -> Discovery:
         """Return the result with further assumptions."""
@@ -170,6 +187,7 @@ class Discovery(NamedTuple):
         return (
             *_iter_placeholder_notices(self.plan.targets),
             *self.assumptions,
+            *report_left_out(self.left_out),
             *(replace(item, kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
             *(() if self.has_targets else _iter_gitops_notices(self.documents)),
         )
@@ -234,6 +252,8 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         values=(*batch.values, *files.values),
         raw_inputs=frozenset(batch.raw_inputs),
         pairings=batch.pairings,
+        left_out=(*batch.left_out, *files.left_out),
+        helmfile_charts=batch.helmfile_charts,
         has_targets=bool(batch.results or batch.unresolved),
     )
 

@@ -168,6 +168,28 @@ class Plan:
         methods = (item.definition and item.definition.apply_method for item in self.targets)
         return sum(method is not ApplyMethod.NAMESPACE_METADATA for method in methods)
 
+    def is_deployed_from(self, name: str, origin: str) -> bool:
+        """Return whether GitOps also deploys an object of the unreached target `name`.
+
+        `origin` is the manifest or template of the object. Many releases share a template, so for a
+        release that is decided by the file that declares it.
+        """
+        return self._declaring_files.get(name, origin) in self._deployed_files
+
+    @cached_property
+    def _deployed_files(self) -> frozenset[str]:
+        deployed = (item for item in self.targets if self.graph.find_clusters(item.route))
+        return frozenset(file for target in deployed for file in target.inputs)
+
+    @cached_property
+    def _declaring_files(self) -> Mapping[str, str]:
+        files = {}
+        for target in filter(None, (item.definition for item in self.targets)):
+            is_release = isinstance(target.spec, ChartSpec)
+            if is_release and self.graph.is_unreached(target.route):
+                files[target.name] = target.declared_at.file
+        return files
+
     @cached_property
     def unrendered(self) -> list[TargetStatus]:
         """The targets that failed to render, in whole or in part."""

@@ -8,7 +8,6 @@ during an upgrade. Rule pages mark recommendations with `advice`:
     An example that nothing deploys     note        note
     A one-time, suspended or idle one   note        warning
     The defaults of a chart collection  note        warning
-    Defaults that environments replace  note        warning
     What a third party's chart chose    warning     note
 
 Charts leave sizing to their users by convention, and choose the rest deliberately.
@@ -21,7 +20,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Severity
-from qoslint.source.remote import is_vendored
+from qoslint.source.path_roles import is_vendored
 
 _INPUT_FAMILY = "QOS9"
 

@@ -115,9 +115,18 @@ def _bind_to_objects(
             bound = _state_assumptions(rule, _bind_problem(problem, affected), affected)
             if subject.may_be_unused:
                 bound = _lower_error(rule, bound)
+            if _is_repeated_warning(rule, bound, affected):
+                continue
             # A Helm test runs for just a moment, so it only has to be admitted.
             if bound.ref.object not in test_hooks or RuleTrait.ADMISSION in rule.page.traits:
                 yield rule, bound, affected, subject.origin or bound.ref
+
+
+def _is_repeated_warning(rule: Rule, problem: Problem, affected: AffectedObject) -> bool:
+    """Return whether less than an error concerns a workload that is also checked as deployed."""
+    if affected.evaluated is None or not affected.evaluated.workload.object.is_leftover_copy:
+        return False
+    return (problem.severity or rule.severity) is not Severity.ERROR
 
 
 def _place_at_chart(

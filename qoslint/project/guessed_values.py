@@ -23,7 +23,7 @@ def lower_guessed_rejections(
     violations: Iterable[Violation], state: ProjectState
 ) -> Iterator[Violation]:
     """Yield the violations, with a warning for each rejection that rests on guessed values."""
-    tool_files = index_tool_files(state)
+    tool_files = state.discovery.guessed_routes
     for violation in violations:
         route = _find_rejected_route(violation, state) if tool_files else None
         if route is None or route not in tool_files:
@@ -32,11 +32,6 @@ def lower_guessed_rejections(
         advice = violation.help or violation.rule.describe().help
         text = f"{advice} {_ASSUMPTION.format(tool_files[route])}".strip()
         yield replace(violation, severity=Severity.WARNING, help=text, is_guessed=True)
-
-
-def index_tool_files(state: ProjectState) -> dict[Route, str]:
-    """Return the file that names each guessed target."""
-    return {route: file for file, gap in state.discovery.tools.items() for route in gap.guessed}
 
 
 def _find_rejected_route(violation: Violation, state: ProjectState) -> Route | None:

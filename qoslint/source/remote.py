@@ -16,7 +16,7 @@ FILE_NAME = "file.yaml"
 """The name of the only file in a source of kind `file`."""
 _MAX_SHOWN_LENGTH = 1000
 _MOUNT = re.compile(rf"{re.escape(MOUNT_ROOT)}/([0-9a-f]{{32}})(?:/|\b)")
-_VENDORED_FILE = re.compile(r"(?:^|/)(?:vendor|vendored|third[-_]party|upstream)/|\.tgz$")
+
 _USER_INFO = re.compile(r"(?<=://)[^/]*@")
 _QUERY = re.compile(r"\?(?!(?:ref|version)=[^&]*$).*", re.DOTALL)
 
@@ -60,11 +60,6 @@ def split_mount(path: str) -> tuple[str, str]:
     """Return the source id ("" for a path of the repository) and the path in that source."""
     match = _MOUNT.match(path)
     return (match[1], path[match.end() :]) if match else ("", path)
-
-
-def is_vendored(file: str) -> bool:
-    """Return whether the path of a file shows that it is a copy of a third party's."""
-    return _VENDORED_FILE.search(file) is not None
 
 
 def is_mounted(path: str) -> bool:

@@ -36,7 +36,8 @@ _SCHEMA_COMMENT = f"# yaml-language-server: $schema=./{_SCHEMA_FILE_NAME}"
 def command(directory: str | None, options: Options, write: bool, schema: bool) -> int:
     """Generate a .qoslint.yaml for a repository or directory.
 
-    Prints the clusters in DIR, with the Kubernetes versions and nodes that its files mention. DIR
+    Prints the clusters in DIR, the paths and values files that are guessed for them, and the
+    Kubernetes versions and nodes that its files mention. Edit the entries to correct a guess. DIR
     defaults to the root of the Git repository. --write also writes the JSON Schema that editors use
     for completion and validation.
     """

@@ -290,7 +290,7 @@ class EvaluatedWorkload:
     def needs_sizing(self) -> bool:
         """Whether these pods keep running as they are, so that missing requests are a risk."""
         workload, obj = self.workload, self.workload.object
-        if obj.is_in_chart_collection or obj.is_default_of_environments or obj.is_example:
+        if obj.is_in_chart_collection or obj.is_example:
             return False
         if obj.kind == "Job" or (obj.kind == "Pod" and "hook" in workload.tags):
             return False

@@ -81,6 +81,10 @@ class ClusterRouter:
         """Return whether a route ends in no cluster."""
         return not self.find_configured(route) and not self.find_detected(route)
 
+    def has_stated_variant(self, route: Route) -> bool:
+        """Return whether the configuration or a helmfile names the environment of a route."""
+        return bool(route.variant) and route.file not in self._detected_variants
+
     def name_cluster(self, detected: str) -> str:
         """Return the name of a cluster of the graph, which the configuration may change."""
         spec = self.declared.get(detected)
@@ -96,7 +100,9 @@ class ClusterRouter:
             return spec.name
         if not variant and (self._graph.evidence or self._by_path):
             name = STANDALONE
-        is_taken = name in self._names or name in self._graph.evidence or variant == STANDALONE
+        spec = self.declared.get(name)
+        is_configured = name in self._names and not (name == STANDALONE and spec and not spec.paths)
+        is_taken = is_configured or name in self._graph.evidence or variant == STANDALONE
         return f"{STANDALONE}/{name}" if is_taken else name
 
     def _find_configured(self, route: Route) -> frozenset[str]:
@@ -132,16 +138,20 @@ class ClusterRouter:
         if found := graph.find_clusters(route):
             return found
         # An environment under `charts` or `commands` names its cluster.
-        if route.variant in graph.evidence and route.file not in self._detected_variants:
+        if route.variant in graph.evidence and self.has_stated_variant(route):
             return frozenset([route.variant])
         return frozenset([self._find_adopted_variant(route)]).intersection(graph.evidence)
 
     def _find_adopted_variant(self, route: Route) -> str:
-        """Return the variant of an unreached route, if a configured cluster has its name."""
+        """Return the configured name that adopts the variant of an unreached route, or "".
+
+        An entry `standalone/prod` says that this variant is not the cluster prod.
+        """
         if self._graph.find_clusters(route) or self._graph.is_ignored(route):
             return ""
         variant = self._graph.variants.find(route)
-        return variant if variant in self.declared else ""
+        names = f"{STANDALONE}/{variant}", variant
+        return next((name for name in names if name in self.declared), "")
 
 
 def assign_members(
@@ -236,7 +246,9 @@ def _collect_detected(
     # A hub that only deploys to other clusters has nothing to check.
     clusters, variants = set(by_cluster), set(standalone.by_variant)
     working = {target.route for target in inventory.targets if not target.reason}
-    for route in inventory.skipped_routes.union(target.route for target in inventory.targets):
+    routes = inventory.skipped_routes.union(target.route for target in inventory.targets)
+    guessed = _find_guessed_variants(routes.union(item.route for item in unassigned), router, graph)
+    for route in routes:
         # A bootstrap chart that fails without its install-time values is no evidence of a cluster.
         if route in working or not _is_default_render(route) or len(graph.evidence) == 1:
             clusters.update(router.find_detected(route))
@@ -254,7 +266,20 @@ def _collect_detected(
     for variant in sorted(variants, key=router.name_variant):
         name = router.name_variant(variant)
         spec = by_name.get(name, specs[-1])
-        yield spec, standalone.collect_members(spec._replace(name=name), variant)
+        members = standalone.collect_members(spec._replace(name=name), variant)
+        yield spec, members._replace(is_guessed=variant in guessed)
+
+
+def _find_guessed_variants(
+    routes: Iterable[Route], router: ClusterRouter, graph: DeploymentGraph
+) -> set[str]:
+    """Return the variants in which only the path of a standalone route puts it."""
+    unstated = (route for route in routes if not router.has_stated_variant(route))
+    variants = {graph.variants.find(route) for route in unstated if router.is_standalone(route)}
+    # Having no variant claims something only beside those that do: to be common to all of them.
+    if graph.evidence or variants == {""}:
+        variants.discard("")
+    return variants
 
 
 def _collect_cluster(
@@ -267,7 +292,7 @@ def _collect_cluster(
     """Collect a cluster of the graph. Those of environments relate to the hub as variants do."""
     members = collect_members(
         spec, by_cluster.get(cluster, ()), lambda route: cluster in router.find_detected(route)
-    )._replace(evidence=graph.evidence[cluster])
+    )._replace(evidence=graph.evidence[cluster], is_guessed=cluster in graph.guessed)
     if cluster in graph.environments:
         visible = {cluster, graph.hub}
         return add_context(members, by_cluster.get(graph.hub, ()), spec.namespace)._replace(

@@ -76,6 +76,8 @@ class Cluster:
     """The variant of a group of standalone targets, which may be ""; None for a cluster."""
     evidence: str
     """How the cluster was found, such as `Flux entry point clusters/prod`."""
+    is_guessed: bool
+    """Whether its name or its members rest on the names of files, and not on what they state."""
     contains: Callable[[Route], bool]
     """Whether a route ends in this cluster."""
     undeployed: frozenset[KubeObject]
@@ -443,6 +445,7 @@ def _build_cluster(
         is_environment=members.is_environment,
         variant=members.variant,
         evidence=members.evidence,
+        is_guessed=members.is_guessed,
         contains=members.contains,
         undeployed=_find_undeployed(spec, members, inventory),
         nodes=spec.nodes,

@@ -15,6 +15,7 @@ from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
@@ -236,12 +237,16 @@ def _iter_marked_objects(
     if graph.is_example(source.route):
         marks["is_example"] = True
     is_default = rendered and rendered.is_standalone_chart and not rendered.variant
-    if is_default and source.path in plan.detected_variants:
-        marks["is_default_of_environments"] = True
+    stages = plan.detected_variants.get(source.path, ())
+    if is_default and stages and all(map(ENVIRONMENT_WORD.search, stages)):
+        marks["is_production_default"] = True
     if not rendered and source.path != STDIN and graph.is_unreached(source.route):
         marks["is_unused"] = True
+    is_leftover = graph.is_unreached(source.route) and not graph.variants.find(source.route)
     for obj in chain.from_iterable(map(iter_objects, documents)):
         if obj.is_exported and graph.find_clusters(source.route):
             yield replace(obj, is_deployed=True, **marks)
+        elif is_leftover and rendered and plan.is_deployed_from(rendered.target, obj.origin_file):
+            yield replace(obj, is_leftover_copy=True, **marks)
         else:
             yield replace(obj, **marks) if marks else obj

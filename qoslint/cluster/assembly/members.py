@@ -54,6 +54,7 @@ class ClusterMembers(NamedTuple):
     variant: str | None = None
     """The variant of a group of standalone targets, which may be ""; None for a cluster."""
     evidence: str = ""
+    is_guessed: bool = False
     contains: Callable[[Route], bool] = lambda _: False
     is_shared: Callable[[KubeObject], bool] = lambda _: False
     """Whether an object of any kind, such as a policy, can affect all the members."""

@@ -60,8 +60,10 @@ class KubeObject:
     """Whether it is a plain manifest that the deployment graph does not reach."""
     is_example: bool = False
     """Whether it is in a directory such as `examples`, and nothing deploys it."""
-    is_default_of_environments: bool = False
-    """Whether it comes from the default values of a chart that also has environments."""
+    is_production_default: bool = False
+    """Whether it comes from the defaults of a chart whose environments are all stages, like dev."""
+    is_leftover_copy: bool = False
+    """Whether a root that nothing deploys builds it, from a file that GitOps deploys otherwise."""
 
     @property
     def group(self) -> str:
@@ -97,7 +99,7 @@ class KubeObject:
     def is_in_chart_collection(self) -> bool:
         """Whether it comes from the default values of one of several charts in a directory."""
         rendered = self.document.source.rendered
-        return rendered is not None and rendered.in_chart_collection
+        return bool(rendered and rendered.in_chart_collection) and not self.is_production_default
 
     @property
     def route(self) -> Route:

@@ -16,12 +16,13 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from qoslint.core.fields import Fields
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.inference.failures import downgrade_failures, is_broken_file
+from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
 from qoslint.render.options import RenderOptions
@@ -44,11 +45,18 @@ class StandaloneCharts:
     def __init__(
         self,
         charts: Mapping[str, Fields],
+        helmfile_charts: Container[str],
         checkout: Checkout,
         options: RenderOptions,
         recorder: Recorder,
     ) -> None:
-        """Store the installable charts, given as the content of Chart.yaml by directory."""
+        """Store the installable charts, given as the content of Chart.yaml by directory.
+
+        `helmfile_charts` has the Chart.yaml of those that get values from an unevaluated helmfile.
+        """
+        self._helmfile_charts = helmfile_charts
+        self.left_out: list[LeftOut] = []
+        """The charts whose defaults the last `render` call took for a base."""
         self.matcher = ChartMatcher(charts, checkout, recorder)
         self._recorder = recorder
         self._checkout = checkout
@@ -91,8 +99,14 @@ class StandaloneCharts:
         alternatives = defaultdict(list)
         for result in (*variant_results, *fallback_results):
             alternatives[result.target.file].append(result)
+        self.left_out = []
         for default in root_results:
-            yield from self._choose_results(default, alternatives[default.target.file])
+            # The helmfile may supply what the chart fails without.
+            lacks_values = default.target.is_standalone_chart and (
+                default.target.file in self._helmfile_charts
+            )
+            checked = downgrade_failures(default) if lacks_values else default
+            yield from self._choose_results(checked, alternatives[default.target.file])
 
     def _choose_results(
         self, default: RenderResult, alternatives: Sequence[RenderResult]
@@ -109,6 +123,9 @@ class StandaloneCharts:
             return
         if not (working and (is_blank or _is_base(default, alternatives, clusters))):
             yield default
+        elif not clusters:
+            reason = "other values files seem to be layered on them"
+            self.left_out.append(LeftOut(LeftOutKind.DEFAULTS, default.target.file, reason))
         # A values file may be meant to be combined with others, but it must parse.
         for result in alternatives:
             yield result if _has_invalid_values(result) else downgrade_failures(result)

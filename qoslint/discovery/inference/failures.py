@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from qoslint.core.fields import get_field
 from qoslint.core.findings import Notice
 from qoslint.core.span import FileLine
-from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, is_sample
+from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs
 from qoslint.remote.references import is_fetchable
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
@@ -30,6 +30,7 @@ from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, list_values_files
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.document import InvalidDocument
+from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role
 from qoslint.source.paths import is_under_any
 from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -335,7 +336,8 @@ def mark_unreached(parsed: ParsedFile) -> ParsedFile:
         is_kustomization = (
             not source.rendered and posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
         )
-        if not is_sample(source.path) and (is_kustomization or _DEPLOYER.search(source.text)):
+        is_sample = find_directory_role(source.path, SAMPLE_ROLES) is not None
+        if not is_sample and (is_kustomization or _DEPLOYER.search(source.text)):
             return parsed
     reason = UnreadReason.UNREACHED
     invalid = tuple(replace(item, reason=item.reason or reason) for item in parsed.invalid)

@@ -32,11 +32,11 @@ from qoslint.render.target import RenderTarget
 from qoslint.source.document import Route, load_yaml
 from qoslint.source.encoding import read_text
 from qoslint.source.exclusion import format_exclude_option
+from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import iter_parents, join_path
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import SkipReason, WorkTree
 
-_VENDORED = re.compile(r"(?:^|/)(?:vendor|node_modules|tilt_modules|\.terraform|cue\.mod)/")
 _EXPRESSION = re.compile(r"\{\{[^{}\n]{0,999}\}\}|\$\{[^{}\n]{0,999}\}|%s")
 _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
@@ -152,11 +152,6 @@ def is_other_format(file: str, text: str) -> bool:
     """Return whether a file has a known format whose `resources` are not those of Kubernetes."""
     tools = (tool for tool in _load_tools() if tool.foreign and re.search(tool.files, file))
     return any(_has_any_match(tool.foreign, text) for tool in tools)
-
-
-def is_vendored(file: str) -> bool:
-    """Return whether a file is in a directory that a package manager fills."""
-    return _VENDORED.search(file) is not None
 
 
 def find_tool_files(files: Mapping[str, ParsedFile], checked: CheckedInput) -> dict[str, ToolFile]:

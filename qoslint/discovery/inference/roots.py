@@ -13,7 +13,7 @@ import posixpath
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.render.records import ChartSpec
@@ -21,11 +21,20 @@ from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.paths import iter_parents
 
-Entries: TypeAlias = Mapping[Route, Sequence[RenderTarget | UnresolvedTarget]]
+Target: TypeAlias = RenderTarget | UnresolvedTarget
+Entries: TypeAlias = Mapping[Route, Sequence[Target]]
 """The targets that each entry point deploys, directly or through other targets."""
 
 CLUSTER_DIRECTORY = re.compile(r"(?:.*/)?clusters/(?:overlays/|envs/)?([^/]+)")
 _ARGO_NAMESPACES = frozenset({"argocd", "argo-cd", "openshift-gitops"})
+
+
+class GraphCluster(NamedTuple):
+    """A cluster, with the evidence from which it was detected."""
+
+    name: str
+    evidence: str
+    is_guessed: bool
 
 
 def name_separate_roots(entries: Entries) -> dict[Route, str]:
@@ -73,9 +82,7 @@ def _find_rival_paths(entries: Entries) -> set[str]:
     return {path for group in siblings.values() if len({*group.values()}) > 1 for path in group}
 
 
-def _iter_definitions(
-    targets: Sequence[RenderTarget | UnresolvedTarget],
-) -> Iterator[tuple[str, str]]:
+def _iter_definitions(targets: Sequence[Target]) -> Iterator[tuple[str, str]]:
     """Yield the name and a summary of each local Application, and of each ApplicationSet."""
     generated = defaultdict(set)
     for target in targets:
@@ -87,7 +94,7 @@ def _iter_definitions(
         yield name, repr(sorted(applications))
 
 
-def _summarize_source(target: RenderTarget | UnresolvedTarget) -> str:
+def _summarize_source(target: Target) -> str:
     spec = target.spec if isinstance(target, RenderTarget) else target
     if isinstance(spec, ChartSpec | UnresolvedTarget):
         return repr((spec.directory, [hash(layer.text) for layer in spec.layers]))

@@ -21,7 +21,6 @@ from functools import partial
 
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.serialization import compute_digest, register_types
-from qoslint.discovery.inference.graph import is_sample
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.discovery.layout import CHART_TESTS, find_enclosing_chart
 from qoslint.render.helm.charts import parse_dependencies
@@ -29,6 +28,7 @@ from qoslint.render.helm.templates.data_flow import list_top_level_keys
 from qoslint.render.parsing import has_setting
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
+from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role, find_example_name
 from qoslint.source.paths import iter_parents
 from qoslint.source.recorder import Recorder
 from qoslint.targets.checkout import Checkout
@@ -37,9 +37,7 @@ _VALUES_WORD = re.compile(r"(?<![^._-])(?:values|overrides?)(?![^._-])")
 _VALUES_DIRECTORY = re.compile(
     r"(?:helm[-_])?(?:values?(?:[-_]files|\.d)?|vars|overrides|envs?|env\.d|environments?|stages)"
 )
-_OTHER_PURPOSE = re.compile(
-    r"(?:^|/)(?:crds|\.github/workflows)/|(?:example|sample|schema|secret)[^/]*$"
-)
+_OTHER_PURPOSE = re.compile(r"(?:^|/)(?:crds|\.github/workflows)/|(?:schema|secret)[^/]*$")
 _TEST_CASE = re.compile(r"(?:^|/)test/(?:[^/]+/){3}")
 """Matches a path so far below `test` that this is a test suite, and not an environment."""
 _SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
@@ -166,7 +164,7 @@ class ChartMatcher:
 
     def _is_top_level_sizing(self, path: str, relative: str) -> bool:
         is_candidate = "/" not in relative and _SUFFIX.search(relative) is not None
-        return is_candidate and not _OTHER_PURPOSE.search(relative) and self._has_pod_settings(path)
+        return is_candidate and not _has_other_purpose(relative) and self._has_pod_settings(path)
 
     def _find_named_charts(self, charts: Sequence[str], path: str) -> list[str]:
         """Return the charts with the longest name that the path contains: `web-api`, not `web`."""
@@ -198,8 +196,13 @@ class ChartMatcher:
         return any(key in text for key in ("requests:", "limits:", "priorityClassName:"))
 
 
+def _has_other_purpose(path: str) -> bool:
+    role = find_example_name(path) or find_directory_role(path, SAMPLE_ROLES)
+    return bool(role or _OTHER_PURPOSE.search(path))
+
+
 def _is_values_path(path: str) -> bool:
-    if not _SUFFIX.search(path) or _OTHER_PURPOSE.search(path) or is_sample(path):
+    if not _SUFFIX.search(path) or _has_other_purpose(path):
         return False
     return _has_values_word(path) or ENVIRONMENT_WORD.search(path) is not None
 

@@ -17,13 +17,15 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import format_field_path
-from qoslint.discovery.inference.other_tools import is_other_format, is_vendored
+from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
+from qoslint.discovery.inference.other_tools import is_other_format
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosing_chart
 from qoslint.discovery.plan.plain_files import may_affect_pods
 from qoslint.discovery.result import RenderBatch
@@ -40,6 +42,14 @@ from qoslint.render.target import RenderResult
 from qoslint.source.document import Route, has_ignored_content, parse_valid_documents
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import find_field_line, find_overridden_keys
+from qoslint.source.path_roles import (
+    EXCLUDED_ROLES,
+    THIRD_PARTY_ROLES,
+    UNUSED_ROLES,
+    PathRole,
+    find_directory_role,
+    find_example_name,
+)
 from qoslint.source.paths import iter_parents
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import TEMPLATE_SUFFIXES, SkipReason, UnreadableFileError
@@ -55,10 +65,17 @@ _UNCLAIMED_REASONS = (
     UnreadReason.UNREACHED,
 )
 """The reasons for which a file is neither checked nor reported."""
-_EXAMPLE_NAME = re.compile(r"(?<![^._-])(?:example|sample)s?(?![^._-])")
 _PATCH_OPERATION = re.compile(r"""[-\[][ {"]*+(?:op|path)"?:""")
 _TEMPLATE_OR_MANIFEST = re.compile(r"^(?:[ \t]*+(?:\{[{%]|%\{|<%)|metadata:)", re.MULTILINE)
 _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
+
+
+class FileGaps(NamedTuple):
+    """The files that may size pods, and that no target checks."""
+
+    unchecked: Mapping[str, UnreadReason]
+    left_out: Sequence[LeftOut]
+    """Those that are only counted, because their path suggests that nobody applies them."""
 
 
 @dataclass(frozen=True)
@@ -72,8 +89,8 @@ class FileAccounts:
     list_template_data: Callable[[str], Collection[str]]
     """Returns the files that the chart in a directory can read through `.Files`."""
 
-    def find_gaps(self, files: Mapping[str, ParsedFile]) -> dict[str, UnreadReason]:
-        """Return the reason for each gap among `files`, which the user has not excluded."""
+    def find_gaps(self, files: Mapping[str, ParsedFile]) -> FileGaps:
+        """Return the gaps among `files`, which the user has not excluded."""
         used, data = self._split_inputs()
         is_manifest = partial(_is_manifest, kind_filter=self.kind_filter)
         only_data = sorted(files.keys() & (data - used))
@@ -84,11 +101,28 @@ class FileAccounts:
         sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
         gaps = dict.fromkeys(hidden, UnreadReason.ONLY_DATA)
         gaps |= dict.fromkeys(self._find_shadowing(files, used), UnreadReason.SHADOWED)
+        left_out = []
         for file in sizing:
-            if not self._is_accounted_for(file, files[file], used):
+            if self._is_accounted_for(file, files[file], used):
+                continue
+            if role := self._find_unused_role(file):
+                left_out.append(LeftOut(LeftOutKind.FILE, file, role.reason, role.path))
+            else:
                 gaps[file] = self._name_reason(file)
         # Other values than settings can add pods, and these files are meant for a local chart.
-        return gaps | dict.fromkeys(files.keys() & self.batch.pairings, UnreadReason.UNPAIRED)
+        gaps |= dict.fromkeys(files.keys() & self.batch.pairings, UnreadReason.UNPAIRED)
+        return FileGaps(gaps, left_out)
+
+    def find_excluded_inputs(self, files: Iterable[str]) -> Iterator[LeftOut]:
+        """Yield those of the files that a default pattern excludes, and that may affect pods."""
+        used, data = self._split_inputs()
+        used.update(data, self._iter_listed_inputs())
+        roles = {file: find_directory_role(file, EXCLUDED_ROLES) for file in files}
+        # Installed packages are nobody's workloads, and can be very many.
+        tests = {file: role for file, role in roles.items() if role and role.role == "test"}
+        is_relevant = partial(may_affect_pods, kind_filter=self.kind_filter)
+        for file in self.tree.search_texts("excluded", sorted(tests.keys() - used), is_relevant):
+            yield LeftOut(LeftOutKind.FILE, file, tests[file].reason, tests[file].path)
 
     def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
         """Return the values files and kustomizations of which a part with settings is dropped."""
@@ -99,7 +133,7 @@ class FileAccounts:
             ):
                 candidates.append(file)
         found = self.tree.search_texts("shadowed", candidates, format_shadowing_advice)
-        return [file for file in found if not self._is_example(file)]
+        return [file for file in found if not self._find_unused_role(file)]
 
     def _name_reason(self, file: str) -> UnreadReason:
         if file in self.layout.kustomization_files:
@@ -146,11 +180,7 @@ class FileAccounts:
         return bool(has_workload or has_setting(text)) and not is_other_format(file, text)
 
     def _is_accounted_for(self, file: str, parsed: ParsedFile, used: Collection[str]) -> bool:
-        if (
-            self._is_example(file)
-            or self._is_ignored(file, parsed)
-            or self.tree.resolve(file) in used
-        ):
+        if self._is_ignored(file, parsed) or self.tree.resolve(file) in used:
             return True
         chart = find_enclosing_chart(file, self.layout.charts)
         if chart is None:
@@ -161,9 +191,12 @@ class FileAccounts:
         # A template that computes a name for `.Files` could read anything, but hardly values.
         return parsed.reason is not UnreadReason.VALUES and file in self.list_template_data(chart)
 
-    def _is_example(self, file: str) -> bool:
-        has_name = _EXAMPLE_NAME.search(posixpath.basename(file)) is not None
-        return has_name or is_vendored(file) or self.batch.graph.is_example(Route(file))
+    def _find_unused_role(self, file: str) -> PathRole | None:
+        """Return what suggests that a file is an example or a third party's, if anything does."""
+        role = find_example_name(file) or find_directory_role(file, THIRD_PARTY_ROLES)
+        if role is None and self.batch.graph.is_example(Route(file)):
+            return find_directory_role(file, UNUSED_ROLES)
+        return role
 
     def _is_ignored(self, file: str, parsed: ParsedFile) -> bool:
         """Return whether GitOps leaves a file out on purpose."""

@@ -53,11 +53,11 @@ from qoslint.targets.shared_renders import SharedRenders
 
 
 class FileReleases(NamedTuple):
-    """The targets of Fleet bundles and helmfiles. See `HelmfileResolver` for the sets."""
+    """The targets of Fleet bundles and helmfiles. See `HelmfileResolver` for the rest."""
 
     resolutions: tuple[TargetResolution, ...] = ()
     resolved_files: frozenset[str] = frozenset()
-    templated_charts: frozenset[str] = frozenset()
+    templated_charts: tuple[tuple[str, str], ...] = ()
 
 
 register_types(FileReleases)
@@ -137,7 +137,7 @@ class GitOpsResolver:
         )
         yield from limit_targets(resolutions)
         yield FileReleases(
-            (), frozenset(helmfiles.resolved_files), frozenset(helmfiles.templated_charts)
+            (), frozenset(helmfiles.resolved_files), tuple(helmfiles.templated_charts.items())
         )
 
     def _add_cluster_version(

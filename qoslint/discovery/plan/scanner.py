@@ -39,7 +39,7 @@ from qoslint.discovery.layout import (
     iter_ancestor_files,
     read_layout,
 )
-from qoslint.discovery.plan.accounting import FileAccounts, format_shadowing_advice
+from qoslint.discovery.plan.accounting import FileAccounts, FileGaps, format_shadowing_advice
 from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
 from qoslint.discovery.plan.skipped_values import list_skipped_values, read_skipped_values
 from qoslint.discovery.result import (
@@ -62,10 +62,12 @@ from qoslint.source.document import Route
 from qoslint.source.encoding import read_text
 from qoslint.source.exclusion import build_exclude_filter
 from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
+from qoslint.source.path_roles import iter_default_exclusions
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import PlanStore, Recorder, RecordingTree
 from qoslint.source.worktree import (
     KUSTOMIZATION_FILE_NAMES,
+    MANIFEST_SUFFIXES,
     STDIN,
     TEMPLATE_SUFFIXES,
     ManifestFile,
@@ -79,21 +81,6 @@ if TYPE_CHECKING:
     from qoslint.discovery.plan.work_list import WorkList
 
 _Entry: TypeAlias = ManifestFile | SkippedFile
-
-DEFAULT_EXCLUDE = (
-    "testdata/",
-    "tests/",
-    "!**/templates/tests/",
-    "fixtures/",
-    "__fixtures__/",
-    "test-fixtures/",
-    "**/test/e2e/",
-    ".chainsaw-test/",
-    ".kyverno-test/",
-    "node_modules/",
-    ".venv/",
-)
-"""Test fixtures and installed packages. `test` is omitted: it often names an environment."""
 
 _NEVER_FOR_A_TOOL = frozenset({*NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
 _UNUSED_IF_UNREACHED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
@@ -219,7 +206,8 @@ class Scanner:
         tools = _find_other_tools(tree, entries, layout, files, batch)
         for file in tools:
             files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
-        for file, reason in self._find_unaccounted_files(files, batch).items():
+        gaps = self._find_unaccounted_files(files, batch)
+        for file, reason in gaps.unchecked.items():
             files[file] = ParsedFile(reason=reason)
 
         walked = {item.path.rpartition("/")[0] for item in entries}
@@ -243,11 +231,12 @@ class Scanner:
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,
+            left_out=tuple(gaps.left_out),
         )
 
     def _find_unaccounted_files(
         self, files: Mapping[str, ParsedFile], batch: RenderBatch
-    ) -> Mapping[str, UnreadReason]:
+    ) -> FileGaps:
         def list_template_data(chart: str) -> Collection[str]:
             return self._work_list.list_template_data(chart) if self._work_list else ()
 
@@ -258,7 +247,19 @@ class Scanner:
         }
         included.pop(STDIN, None)
         accounts = FileAccounts(self._tree, self._layout, batch, self._filter, list_template_data)
-        return accounts.find_gaps(included)
+        unchecked, left_out = accounts.find_gaps(included)
+        excluded = accounts.find_excluded_inputs(self._iter_default_excluded())
+        return FileGaps(unchecked, [*left_out, *excluded])
+
+    def _iter_default_excluded(self) -> Iterator[str]:
+        """Yield the wanted manifests that are excluded, although the user did not ask for that."""
+        is_excluded_by_user = build_exclude_filter(self._options.exclude, ())
+        for item in self._entries:
+            is_excluded = isinstance(item, SkippedFile) and item.reason is SkipReason.EXCLUDED
+            if not (is_excluded and item.path.endswith(MANIFEST_SUFFIXES)):
+                continue
+            if self._options.wanted.contains(item.path) and not is_excluded_by_user(item.path):
+                yield item.path
 
     def _iter_parts(
         self, files: Mapping[str, ParsedFile], rendered: Container[str], values: Iterable[str]
@@ -305,7 +306,7 @@ def _open_store(
 
 
 def _list_entries(tree: WorkTree, paths: Sequence[str], options: RenderOptions) -> list[_Entry]:
-    is_excluded = build_exclude_filter((*DEFAULT_EXCLUDE, *options.exclude), paths)
+    is_excluded = build_exclude_filter((*iter_default_exclusions(), *options.exclude), paths)
     return [
         SkippedFile(item.path, SkipReason.EXCLUDED) if is_excluded(item.path) else item
         for item in tree.walk(paths)

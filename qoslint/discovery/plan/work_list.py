@@ -178,16 +178,22 @@ class WorkList:
             *_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree, variants)
         ]
         installable = {chart.directory: layout.charts[chart.directory] for chart in charts}
-        self._standalone = StandaloneCharts(installable, checkout, options, recorder)
 
         self._commands = [_expand_inputs(command, checkout) for command in options.commands]
         command_inputs = _collect_command_inputs(self._commands)
         self._releases = self._gitops.resolve_release_files(layout.release_files, command_inputs)
+        self._helmfile_charts = {
+            posixpath.join(directory, CHART_FILE): helmfile
+            for directory, helmfile in self._releases.templated_charts
+        }
+        self._standalone = StandaloneCharts(
+            installable, self._helmfile_charts, checkout, options, recorder
+        )
         self._remote_releases: list[TargetResolution] = []
         if options.remote_releases:  # Listing the repository takes time.
             self._remote_releases += resolve_remote_releases(options, self._gitops.repository)
 
-        claimed = command_inputs | _find_release_inputs(self._releases, layout)
+        claimed = command_inputs | _find_bundle_inputs(self._releases, layout)
         self._roots, self.overlay_inputs = self._select_roots(charts, overlays, claimed)
         """The root targets, and the files that the kustomizations among them read."""
 
@@ -387,6 +393,8 @@ class WorkList:
             resolved_helmfiles=self._releases.resolved_files,
             paired_values=frozenset(self._standalone.iter_paired_values()),
             pairings=self._standalone.suggest_pairings(),
+            left_out=(*graph.list_left_out(), *self._standalone.left_out),
+            helmfile_charts=self._helmfile_charts,
         )
         self._runner.save_locations()
         statuses = tuple(describe_targets(batch))
@@ -578,15 +586,14 @@ def _collect_command_inputs(commands: Iterable[RenderTarget]) -> set[str]:
     return files
 
 
-def _find_release_inputs(releases: FileReleases, layout: RepositoryLayout) -> set[str]:
-    """Return the chart and kustomization files that need a helmfile or Fleet bundle to render."""
-    files = {posixpath.join(directory, CHART_FILE) for directory in releases.templated_charts}
+def _find_bundle_inputs(releases: FileReleases, layout: RepositoryLayout) -> set[str]:
+    """Return the kustomization files of the Fleet bundles that are listed as unchecked."""
     # The kustomizations in a bundle may patch the output of a chart, and not build alone.
     _, unresolved = _split_resolutions(releases.resolutions)
     bundles = PathSet.from_paths(
         posixpath.dirname(item.file) or "." for item in unresolved if item.deployer == "Fleet"
     )
-    return files.union(filter(bundles.contains, layout.kustomization_files))
+    return set(filter(bundles.contains, layout.kustomization_files))
 
 
 def _identify_unresolved(target: UnresolvedTarget) -> PartKey:

@@ -19,7 +19,6 @@ from qoslint.fixing.source_fixes import VALUE_CARRIERS
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
-from qoslint.project.guessed_values import index_tool_files
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.render.records import ChartSpec
@@ -40,7 +39,7 @@ class ProjectSizes(ClusterSizes):
         super().__init__(state.with_cluster("").clusters)
         self.documents = state.documents
         self.snapshots = state.config.snapshots
-        self.tool_files = index_tool_files(state)
+        self.tool_files = state.discovery.guessed_routes
         """By route, the file of a tool that sets values which qoslint does not see."""
         self._targets = state.discovery.plan.targets
 

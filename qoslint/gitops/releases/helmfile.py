@@ -101,8 +101,8 @@ class HelmfileResolver:
         self._budget = ScanBudget()
         self.resolved_files: set[str] = set()
         """The helmfiles whose releases were all yielded, or whose syntax error was."""
-        self.templated_charts: set[str] = set()
-        """The chart directories of the other helmfiles, whose values are unknown."""
+        self.templated_charts: dict[str, str] = {}
+        """By directory, the charts that one of the other helmfiles names, with that helmfile."""
 
     def resolve(self, files: Sequence[str], skipped: Container[str]) -> Iterator[TargetResolution]:
         """Yield a target for each installed release and environment, except in `skipped` files."""
@@ -117,13 +117,13 @@ class HelmfileResolver:
                 if self._program and (parts is None or _NEEDS_PROGRAM.search(text)):
                     yield from self._resolve_with_program(file, self._program)
                 elif parts is None:
-                    self._claim_charts(file)
+                    self._record_charts(file)
                 else:
                     yield from self._resolve_plain(file, parts, pending)
             except LimitError as error:
                 yield UnresolvedTarget(f"helmfile {file}", file, 1, str(error))
             except UnresolvedTargetError as error:
-                self._claim_charts(file)
+                self._record_charts(file)
                 self.resolved_files.add(file)
                 yield error.unresolved._replace(name=f"helmfile {file}")
             # A helmfile with the usual name gets the notice about other tools instead.
@@ -149,11 +149,11 @@ class HelmfileResolver:
         except LimitError:
             return []
 
-    def _claim_charts(self, file: str) -> None:
+    def _record_charts(self, file: str) -> None:
         """Record the charts of a helmfile that cannot be evaluated, by searching its text."""
         for path in {file, *self._list_references(file)}:
             for chart in _CHART_LINE.findall(self._repository.read(path) or ""):
-                self.templated_charts.add(join_path(posixpath.dirname(path), chart))
+                self.templated_charts.setdefault(join_path(posixpath.dirname(path), chart), file)
 
     def _resolve_plain(
         self, file: str, parts: Sequence[GitOpsObject], pending: list[str]
@@ -176,7 +176,7 @@ class HelmfileResolver:
             try:
                 inherited = list_inherited_parts(entry, owners)
             except UnresolvedTargetError as error:
-                self._claim_charts(file)
+                self._record_charts(file)
                 yield error.unresolved._replace(name=f"helmfile {file}")
             else:
                 yield from self._resolve_entry(inherited, settings)
@@ -194,7 +194,7 @@ class HelmfileResolver:
             try:
                 helmfiles = program.build(file, environment)
             except HelmfileError as error:
-                self._claim_charts(file)
+                self._record_charts(file)
                 name = f"helmfile {file} ({environment})"
                 yield UnresolvedTarget(name, file, 1, str(error), variant=variant)
                 continue

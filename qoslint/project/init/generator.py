@@ -3,70 +3,94 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
-from qoslint.cluster.assembly.cluster import Cluster, assemble_clusters
-from qoslint.cluster.assembly.inventory import Inventory
-from qoslint.cluster.assembly.spec import build_kind_filter
-from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value, is_yaml_safe
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.config.file import parse_config_text
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs
 from qoslint.core.errors import ConfigError
+from qoslint.core.escaping import sanitize_text
 from qoslint.discovery.inference.variants import split_variant
-from qoslint.discovery.plan.scanner import Scanner
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
-from qoslint.source.worktree import WorkTree
+from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal, build_proposal
+from qoslint.project.init.verification import comment_out_changes
+from qoslint.project.load import load_request
+from qoslint.project.request import Request
+from qoslint.project.selection.types import Selection
+from qoslint.project.state import ProjectState
+from qoslint.source.document import Route
 from qoslint.targets.shared_renders import SharedRenders
 
 _INDENT = "    "
-_MAX_NAME_LENGTH = 253
 _MAX_NODES = 8
 
 
 def generate_config(defaults: Config, directory: str = ".") -> str:
     """Generate a `.qoslint.yaml` for a directory, relative to the root of `defaults`.
 
-    It refers to the detected clusters by name, so that they keep following the repository.
-    Those without pods or unchecked targets are left out.
+    It states what a run without a configuration guesses, as far as that changes no result.
+    Clusters without pods, context or unchecked targets are left out.
     """
-    tree, kinds = WorkTree(defaults.root), defaults.plugins.kinds
-    kind_filter = build_kind_filter(kinds, defaults.clusters)
-    discovery = Scanner(
-        tree, [directory], kind_filter, defaults.rendering, SharedRenders()
-    ).discover()
-    inventory = Inventory(discovery, kinds)
-    clusters = [
-        cluster
-        for cluster in assemble_clusters(defaults.clusters, inventory)
-        if cluster.is_environment
-        and is_yaml_safe(cluster.name)
-        and len(cluster.name) <= _MAX_NAME_LENGTH
-    ]
-    hints = [_rebase_hint(hint, directory) for hint in find_hints(tree, discovery, inventory)]
-    unchecked = [target.route for target in inventory.targets if target.reason]
-    used = [item for item in clusters if item.workloads or any(map(item.contains, unchecked))]
-    if used:
-        hints = [hint for hint in hints if _concerns_any(hint, used, clusters)]
-    text = "\n".join(map(str, _iter_lines(used, hints)))
+    shared = SharedRenders()
+
+    def load(proposal: Proposal) -> ProjectState:
+        config = _parse_config(_format_config(proposal, (), directory), defaults, directory)
+        return load_request(Request(config, Selection((directory,))), shared)
+
+    state = load(Proposal([], []))
+    proposal = build_proposal(state)
+    comment_out_changes(proposal, state, load)
+
+    hints = _select_hints(proposal, state, directory)
+    text = _format_config(proposal, hints, directory)
     try:
-        file = parse_config_text(text, defaults.root, CONFIG_FILE_NAME, directory)
-        load_config(ProjectInputs(defaults.root, (directory,), file), defaults.plugins)
+        _parse_config(text, defaults, directory)
     except ConfigError:
         # A detected node profile may be invalid, or have the name of another one.
         versions = [hint for hint in hints if hint.key == "kubernetes"]
-        text = "\n".join(map(str, _iter_lines(used, versions)))
-    return f"{text}\n"
+        return _format_config(proposal, versions, directory)
+    return text
+
+
+def _parse_config(text: str, defaults: Config, directory: str) -> Config:
+    """Load a generated configuration, with the options of the command line that `defaults` has."""
+    file = parse_config_text(text, defaults.root, CONFIG_FILE_NAME, directory)
+    config = load_config(ProjectInputs(defaults.root, (directory,), file), defaults.plugins)
+    names = "renderer", "allow_exec", "work_tree", "cache", "fetch", "exclude"
+    options = {name: getattr(defaults.rendering, name) for name in names}
+    return config._replace(rendering=config.rendering._replace(**options))
+
+
+def _select_hints(proposal: Proposal, state: ProjectState, directory: str) -> list[Hint]:
+    clusters = [item.cluster for item in state.all_clusters if item.cluster.is_environment]
+    used = _list_environments(proposal)
+    hints = []
+    for hint in find_hints(state.loader.tree, state.discovery, state.inventory):
+        if not used or _concerns_any(hint, used, clusters):
+            hints.append(_rebase_hint(hint, directory))
+    return hints
+
+
+def _list_environments(proposal: Proposal) -> list[Cluster]:
+    """Return the clusters and variants that run, without the leftovers beside GitOps."""
+    return [entry.cluster for entry in proposal.clusters if entry.cluster.is_environment]
 
 
 def _rebase_hint(hint: Hint, directory: str) -> Hint:
     return hint._replace(value=posixpath.relpath(hint.value, directory)) if hint.is_path else hint
 
 
+def _format_config(proposal: Proposal, hints: Sequence[Hint], directory: str) -> str:
+    return "".join(f"{line}\n" for line in _iter_lines(proposal, hints, directory))
+
+
 def _iter_lines(
-    clusters: Sequence[Cluster], hints: Sequence[Hint]
+    proposal: Proposal, hints: Sequence[Hint], directory: str
 ) -> Iterator[AnnotatedLine | str]:
+    clusters = _list_environments(proposal)
     owners = {hint: _find_owners(hint, clusters) for hint in hints}
     shared = [hint for hint in hints if not owners[hint]]
     yield _build_version_line(shared, "")
@@ -81,18 +105,74 @@ def _iter_lines(
             "keep those that are installed",
             enabled=False,
         )
-    if clusters:
+    has_paths = any(entry.has_paths for entry in proposal.clusters)
+    if proposal.clusters:
         yield "\n# With `complete: true`, a PriorityClass that is not in Git is an error."
+        if any(entry.paths for entry in proposal.clusters):
+            yield "# The paths are guessed. To correct a guess, move a path to another cluster."
         yield "clusters:"
-    for cluster in clusters:
+    for entry in proposal.clusters:
+        cluster = entry.cluster
         own = [hint for hint in hints if cluster in owners[hint]]
         yield AnnotatedLine(f"  - name: {format_flow_value(cluster.name)}", cluster.evidence)
+        yield from _iter_path_lines(entry, directory)
+        if not cluster.is_environment:
+            continue
         yield f"{_INDENT}complete: false"
         if any(hint.key == "kubernetes" for hint in own):
             yield _build_version_line(own, _INDENT)
         if any(hint.key == "nodes" for hint in own):
             yield from _iter_list("nodes", [*own, *shared], _INDENT)
-        yield from _iter_list("context", own if len(clusters) > 1 else shared, _INDENT)
+        # Detected clusters share their context without being told.
+        common = (Hint("context", file, Route(file), is_path=True) for file in entry.context)
+        context = [_rebase_hint(hint, directory) for hint in common if has_paths]
+        yield from _iter_list("context", context + (own if len(clusters) > 1 else shared), _INDENT)
+    yield from _iter_chart_lines(proposal.charts, directory)
+
+
+def _iter_path_lines(entry: ClusterEntry, directory: str) -> Iterator[AnnotatedLine | str]:
+    def format_item(path: str) -> str:
+        return f"{_INDENT}  - {format_flow_value(posixpath.relpath(path, directory))}"
+
+    head = f"{_INDENT}paths:"
+    items = [format_item(path) for path in entry.paths]
+    if entry.has_paths:
+        yield from (head, *items)
+    elif items:
+        yield from _comment_out([f"{head} # {entry.doubt}", *items], _INDENT)
+    elif entry.omitted:
+        yield from _comment_out([head], _INDENT)
+    for path, reason in entry.omitted.items():
+        yield from _comment_out([f"{format_item(path)} # {reason}"], _INDENT)
+
+
+def _iter_chart_lines(charts: Sequence[ChartEntry], directory: str) -> Iterator[str]:
+    if not charts:
+        return
+    yield "\n# The values are guessed. An environment is deployed to the cluster of its name."
+    yield "# charts:" if all(chart.doubt for chart in charts) else "charts:"
+    for chart in charts:
+        home = posixpath.dirname(chart.file)
+        path = format_flow_value(posixpath.relpath(home or ".", directory))
+        lines = [f"  - path: {path}" + (f" # {chart.doubt}" if chart.doubt else "")]
+        lines.append(f"{_INDENT}environments:")
+        for name, files in chart.environments.items():
+            values = [_format_values_path(file, home) for file in files]
+            line = f"{_INDENT}  {format_flow_value(name)}: {format_flow_value({'values': values})}"
+            if name in chart.omitted and not chart.doubt:
+                [line] = _comment_out([f"{line} # {chart.omitted[name]}"], f"{_INDENT}  ")
+            lines.append(line)
+        yield from _comment_out(lines, "  ") if chart.doubt else lines
+
+
+def _format_values_path(file: str, chart: str) -> str:
+    prefix = posixpath.join(chart, "")
+    return file.removeprefix(prefix) if file.startswith(prefix) else f"/{file}"
+
+
+def _comment_out(lines: Iterable[str], indent: str) -> list[str]:
+    """Put `# ` after the indent. A reason may quote a stranger's names, so it is sanitized."""
+    return [f"{indent}# {sanitize_text(line.removeprefix(indent))}" for line in lines]
 
 
 def _find_owners(hint: Hint, clusters: Sequence[Cluster]) -> list[Cluster]:

@@ -162,8 +162,12 @@ class Selector:
     def _locate_route(self, route: Route) -> Hashable:
         """Return where the objects of a route apply, and whether their values are guessed."""
         discovery = self._discovery
-        is_guessed = any(route in gap.guessed for gap in discovery.tools.values())
+        is_guessed = route in self._guessed_routes
         return self.router.find_names(route), discovery.plan.graph.is_ignored(route), is_guessed
+
+    @cached_property
+    def _guessed_routes(self) -> Mapping[Route, str]:
+        return self._discovery.guessed_routes
 
     def has_path(self, file: str) -> bool:
         """Return whether the paths and the change select a file."""
@@ -237,6 +241,7 @@ class Selector:
             charts=tuple(filter(self.paths.contains, discovery.charts)),
             kustomizations=tuple(item for item in discovery.kustomizations if item in directories),
             assumptions=tuple(filter(has_notice, discovery.assumptions)),
+            left_out=tuple(item for item in discovery.left_out if self._has_file(item.file)),
         )
 
     def iter_broken_context(

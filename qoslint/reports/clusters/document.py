@@ -31,6 +31,8 @@ class ClusterEntry(TypedDict):
     """Whether it is a variant of targets that are in no cluster."""
     evidence: str
     """How the cluster was found."""
+    guessed: bool
+    """Whether its name or its members rest on the names of files and directories."""
     kubernetes: str
     """The Kubernetes minor version."""
     workloads: int
@@ -59,6 +61,7 @@ def build_clusters_document(
             name=cluster.name,
             standalone=cluster.variant is not None,
             evidence=cluster.evidence,
+            guessed=cluster.is_guessed,
             kubernetes=str(cluster.features.version),
             workloads=len(cluster.workloads),
             targets=[

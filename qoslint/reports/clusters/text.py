@@ -25,6 +25,8 @@ def render_clusters(document: ClustersDocument, style: Style) -> str:
             blocks.append("")
         if entries:
             blocks.append(Table((Column(header), *_COLUMNS), [*map(_build_row, entries)]))
+    if style.verbosity >= 0 and any(item["guessed"] for item in document["clusters"]):
+        blocks.append("To correct a guess, edit the configuration that `qoslint init` prints.")
     if style.verbosity > 0:
         blocks += _iter_details(document)
     elif style.verbosity == 0 and (gaps := [*_iter_gaps(document)]):
@@ -40,7 +42,8 @@ def render_cluster_names(names: Sequence[str], _: Style) -> str:
 def _build_row(cluster: ClusterEntry) -> list[str]:
     incomplete = sum(not target["rendered"] for target in cluster["targets"])
     counts = cluster["workloads"], len(cluster["targets"]), incomplete
-    return [cluster["name"], *map(str, counts), cluster["evidence"]]
+    name = f"{cluster['name']} (guessed)" if cluster["guessed"] else cluster["name"]
+    return [name, *map(str, counts), cluster["evidence"]]
 
 
 def _iter_gaps(document: ClustersDocument) -> Iterator[Block]:

@@ -1,0 +1,30 @@
+# What the name of a directory or file suggests about the files in it. These are conventions, so
+# every conclusion from this table is a guess. schemas/names.schema.json describes the keys.
+
+- role: example
+  reason: its path suggests an example
+  directories: [demos, doc, docs, example, examples, sample, samples, skeleton]
+  words: [example, examples, sample, samples]
+
+- role: retired
+  reason: its path suggests that it is no longer used
+  directories: [archive, archived, archives, deprecated, disabled, old]
+
+# Outside a chart. Some projects deploy such a directory, so only entry points are doubted in it.
+- role: template
+  reason: its path suggests a template
+  directories: [template, templates]
+
+# `test` alone is omitted, because it often names an environment.
+- role: test
+  reason: its path suggests a test fixture
+  directories: [testdata, tests, fixtures, __fixtures__, test-fixtures, test/e2e, .chainsaw-test, .kyverno-test]
+  except: [templates/tests]
+
+- role: installed
+  reason: a package manager fills its directory
+  directories: [node_modules, .venv, .terraform, tilt_modules, cue.mod]
+
+- role: vendored
+  reason: its path suggests a copy of another project
+  directories: [vendor, vendored, third-party, third_party, upstream]

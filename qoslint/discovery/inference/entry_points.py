@@ -1,0 +1,210 @@
+"""The entry points that someone applies, among the files that only look like one.
+
+A file with a deployer that no target reads is either applied by hand, or not at all:
+
+    apps/web/ks.yaml         omitted: the deployed apps/kustomization.yaml does not list it
+    examples/app.yaml        left out, because of its name
+    apps/docs/app.yaml       active despite its name, since it is shaped like apps/web/app.yaml
+
+An omitted file is excluded by what GitOps itself states. A file that is left out rests on a guess,
+so the report counts it. The targets of both are still checked, but in no cluster.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from qoslint.discovery.inference.flux_clusters import (
+    BOOTSTRAP_NAME,
+    find_components,
+    find_enclosing,
+    find_synced,
+    is_bootstrap,
+)
+from qoslint.discovery.inference.roots import CLUSTER_DIRECTORY, Entries, Target
+from qoslint.discovery.inference.variants import VariantIndex
+from qoslint.render.records import Overlay
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.source.document import Route
+from qoslint.source.path_roles import SAMPLE_ROLES, PathRole, find_directory_role
+from qoslint.source.paths import is_under_any, iter_parents
+
+_UNUSED_REASON = "it deploys only its own directory, and no cluster refers to it"
+
+
+class EntryPoints(NamedTuple):
+    """The entry points that count, and those that a guess leaves out."""
+
+    active: Entries
+    left_out: Mapping[Route, str]
+    """The reason for each, as a clause that follows "because"."""
+
+
+def select_entry_points(
+    entries: Entries, parents: Mapping[Route, Sequence[Route]], variants: VariantIndex
+) -> EntryPoints:
+    """Decide which of the files that no target reads are applied.
+
+    `parents` has, for each file that a failed build would have deployed, the routes of such builds.
+    """
+    enabled = _drop_omitted_entries(_drop_unlisted_applications(entries, parents))
+    left_out = _find_samples(enabled, variants)
+    real = {entry: targets for entry, targets in enabled.items() if entry not in left_out}
+    left_out |= dict.fromkeys(_find_unused_kustomizations(real, variants), _UNUSED_REASON)
+    active = {entry: targets for entry, targets in real.items() if entry not in left_out}
+    return EntryPoints(active, left_out)
+
+
+def _find_samples(entries: Entries, variants: VariantIndex) -> dict[Route, str]:
+    """Return the reason to doubt each sample. Samples count if there is nothing else."""
+    files = {entry: variants.to_project_path(entry.file) for entry in entries}
+    roles = {entry: find_directory_role(file, SAMPLE_ROLES) for entry, file in files.items()}
+    others = [files[entry] for entry, role in roles.items() if role is None]
+    samples = {}
+    for entry, role in roles.items():
+        if role and others and not _is_like_siblings(files[entry], role, entries[entry], others):
+            samples[entry] = role.reason
+    return samples
+
+
+def _is_like_siblings(
+    file: str, role: PathRole, targets: Sequence[Target], others: Iterable[str]
+) -> bool:
+    """Return whether `docs` in apps/docs/app.yaml is only the name of one of the applications."""
+    parent, name = posixpath.split(role.path)
+    # A leading dot sets a directory aside, and a sample often names a path that does not exist.
+    if name.startswith((".", "_")) or any(map(_has_missing_path, targets)):
+        return False
+    prefix = posixpath.join(parent, "")
+    shape = _describe_shape(file.removeprefix(prefix))
+    is_named_alike = any(name in target.deployer_name.split("-") for target in targets)
+    for other in others:
+        is_sibling = other.startswith(prefix) and other.count("/") == file.count("/")
+        if is_sibling and (is_named_alike or _describe_shape(other.removeprefix(prefix)) == shape):
+            return True
+    return False
+
+
+def _has_missing_path(target: Target) -> bool:
+    return isinstance(target, UnresolvedTarget) and bool(target.missing_paths)
+
+
+def _describe_shape(path: str) -> str:
+    """Return a path without the name of its first directory: `*/*.yaml` for `web/web.yaml`."""
+    name, _, rest = path.partition("/")
+    return f"*/{rest.replace(name, '*')}"
+
+
+def _drop_unlisted_applications(
+    entries: Entries, parents: Mapping[Route, Sequence[Route]]
+) -> Entries:
+    """Drop the Applications that the kustomization of a self-managed Argo CD leaves out.
+
+        argocd/kustomization.yaml   lists apps/argocd.yaml and apps/web.yaml
+        argocd/apps/argocd.yaml     deploys argocd/
+        argocd/apps/old.yaml        dropped: it is beside a listed Application, but is not listed
+        argocd/apps/root.yaml       kept: it declares other Applications, so it is applied by hand
+
+    `parents` has, for each file that a failed build would have deployed, the routes of such builds.
+    """
+    built: set[str] = set()
+    listed = {entry.file for entry in parents}
+    for entry, targets in entries.items():
+        for target in targets:
+            if isinstance(target, UnresolvedTarget):
+                file = target.file
+            else:
+                file = target.declared_at.file
+                if isinstance(target.spec, Overlay) and target.directory:
+                    built.add(target.directory)
+            if file != entry.file:
+                listed.add(file)
+    listed_directories = set(map(posixpath.dirname, listed))
+    failed_roots = {route.file for routes in parents.values() for route in routes}
+
+    kept = {}
+    for entry, targets in entries.items():
+        is_unlisted = (
+            posixpath.dirname(entry.file) in listed_directories
+            and find_enclosing(entry.file, built) is not None
+        )
+        if not is_unlisted or entry.file in failed_roots or not _is_leaf(entry, targets):
+            kept[entry] = targets
+    return kept
+
+
+def _is_leaf(entry: Route, targets: Sequence[Target]) -> bool:
+    """Return whether an entry point is one Application, which deploys no other one nor itself."""
+    if len({target.declared_by for target in targets}) > 1:
+        return False
+    return all(
+        target.deployer == "Application" and not is_under_any([target.directory or "/"], entry.file)
+        for target in targets
+    )
+
+
+def _drop_omitted_entries(entries: Entries) -> Entries:
+    """Drop the files that a deployed kustomization in a parent directory leaves out.
+
+    If apps/ is built and included apps/web/ks.yaml, that file would be an input of the build. It is
+    an entry point only because it is not listed, or is commented out.
+    """
+    deploying_files: dict[str, set[str]] = defaultdict(set)
+    for entry, targets in entries.items():
+        for target in targets:
+            if directory := _find_deciding_overlay(target, entry):
+                deploying_files[directory].add(entry.file)
+
+    enabled = {}
+    for entry, targets in entries.items():
+        has_bootstrap = any(target.name == BOOTSTRAP_NAME for target in targets)
+        is_omitted = any(
+            deploying_files[parent] - {entry.file} for parent in iter_parents(entry.file)
+        )
+        if has_bootstrap or not is_omitted:
+            enabled[entry] = targets
+    return enabled
+
+
+def _find_deciding_overlay(target: Target, entry: Route) -> str:
+    """Return the directory of a kustomization that decides which files below it count, or ""."""
+    if not isinstance(target, RenderTarget) or not isinstance(target.spec, Overlay):
+        return ""
+    if is_under_any([target.directory], entry.file) and not is_bootstrap(target):
+        return ""
+    return target.directory
+
+
+def _find_unused_kustomizations(entries: Entries, variants: VariantIndex) -> list[Route]:
+    """Return each `ks.yaml` that only deploys its own directory, if the clusters are elsewhere.
+
+    Such a file looks like the bootstrap of a cluster. It counts only if it is a component, if it
+    declares other Kustomizations too, or if its directory is beside that of a certain cluster.
+    """
+    synced = {entry: find_synced(targets) for entry, targets in entries.items()}
+    roots = {entry for entry, targets in entries.items() if _is_flux_root(entry, targets)}
+    if not roots:
+        return []
+    root_parents = {posixpath.dirname(directory) for root in roots if (directory := synced[root])}
+    components = find_components(entries, variants)
+
+    unused = []
+    for entry, directory in synced.items():
+        if not directory or entry in roots or entry in components:
+            continue
+        is_alone = len(_name_kustomizations(entries[entry])) == 1
+        if is_alone and posixpath.dirname(directory) not in root_parents:
+            unused.append(entry)
+    return unused
+
+
+def _is_flux_root(entry: Route, targets: Iterable[Target]) -> bool:
+    names = _name_kustomizations(targets)
+    return BOOTSTRAP_NAME in names or bool(names and CLUSTER_DIRECTORY.match(entry.file))
+
+
+def _name_kustomizations(targets: Iterable[Target]) -> set[str]:
+    return {target.name for target in targets if target.deployer == "Kustomization"}

@@ -1,0 +1,189 @@
+"""The directories that Flux clusters sync, and the names of those clusters.
+
+A *bootstrap* is a Kustomization that deploys the directory that it is in. Only the one that
+`flux bootstrap` or the Flux Operator creates states a cluster. Any other cluster is a guess:
+
+    k8s/flux-system/gotk-sync.yaml   flux-system/flux-system           a cluster
+    k8s/web/sync.yaml                deploys only k8s/web              a *component* of that cluster
+    k8s/staging/sync.yaml            the same, but for an environment  another cluster
+    clusters/eu/apps.yaml            deploys apps/eu                   another cluster
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple
+
+from qoslint.discovery.inference.roots import CLUSTER_DIRECTORY, Entries, GraphCluster, Target
+from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
+from qoslint.source.document import Route
+from qoslint.source.paths import is_under_any, iter_parents
+
+BOOTSTRAP_NAME = "Kustomization flux-system/flux-system"
+_BASE_IN_CLUSTER = re.compile(r"(clusters/[^/]+)/_?bases?(?=/|$)")
+_GENERIC_NAMES = frozenset(
+    {"bootstrap", "cluster", "clusters", "config", "flux", "flux-system", "k8s", "kubernetes"}
+)
+
+
+class FluxClusters(NamedTuple):
+    """The Flux clusters of a repository."""
+
+    by_directory: Mapping[str, GraphCluster]
+    """The cluster of each synced directory, including the directories of components."""
+    assumed: Collection[str]
+    """The directories whose bootstrap is not in Git."""
+
+
+def find_flux_clusters(entries: Entries, variants: VariantIndex) -> FluxClusters:
+    """Return the clusters that the active entry points suggest."""
+    components = find_components(entries, variants)
+    others = {entry: targets for entry, targets in entries.items() if entry not in components}
+    bootstrapped, assumed = _find_flux_directories(others)
+    stated = _find_stated_directories(entries)
+
+    clusters = {}
+    for directory, name in _name_directories({*bootstrapped, *assumed}).items():
+        evidence = f"Flux entry point {directory or '.'}"
+        is_guessed = directory not in stated or directory in components.values()
+        clusters[directory] = GraphCluster(name, evidence, is_guessed)
+    for entry, home in components.items():
+        clusters[find_synced(entries[entry]) or ""] = clusters[home]
+    return FluxClusters(clusters, assumed)
+
+
+def find_components(entries: Entries, variants: VariantIndex) -> dict[Route, str]:
+    """Return the components beside the only stated cluster, each with that cluster's directory."""
+    stated = _find_stated_directories(entries)
+    if len(stated) != 1:
+        return {}
+    [(home, bootstrap)] = stated.items()
+    parent = posixpath.dirname(home) or "."
+
+    components = {}
+    for entry, targets in entries.items():
+        directory = find_synced(targets)
+        if directory is None or directory == home or not is_under_any([parent], entry.file):
+            continue
+        # The variant of a directory under `clusters` is its name.
+        is_same_environment = variants.find(entry) in ("", variants.find(bootstrap))
+        if is_same_environment and _deploys_only(directory, targets):
+            components[entry] = home
+    return components
+
+
+def _find_stated_directories(entries: Entries) -> dict[str, Route]:
+    """Return the entry point of each directory that Flux's own bootstrap syncs."""
+    directories: dict[str, Route] = {}
+    for entry in sorted(entries):
+        bootstraps = (target for target in entries[entry] if target.name == BOOTSTRAP_NAME)
+        if (directory := find_synced(bootstraps)) is not None:
+            directories.setdefault(directory, entry)
+    return directories
+
+
+def _deploys_only(directory: str, targets: Iterable[Target]) -> bool:
+    """Return whether all local Kustomizations among the targets stay in a directory."""
+    for target in targets:
+        is_local = target.deployer == "Kustomization" and target.directory is not None
+        if is_local and not is_under_any([directory], target.directory or "."):
+            return False
+    return True
+
+
+def find_enclosing(file: str, directories: Collection[str]) -> str | None:
+    """Return the innermost of the directories that contains a file, or None."""
+    return next((parent for parent in iter_parents(file) if parent in directories), None)
+
+
+def is_bootstrap(target: Target) -> bool:
+    """Return whether the target is the Flux Kustomization that syncs a cluster's directory."""
+    if target.deployer != "Kustomization" or target.destination or target.directory is None:
+        return False
+    return target.name == BOOTSTRAP_NAME or is_under_any([target.directory], target.route.file)
+
+
+def find_synced(targets: Iterable[Target]) -> str | None:
+    """Return the directory that a bootstrap among the targets syncs; "" is the root."""
+    return min((item.directory or "" for item in targets if is_bootstrap(item)), default=None)
+
+
+def _find_flux_directories(entries: Entries) -> tuple[set[str], set[str]]:
+    """Return the directories that a bootstrap Kustomization syncs, and those assumed to be."""
+    bootstrapped = set()
+    unsynced = []
+    for entry, targets in entries.items():
+        directory = find_synced(targets)
+        if directory is None:
+            unsynced.append(entry)
+        else:
+            bootstrapped.add(directory)
+
+    candidates = set()
+    for entry in unsynced:
+        directory = posixpath.dirname(entry.file).removesuffix("/flux-system")
+        is_in_cluster = find_enclosing(entry.file, bootstrapped) is not None
+        if not is_in_cluster and _may_be_flux_cluster(directory, entries[entry]):
+            candidates.add(directory)
+    outermost = {item for item in candidates if find_enclosing(item, candidates) is None}
+    assumed = _merge_layers(outermost, entries)
+
+    # If any cluster is certain, the others must be beside one.
+    certain = bootstrapped | {item for item in assumed if "clusters" in item.split("/")}
+    if certain:
+        parents = set(map(posixpath.dirname, certain))
+        assumed = {item for item in assumed if posixpath.dirname(item) in parents}
+    return bootstrapped, assumed
+
+
+def _may_be_flux_cluster(directory: str, targets: Iterable[Target]) -> bool:
+    """Return whether the targets declared in a directory suggest that a cluster syncs it."""
+    if not SHARED_NAMES.isdisjoint(directory.split("/")):
+        return False
+    # The Kustomization of a single application points into its own directory.
+    return any(
+        target.deployer == "Kustomization" and not is_under_any([directory], target.directory or "")
+        for target in targets
+    )
+
+
+def _merge_layers(directories: set[str], entries: Entries) -> set[str]:
+    """Merge the subdirectories of `clusters/NAME`, unless they declare the same object.
+
+    `clusters/prod/{apps,infra}` is one cluster, but `clusters/prod/{eu,us}` are two.
+    """
+    tops = {item: match[0] for item in directories if (match := CLUSTER_DIRECTORY.match(item))}
+    declared_in: dict[tuple[str, str], set[str]] = defaultdict(set)
+    for entry, targets in entries.items():
+        if layer := find_enclosing(entry.file, tops):
+            for target in targets:
+                declared_in[tops[layer], target.name].add(layer)
+    conflicting = {top for (top, _), layers in declared_in.items() if len(layers) > 1}
+
+    merged = set(directories)
+    for layer, top in tops.items():
+        if top not in conflicting:
+            merged.discard(layer)
+            merged.add(top)
+    return merged
+
+
+def _name_directories(directories: Iterable[str]) -> dict[str, str]:
+    """Give each directory the shortest name that no other could have, or else its path."""
+    choices = {directory: _list_cluster_names(directory) for directory in sorted(directories)}
+    counts = Counter(name for names in choices.values() for name in set(names))
+    chosen = {}
+    for directory, names in choices.items():
+        chosen[directory] = next((name for name in names if counts[name] == 1), directory or ".")
+    return chosen
+
+
+def _list_cluster_names(directory: str) -> tuple[str, str]:
+    """Return a short and a long name: `prod` and `eu/prod` for `clusters/eu/prod`."""
+    segments = _BASE_IN_CLUSTER.sub(r"\1", directory or "default").split("/")
+    parts = [part for part in segments if part not in _GENERIC_NAMES] or segments[-1:]
+    short_length = 2 if parts[-1].isdecimal() else 1  # `prod/01` rather than `01`.
+    return "/".join(parts[-short_length:]), "/".join(parts)

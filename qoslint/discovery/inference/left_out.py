@@ -1,0 +1,66 @@
+"""What guesses leave out. The default report counts it, and `-v` gives each reason."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from enum import StrEnum
+from typing import NamedTuple
+
+from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.text import format_count, join_with_and
+
+
+class LeftOutKind(StrEnum):
+    """What is left out, as a noun that can be counted."""
+
+    ENTRY_POINT = "entry point"
+    """A file with a deployer. Its targets are checked, but in no cluster."""
+    FILE = "file"
+    """A file with a workload, a deployer, a context object or a setting, which is not checked."""
+    DEFAULTS = "chart"
+    """The render of a chart with only its default values. Its environments are checked."""
+
+
+_MESSAGES = {
+    LeftOutKind.ENTRY_POINT: (
+        "Assuming that nobody applies {count}, because {reason}. "
+        "To correct this, add the path to a cluster in the configuration."
+    ),
+    LeftOutKind.FILE: (
+        "Skipping {count} with pods or settings, because {reason}. "
+        "To read it, see `exclude` and `charts` in the configuration."
+    ),
+    LeftOutKind.DEFAULTS: (
+        "Assuming that nobody installs this chart with only its defaults, because {reason}. "
+        "To correct this, list its environments under `charts`."
+    ),
+}
+
+
+class LeftOut(NamedTuple):
+    """An input that is not checked, or not as deployed, because of a guess."""
+
+    kind: LeftOutKind
+    file: str
+    reason: str
+    """A clause that follows "because"."""
+    directory: str = ""
+    """The directory whose name is the evidence, if that holds for all files in it."""
+
+
+def report_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
+    """Yield one notice with the counts, and an assumption for each file or directory."""
+    # A chart is still checked in its environments, so the count of assumptions is enough for it.
+    counts = Counter(item.kind for item in items if item.kind is not LeftOutKind.DEFAULTS)
+    if counts:
+        listed = join_with_and([format_count(count, kind) for kind, count in counts.items()])
+        message = f"Left out {listed} that seem unused or for tests; -v lists them."
+        if counts.total() == 1:
+            message = f"Left out {listed} that seems unused or for tests; -v names it."
+        yield Notice(message, kind=NoticeKind.HINT)
+
+    places = Counter((item.directory or item.file, item.kind, item.reason) for item in items)
+    for (path, kind, reason), count in sorted(places.items()):
+        message = _MESSAGES[kind].format(count=format_count(count, kind), reason=reason)
+        yield Notice(message, path, kind=NoticeKind.ASSUMPTION)

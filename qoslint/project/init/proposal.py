@@ -1,0 +1,224 @@
+"""The guesses of a run, as the `clusters` and `charts` entries that would state them.
+
+    web/overlays/prod/kustomization.yaml    clusters:
+    platform/prod/limits.yaml                 - name: prod
+    platform/classes.yaml                       paths: [platform/prod, web/overlays/prod]
+                                                context: [platform/classes.yaml]
+
+A path is a directory where possible, so that the applications that are added to it are found.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.standalone import lacks_namespace
+from qoslint.cluster.mutation.policies import POLICY_KINDS
+from qoslint.config.annotated_yaml import is_yaml_safe
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
+from qoslint.discovery.layout import CHART_TESTS
+from qoslint.discovery.targets import TargetStatus
+from qoslint.project.state import ProjectState
+from qoslint.render.parsing import UnreadReason
+from qoslint.source.document import Route
+from qoslint.source.paths import iter_parents
+
+_MAX_NAME_LENGTH = 253
+_FAILURES = (UnreadReason.RENDER_FAILED, UnreadReason.STANDALONE)
+_DOES_NOT_RENDER = "it does not render"
+
+
+@dataclass(eq=False)
+class ClusterEntry:
+    """An entry of `clusters`. Paths are relative to the root."""
+
+    cluster: Cluster
+    paths: list[str] = field(default_factory=list)
+    """Empty if the cluster is not guessed, or has only the environments of charts."""
+    omitted: dict[str, str] = field(default_factory=dict)
+    """The paths that are commented out, each with the reason."""
+    context: list[str] = field(default_factory=list)
+    """The files of other entries whose objects apply to this cluster too."""
+    doubt: str = ""
+    """The reason why all paths are commented out, or ""."""
+
+    @property
+    def has_paths(self) -> bool:
+        """Whether the entry states the members of the cluster."""
+        return bool(self.paths) and not self.doubt
+
+
+@dataclass(eq=False)
+class ChartEntry:
+    """An entry of `charts`. Paths are relative to the root."""
+
+    file: str
+    """The Chart.yaml."""
+    environments: dict[str, list[str]] = field(default_factory=dict)
+    """The values files by environment."""
+    omitted: dict[str, str] = field(default_factory=dict)
+    """The environments that are commented out, each with the reason."""
+    doubt: str = ""
+    """The reason why the whole entry is commented out, or ""."""
+
+
+@dataclass(eq=False)
+class Proposal:
+    """The entries that `init` writes."""
+
+    clusters: list[ClusterEntry]
+    charts: list[ChartEntry]
+
+
+def build_proposal(state: ProjectState) -> Proposal:
+    """Return an entry for each cluster with pods or gaps, and each chart with guessed values."""
+    plan = state.discovery.plan
+    unchecked = [target.route for target in plan.unrendered]
+    clusters = []
+    for cluster in (item.cluster for item in state.all_clusters):
+        is_used = bool(cluster.objects) or any(map(cluster.contains, unchecked))
+        if is_used and is_yaml_safe(cluster.name) and len(cluster.name) <= _MAX_NAME_LENGTH:
+            clusters.append(ClusterEntry(cluster))
+    charts = list(_iter_chart_entries(state))
+    _add_paths(clusters, {chart.file for chart in charts}, state)
+    for entry in clusters:
+        entry.context = _list_shared_context(entry.cluster, state)
+    return Proposal(clusters, charts)
+
+
+def _iter_chart_entries(state: ProjectState) -> Iterator[ChartEntry]:
+    renders: dict[str, list[TargetStatus]] = defaultdict(list)
+    for target in state.discovery.plan.targets:
+        if target.definition and target.definition.is_standalone_chart:
+            renders[target.route.file].append(target)
+    rejected = set()
+    for cluster in state.all_clusters:
+        for evaluated in cluster.workloads:
+            if evaluated.admitted is False:
+                rejected.add(evaluated.workload.object.route.file)
+
+    for file, targets in sorted(renders.items()):
+        tests = posixpath.join(posixpath.dirname(file), CHART_TESTS)
+        values = [layer.file for target in targets for layer in target.values_layers]
+        if not all(path.startswith(tests) for path in values):
+            entry = _build_chart_entry(file, targets)
+            if file in rejected:
+                entry.doubt = entry.doubt or "these values give a pod that is rejected"
+            yield entry
+
+
+def _build_chart_entry(file: str, targets: Iterable[TargetStatus]) -> ChartEntry:
+    entry = ChartEntry(file)
+    for target in targets:
+        name = target.route.variant or DEFAULT_VARIANT
+        if name in entry.environments:
+            entry.doubt = f"several values files are named after {name}"
+        entry.environments[name] = [layer.file for layer in target.values_layers]
+        if target.missing_values:
+            entry.doubt = f"add a value for {min(target.missing_values)} under `set`"
+        elif target.reason in _FAILURES:
+            entry.omitted[name] = _DOES_NOT_RENDER
+    if entry.omitted.keys() == entry.environments.keys():
+        entry.doubt = _DOES_NOT_RENDER
+    return entry
+
+
+def _add_paths(
+    entries: Sequence[ClusterEntry], charts: Collection[str], state: ProjectState
+) -> None:
+    """Give the guessed clusters their paths. `charts` have entries of their own."""
+    plan, router = state.discovery.plan, state.selector.router
+    routes = {target.route for target in plan.targets}
+    routes.update(document.source.route for document in state.discovery.documents)
+    omissions = _find_omissions(routes, state)
+
+    # Files may share a path if they have the same clusters and the same reason to be omitted.
+    groups: dict[str, set[str]] = defaultdict(set)
+    for route in routes:
+        if not route.destination:  # A destination states its own cluster.
+            groups[route.file].update(router.find_names(route))
+    groups |= {file: {file} for file in charts}
+    for file, reason in omissions.items():
+        groups[file].add(reason)
+    layout = _GroupedFiles(groups)
+
+    for entry in entries:
+        cluster = entry.cluster
+        is_leftover = not cluster.is_environment
+        if not (cluster.is_guessed or is_leftover):
+            continue
+        files = [file for file, names in groups.items() if cluster.name in names]
+        for path, file in layout.find_paths(files, cluster.name).items():
+            if file in omissions:
+                entry.omitted[path] = omissions[file]
+            else:
+                entry.paths.append(path)
+        if is_leftover:
+            entry.doubt = "nothing in Git deploys these; move them to their cluster"
+
+
+def _find_omissions(routes: Iterable[Route], state: ProjectState) -> dict[str, str]:
+    """Return the reason not to state that a file is deployed, for those that have one."""
+    plan = state.discovery.plan
+    reasons = {}
+    for route in routes:
+        if plan.graph.is_example(route):
+            reasons[route.file] = "it seems to be an example"
+    for target in plan.unrendered:
+        if target.reason in _FAILURES and target.definition and not target.definition.deployer:
+            reasons[target.route.file] = _DOES_NOT_RENDER
+    return reasons
+
+
+class _GroupedFiles:
+    """The directories in which all files belong to the same group."""
+
+    def __init__(self, groups: Mapping[str, set[str]]) -> None:
+        self._contents: dict[str, set[frozenset[str]]] = defaultdict(set)
+        for file, group in groups.items():
+            for directory in iter_parents(file):
+                self._contents[directory].add(frozenset(group))
+
+    def find_paths(self, files: Iterable[str], cluster: str) -> dict[str, str]:
+        """Return sorted paths that contain only these files, each with one of its files."""
+        paths = {}
+        by_top: dict[str, list[str]] = defaultdict(list)
+        for file in files:
+            candidates = [*filter(self._is_uniform, reversed([*iter_parents(file)])), file]
+            # apps/web/overlays/prod, and not apps, which may get another environment.
+            named = (path for path in candidates if _is_named_after(path, cluster))
+            if path := next(named, None):
+                paths[path] = file
+            else:
+                by_top[candidates[0]].append(file)
+        for top, members in by_top.items():
+            common = posixpath.commonpath([posixpath.dirname(file) for file in members])
+            paths[max(top, common, key=len)] = members[0]
+        return {path: paths[path] for path in sorted(paths) if is_yaml_safe(path)}
+
+    def _is_uniform(self, directory: str) -> bool:
+        return bool(directory) and len(self._contents[directory]) == 1
+
+
+def _is_named_after(path: str, cluster: str) -> bool:
+    name = cluster.rpartition("/")[2]
+    return split_variant(name) <= split_variant(posixpath.basename(path))
+
+
+def _list_shared_context(cluster: Cluster, state: ProjectState) -> list[str]:
+    """Return the files outside a cluster or variant whose policies and classes apply to it."""
+    if not cluster.workloads:
+        return []
+    inventory, workload = state.inventory, cluster.workloads[0].object
+    objects = [item.object for item in inventory.items if item.is_supporting]
+    objects += (obj for kind in POLICY_KINDS for obj in inventory.by_kind.get(kind, ()))
+    files = set()
+    for obj in objects:
+        is_foreign = not cluster.contains(obj.route) and not lacks_namespace(obj)
+        if is_foreign and cluster.is_applied_with(obj, workload):
+            files.add(obj.route.file)
+    return sorted(filter(is_yaml_safe, files))

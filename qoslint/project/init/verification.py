@@ -1,0 +1,115 @@
+"""The trial of a proposal: stating a guess must change no pod, lose no finding and add no error.
+
+A stated cluster is stricter than a variant. For example, a LimitRange without a namespace stays in
+its directory while the cluster is guessed, but applies to all of `default` once it is stated.
+Rather than predict such effects, the project is checked with the proposal. Entries that change the
+result are commented out, until it is the same as without a configuration.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterator
+from dataclasses import dataclass, field
+from typing import NamedTuple, TypeAlias
+
+from qoslint.cluster.admission.summary import get_pod_status
+from qoslint.core.errors import ConfigError
+from qoslint.core.findings import Severity
+from qoslint.project.check import check_state
+from qoslint.project.init.proposal import Proposal
+from qoslint.project.state import ProjectState
+
+LoadProposal: TypeAlias = Callable[[Proposal], ProjectState]
+"""A function that loads the project with a proposal as its configuration."""
+
+_MAX_TRIALS = 4
+_OTHER_ENTRY = "it depends on the entries that are commented out"
+
+
+@dataclass(frozen=True)
+class _Fact:
+    """A pod or a finding, and the entries that it may depend on."""
+
+    label: str
+    """What it is, to follow "this would change"."""
+    content: Hashable = None
+    clusters: tuple[str, ...] = field(default=(), compare=False)
+    files: tuple[str, ...] = field(default=(), compare=False)
+    """The files that start the routes of its targets."""
+
+
+class _Outcome(NamedTuple):
+    required: Counter[_Fact]
+    """The pods and errors, which must be the same."""
+    findings: frozenset[_Fact]
+    """The other findings. There may be more of them, and a note may become a warning."""
+
+
+def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadProposal) -> None:
+    """Set the `doubt` of the entries that change the result of `baseline`."""
+    expected = _describe_outcome(baseline)
+
+    def list_changes(trial: Proposal) -> list[_Fact]:
+        try:
+            return _compare_outcomes(expected, _describe_outcome(load(trial)))
+        except ConfigError:  # A name or a path that the configuration cannot hold.
+            return [_Fact("the result")]
+
+    # Charts come first, so that a change is attributed to the kind of entry that causes it.
+    _try_charts(proposal, list_changes)
+    _try_paths(proposal, list_changes)
+
+
+def _try_charts(proposal: Proposal, list_changes: Callable[[Proposal], list[_Fact]]) -> None:
+    for _ in range(_MAX_TRIALS):
+        stated = [chart for chart in proposal.charts if not chart.doubt]
+        changes = list_changes(Proposal([], stated)) if stated else []
+        if not changes:
+            return
+        labels = {file: fact.label for fact in changes for file in fact.files}
+        for chart in [chart for chart in stated if chart.file in labels] or stated:
+            chart.doubt = f"this would change {labels.get(chart.file, changes[0].label)}"
+    for chart in proposal.charts:
+        chart.doubt = chart.doubt or _OTHER_ENTRY
+
+
+def _try_paths(proposal: Proposal, list_changes: Callable[[Proposal], list[_Fact]]) -> None:
+    for _ in range(_MAX_TRIALS):
+        stated = [entry for entry in proposal.clusters if entry.has_paths]
+        changes = list_changes(proposal) if stated else []
+        if not changes:
+            return
+        labels = {name: fact.label for fact in changes for name in fact.clusters}
+        for entry in [entry for entry in stated if entry.cluster.name in labels] or stated:
+            entry.doubt = f"this would change {labels.get(entry.cluster.name, changes[0].label)}"
+    for entry in proposal.clusters:
+        entry.doubt = entry.doubt or _OTHER_ENTRY
+
+
+def _compare_outcomes(expected: _Outcome, actual: _Outcome) -> list[_Fact]:
+    changed = (expected.required - actual.required) + (actual.required - expected.required)
+    return sorted([*changed, *(expected.findings - actual.findings)], key=lambda fact: fact.label)
+
+
+def _describe_outcome(state: ProjectState) -> _Outcome:
+    required, others = Counter(_iter_pods(state)), set()
+    files = {target.name: target.route.file for target in state.discovery.plan.targets}
+    for finding in check_state(state).report.findings:
+        routes = tuple(files[name] for name in finding.targets if name in files)
+        label = f"{finding.rule} in {finding.location.file}"
+        fact = _Fact(label, finding.location.span, finding.clusters, routes)
+        if finding.severity is Severity.ERROR:
+            required[fact] += 1
+        else:
+            others.add(fact)
+    return _Outcome(required, frozenset(others))
+
+
+def _iter_pods(state: ProjectState) -> Iterator[_Fact]:
+    for cluster in state.all_clusters:
+        for evaluated in cluster.workloads:
+            pod = evaluated.effective.pod if evaluated.effective else None
+            name, route = cluster.cluster.name, evaluated.workload.object.route
+            content = name, get_pod_status(evaluated), repr(pod)
+            yield _Fact(evaluated.label, content, (name,), (route.file,))

@@ -122,3 +122,15 @@ def embedded_helm():
     renderer = renderers.find_helm_renderer("auto", Path("/nowhere"))
     assert isinstance(renderer, HelmRenderer)
     return renderer
+
+
+@pytest.fixture
+def run_clusters():
+    """Return a function that gives, for each cluster of a repository, whether it is guessed."""
+
+    def run(repository):
+        config = load_config(find_project([str(repository.root)]), BUILTIN_PLUGINS)
+        document = Project(Request(config)).clusters().document
+        return {item["name"]: item["guessed"] for item in document["clusters"]}
+
+    return run

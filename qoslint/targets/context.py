@@ -35,7 +35,8 @@ from qoslint.source.document import (
 )
 from qoslint.source.loader import AliasBudget
 from qoslint.source.locations import FileSourceMap, locate_query
-from qoslint.source.remote import MOUNT_ROOT, is_mounted, is_vendored, split_mount, strip_mounts
+from qoslint.source.path_roles import is_vendored
+from qoslint.source.remote import MOUNT_ROOT, is_mounted, split_mount, strip_mounts
 from qoslint.source.worktree import WorkTree
 from qoslint.targets.checkout import Checkout
 from qoslint.targets.renderers import Renderers

@@ -174,7 +174,8 @@ def assign_members(
 
     names = [members.name for _, members in groups]
     for name, spec in router.declared.items():
-        if not spec.paths and spec.name not in names:
+        # An entry for leftovers may be empty.
+        if not spec.paths and spec.name not in names and name.partition("/")[0] != STANDALONE:
             hint = format_suggestion(name, names) or "."
             message = f"Nothing is deployed to the configured cluster {name!r}{hint}"
             notices = (Notice(message, kind=NoticeKind.UNCHECKED),)

@@ -108,7 +108,7 @@ def _iter_lines(
     has_paths = any(entry.has_paths for entry in proposal.clusters)
     if proposal.clusters:
         yield "\n# With `complete: true`, a PriorityClass that is not in Git is an error."
-        if any(entry.paths for entry in proposal.clusters):
+        if any(entry.paths and entry.cluster.is_environment for entry in proposal.clusters):
             yield "# The paths are guessed. To correct a guess, move a path to another cluster."
         yield "clusters:"
     for entry in proposal.clusters:

@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.standalone import lacks_namespace
 from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.config.annotated_yaml import is_yaml_safe
@@ -75,12 +76,13 @@ class Proposal:
 
 
 def build_proposal(state: ProjectState) -> Proposal:
-    """Return an entry for each cluster with pods or gaps, and each chart with guessed values."""
+    """Return an entry for each cluster that is in use, and each chart with guessed values."""
     plan = state.discovery.plan
     unchecked = [target.route for target in plan.unrendered]
     clusters = []
     for cluster in (item.cluster for item in state.all_clusters):
-        is_used = bool(cluster.objects) or any(map(cluster.contains, unchecked))
+        has_objects = bool(cluster.workloads) or any(map(is_scope_object, cluster.objects))
+        is_used = has_objects or any(map(cluster.contains, unchecked))
         if is_used and is_yaml_safe(cluster.name) and len(cluster.name) <= _MAX_NAME_LENGTH:
             clusters.append(ClusterEntry(cluster))
     charts = list(_iter_chart_entries(state))

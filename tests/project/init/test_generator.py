@@ -245,6 +245,10 @@ def make_config(root, text=""):
     return load_config(ProjectInputs(root, (".",), file), BUILTIN_PLUGINS)
 
 
+def uncomment(text):
+    return re.sub(r"^( *)# (?= *(?:\w+:|- ))", r"\1", text, flags=re.MULTILINE)
+
+
 def collect_findings(root, text=""):
     report = Project(Request(make_config(root, text))).check().report
     assert not report.failed_checks
@@ -274,6 +278,6 @@ def test_every_repository_has_a_golden():
 @pytest.mark.parametrize("name", [*REPOSITORIES, "gitops", "pressure", "shop"])
 def test_config_is_valid_when_uncommented(name):
     lines = (HERE / "goldens" / f"{name}.yaml").read_text("utf-8").splitlines()
-    uncommented = load_yaml("\n".join(re.sub(r"^( *)# (?=\w+:)", r"\1", line) for line in lines))
+    uncommented = load_yaml(uncomment("\n".join(lines)))
     assert all(cluster["name"] for cluster in uncommented.get("clusters", ()))
     assert not [*schema.validate_json(uncommented, "config")]

@@ -7,3 +7,10 @@ clusters:
     complete: false
   - name: staging # paths or values files named staging
     complete: false
+
+# The values are guessed. An environment is deployed to the cluster of its name.
+charts:
+  - path: web
+    environments:
+      prod: {values: [values-prod.yaml]}
+      staging: {values: [values-staging.yaml]}

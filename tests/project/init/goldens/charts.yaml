@@ -2,8 +2,11 @@ kubernetes: "1.36" # assumed; see `kubectl version`
 # nodes: [eks/m6i.2xlarge] # adds OOM scores and ranks per node
 
 # With `complete: true`, a PriorityClass that is not in Git is an error.
+# The paths are guessed. To correct a guess, move a path to another cluster.
 clusters:
   - name: default # no cluster is stated
+    paths:
+      - platform
     complete: false
   - name: prod # paths or values files named prod
     complete: false
@@ -11,3 +14,18 @@ clusters:
     complete: false
   - name: staging # paths or values files named staging
     complete: false
+
+# The values are guessed. An environment is deployed to the cluster of its name.
+charts:
+  - path: api
+    environments:
+      prod: {values: [env/prod.yaml]}
+      staging: {values: [env/staging.yaml]}
+  # - path: old # this would change QOS901 in old/values-prod.yaml
+  #   environments:
+  #     prod: {values: [values-prod.yaml]}
+  #     staging: {values: [values-staging.yaml]}
+  - path: web
+    environments:
+      prod: {values: [values-prod.yaml]}
+      small: {values: [values-small.yaml]}

@@ -7,3 +7,6 @@ clusters:
     complete: false
   - name: "us.example:6443" # destination of Application argocd/web-us
     complete: false
+  - name: standalone # no cluster is stated
+    # paths: # nothing in Git deploys these; move them to their cluster
+    #   - tools

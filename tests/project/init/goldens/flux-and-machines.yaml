@@ -15,3 +15,10 @@ clusters:
       - infra/shared.yaml
     context:
       - exported/prod.yaml
+  - name: standalone # no cluster is stated
+    # paths: # nothing in Git deploys these; move them to their cluster
+    #   - exported/limits.yaml
+  - name: standalone/prod # paths or values files named prod
+    # paths: # nothing in Git deploys these; move them to their cluster
+    #   - exported/prod.yaml
+    #   - infra/prod.yaml

@@ -2,10 +2,17 @@ kubernetes: "1.36" # assumed; see `kubectl version`
 # nodes: [eks/m6i.2xlarge] # adds OOM scores and ranks per node
 
 # With `complete: true`, a PriorityClass that is not in Git is an error.
+# The paths are guessed. To correct a guess, move a path to another cluster.
 clusters:
   - name: default # no cluster is stated
+    paths:
+      - monitoring
     complete: false
   - name: prod # paths or values files named prod
+    paths:
+      - web/overlays/prod
     complete: false
   - name: staging # paths or values files named staging
+    paths:
+      - web/overlays/staging
     complete: false

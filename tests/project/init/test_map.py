@@ -1,0 +1,141 @@
+"""The `paths` and `charts` that `init` writes: they change nothing until the user edits them."""
+
+import pytest
+
+from qoslint.core.errors import ConfigError
+from qoslint.core.findings import Severity
+from qoslint.project.init.generator import generate_config
+from qoslint.source.document import load_yaml
+from tests.project.init.test_generator import (
+    application,
+    chart,
+    deployment,
+    flux_kustomization,
+    kustomization,
+    limit_range,
+    make_config,
+    overlays,
+)
+
+pytestmark = pytest.mark.slow
+
+STRICT = limit_range().replace("default: {memory: 1Gi}", "max: {memory: 128Mi}")
+"""Rejects every pod of `deployment` in its cluster."""
+TERRAFORM = 'resource "helm_release" "web" {\n  chart = "./web"\n  set {\n    name = "x"\n  }\n}\n'
+UNSIZED = deployment("job", "").replace(", limits: {memory: 256Mi}", "")
+LAYOUTS = {
+    "shared context": {**overlays(), "platform/limits.yaml": STRICT},
+    "context without a namespace": {
+        "prod/a/limits.yaml": limit_range("labels: {}"),
+        "prod/b/job.yaml": UNSIZED,
+        "dev/job.yaml": UNSIZED,
+    },
+    "leftover overlay": {
+        **overlays(),
+        "clusters/prod/all.yaml": flux_kustomization("platform", "platform"),
+        "platform/limits.yaml": STRICT,
+        "platform/agent.yaml": deployment("agent", "monitoring"),
+    },
+    "hub and environments": {
+        "argo/platform.yaml": application("platform", "platform"),
+        "argo/root-dev.yaml": application("web-dev", "web/overlays/staging"),
+        "argo/root-prod.yaml": application("web-prod", "web/overlays/prod"),
+        "platform/limits.yaml": STRICT,
+        **overlays(),
+    },
+    "values of another tool": {
+        **chart("web", **{"values-prod.yaml": "memory: 1Gi\n"}),
+        "main.tf": TERRAFORM,
+    },
+    "examples": {**overlays(), "examples/pod.yaml": deployment("demo"), "a.yaml": deployment("a")},
+    "broken overlay": {**overlays(), "old/kustomization.yaml": "patches: [{patch: '[]'}]"},
+}
+
+
+def write_config(repository, files):
+    text = generate_config(make_config(repository.write(files).root))
+    repository.write({".qoslint.yaml": text})
+    return text
+
+
+def describe(repository):
+    report = repository.check()
+    errors = [item for item in report.findings if item.severity is Severity.ERROR]
+    return report.pods, [(item.rule, item.location) for item in errors]
+
+
+def list_pods(repository):
+    return {(pod.cluster, pod.name): pod.status for pod in repository.check().pods}
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_map_changes_no_pod_and_no_error(repository, layout):
+    before = describe(repository.write(LAYOUTS[layout]))
+    write_config(repository, {})
+    assert describe(repository) == before
+
+
+@pytest.mark.parametrize(
+    ("layout", "context"),
+    [("shared context", "platform/limits.yaml"), ("hub and environments", "argo/platform.yaml")],
+)
+def test_stated_cluster_keeps_the_context_that_it_shared(repository, layout, context):
+    clusters = load_yaml(write_config(repository, LAYOUTS[layout]))["clusters"]
+    [prod] = (item for item in clusters if item["name"] == "prod")
+    assert prod["paths"]
+    assert prod["context"] == [context]
+
+
+@pytest.mark.parametrize(
+    ("layout", "line"),
+    [
+        ("context without a namespace", "# paths: # this would change Deployment default/job"),
+        ("values of another tool", "# - path: web # these values give a pod that is rejected"),
+        ("leftover overlay", "#   - web/overlays/prod"),
+        ("examples", "#   - examples # it seems to be an example"),
+    ],
+)
+def test_doubtful_entry_is_commented_out_with_its_reason(repository, layout, line):
+    assert line in map(str.strip, write_config(repository, LAYOUTS[layout]).splitlines())
+
+
+def test_moving_a_path_corrects_the_guess(repository):
+    text = write_config(repository, {**overlays(), "sandbox/limits.yaml": STRICT})
+    assert list_pods(repository)["prod", "web"] == "Burstable"
+
+    text = text.partition("  - name: sandbox")[0] + "  - name: staging"
+    edited = text.replace("- web/overlays/prod\n", "- web/overlays/prod\n      - sandbox\n")
+    repository.write({".qoslint.yaml": edited})
+
+    assert list_pods(repository) == {("prod", "web"): "rejected", ("staging", "web"): "Burstable"}
+
+
+def test_new_applications_are_found(repository):
+    files = {"deploy/prod/web/web.yaml": deployment("web"), "deploy/dev/a.yaml": deployment("a")}
+    write_config(repository, files)
+    repository.write(
+        {
+            "deploy/prod/api/api.yaml": deployment("api"),
+            "db/overlays/prod/db.yaml": deployment("db"),
+            "db/overlays/prod/kustomization.yaml": kustomization("db.yaml"),
+        }
+    )
+    assert {name for cluster, name in list_pods(repository) if cluster == "prod"} == {
+        *("web", "api", "db")
+    }
+
+
+def test_nothing_is_guessed_once_the_map_is_written(repository, run_clusters):
+    files = {**overlays(), **chart("api", **{"values-qa.yaml": "memory: 96Mi\n"})}
+    assert run_clusters(repository.write(files)) == {
+        "default": True, "prod": True, "qa": True, "staging": True,
+    }  # fmt: skip
+    write_config(repository, {})
+    assert run_clusters(repository) == dict.fromkeys(["default", "prod", "qa", "staging"], False)
+
+
+def test_missing_path_is_one_error_at_its_line(repository):
+    text = write_config(repository, overlays()).replace("overlays/prod", "overlays/gone")
+    line = 1 + text.partition("overlays/gone")[0].count("\n")
+    with pytest.raises(ConfigError, match=rf"^\.qoslint\.yaml:{line}:.* does not exist"):
+        repository.write({".qoslint.yaml": text}).check()

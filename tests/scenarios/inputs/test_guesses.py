@@ -8,6 +8,7 @@ from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
 from tests.scenarios.inputs.test_deployment_graph import (
     LIMITS,
+    URL,
     app,
     chart,
     flux,
@@ -24,7 +25,12 @@ kind: Pod
 metadata: {name: web, namespace: shop}
 spec: {containers: [{name: c, image: i}]}
 """
-PLATFORM = {"argo/platform/app.yaml": app("platform", "platform"), "platform/limits.yaml": LIMITS}
+REMOTES = f"remotes: {{'{URL}': .}}\n"
+PLATFORM = {
+    "argo/platform/app.yaml": app("platform", "platform"),
+    "platform/limits.yaml": LIMITS,
+    ".qoslint.yaml": REMOTES,
+}
 BOOTSTRAP = {"k8s/flux-system/sync.yaml": flux("flux-system", "k8s/flux-system")}
 
 
@@ -187,5 +193,5 @@ def test_chart_of_an_unrun_helmfile_has_guessed_values(repository, name):
     assert list_rules(repository) == []
     assert "QOS203" in list_rules(repository, severity=Severity.WARNING)
 
-    repository.write(chart("{{ .Values.a.b.c }}{{ fail `no` }}"))
+    repository.write(chart("{{ .Values.a.b.c }}{{ fail `no` }}")).commit()
     assert list_rules(repository, "chart") == []

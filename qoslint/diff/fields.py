@@ -212,9 +212,12 @@ def _build_field_change(
     field: str,
 ) -> FieldChange:
     """Build a change located in the head revision, or in the base if the field was removed."""
-    if edit.after is None:
-        ref = RevisionRef(RevisionSide.BASE, before.workload.field_ref((*paths[0], *edit.path)))
-    else:
-        ref = RevisionRef(RevisionSide.HEAD, after.workload.field_ref((*paths[1], *edit.path)))
+    base_ref = before.workload.field_ref((*paths[0], *edit.path))
     head_ref = after.workload.field_ref((*paths[1], *edit.path))
-    return FieldChange(field, edit.before, edit.after, ref, head_ref)
+    if edit.after is None:
+        ref = RevisionRef(RevisionSide.BASE, base_ref)
+    else:
+        ref = RevisionRef(RevisionSide.HEAD, head_ref)
+    return FieldChange(
+        field, edit.before, edit.after, ref, head_ref, base_ref if edit.before else None
+    )

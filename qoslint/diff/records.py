@@ -69,6 +69,8 @@ class FieldChange(NamedTuple):
     ref: RevisionRef
     removed_ref: FieldRef | None = None
     """The path that a removed field would have in the head revision's object."""
+    base_ref: FieldRef | None = None
+    """For a field of a pod template, the one that had `before` in the base revision."""
 
     @property
     def head_ref(self) -> FieldRef | None:
@@ -200,6 +202,16 @@ class WorkloadChange:
             (difference for difference in self.differences if difference.key == PropertyKey(field)),
             None,
         )
+
+
+class LostSettings(NamedTuple):
+    """The unchanged settings in one file that no longer reach a workload."""
+
+    workload: EvaluatedWorkload
+    edits: tuple[FieldChange, ...]
+    """Memory limits come first."""
+    location: Location
+    """The line of the first setting in the head revision."""
 
 
 class NodeChange(NamedTuple):

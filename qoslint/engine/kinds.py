@@ -183,6 +183,9 @@ CHECK_KINDS = (
         requires=Input.CHANGE,
     ),
     CheckKind("check_upgrade", "Upgrade", subjects.collect_upgrades, requires=Input.CHANGE),
+    CheckKind(
+        "check_lost_settings", "LostSettings", subjects.collect_lost_settings, requires=Input.CHANGE
+    ),
     DOCUMENT_CHECK,
     SUPPRESSION_CHECK,
     NEW_SUPPRESSION_CHECK,

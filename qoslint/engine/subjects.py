@@ -39,7 +39,7 @@ from qoslint.usage.sizing import MeasuredRequest
 if TYPE_CHECKING:
     from qoslint.diff.coverage import CoverageLoss
     from qoslint.diff.impact import ChangeSet
-    from qoslint.diff.records import WorkloadChange
+    from qoslint.diff.records import LostSettings, WorkloadChange
     from qoslint.diff.references import BrokenReference
     from qoslint.diff.upgrades import Upgrade
 
@@ -82,6 +82,7 @@ class ChangeInput(NamedTuple):
     upgrades: Iterable[Upgrade] = ()
     orphaned_patches: Iterable[PatchUse] = ()
     """Those that selected an object before the change, and now select none."""
+    lost_settings: Iterable[LostSettings] = ()
 
 
 @dataclass(frozen=True)
@@ -323,6 +324,12 @@ def collect_upgrades(run: CheckInput) -> Iterator[CheckSubject]:
     for upgrade in run.change.upgrades:
         affected = AffectedObject(upgrade.target, upgrade.cluster)
         yield CheckSubject(upgrade, (affected,), upgrade.location)
+
+
+def collect_lost_settings(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield the unchanged settings that no longer reach a workload."""
+    for lost in run.change.lost_settings:
+        yield CheckSubject(lost, (_build_affected_object(lost.workload),), lost.location)
 
 
 def _label_object(obj: KubeObject) -> str:

@@ -12,7 +12,7 @@ from qoslint.core.findings import Coverage, FieldRef, Location, Notice
 from qoslint.diff.compare import compare_clusters
 from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
-from qoslint.diff.records import Comparison, RevisionRef, RevisionSide
+from qoslint.diff.records import Comparison, LostSettings, RevisionRef, RevisionSide
 from qoslint.diff.references import BrokenReference, ReferenceReader, find_broken_references
 from qoslint.diff.upgrades import Upgrade
 from qoslint.discovery.result import PatchUse
@@ -25,6 +25,7 @@ from qoslint.project.change.gaps import (
     promote_new_failures,
     select_coverage_losses,
 )
+from qoslint.project.change.lost_settings import find_lost_settings
 from qoslint.project.change.revisions import RevisionArguments, RevisionPair, check_out_revisions
 from qoslint.project.change.submodules import report_changed_submodules
 from qoslint.project.change.upgrades import attribute_upgrades, find_upgraded_targets, find_upgrades
@@ -76,7 +77,10 @@ class ComparedRevisions:
         documents = frozenset(self.head.documents)
         change_set = ChangeSet(base_name, impacts, self.comparison.nodes, locations, documents)
         references, patches = self._iter_broken_references(), self.orphaned_patches
-        return ChangeInput([change_set], changes, self.losses, references, self.upgrades, patches)
+        lost = self._iter_lost_settings()
+        return ChangeInput(
+            [change_set], changes, self.losses, references, self.upgrades, patches, lost
+        )
 
     @cached_property
     def orphaned_patches(self) -> list[PatchUse]:
@@ -93,6 +97,12 @@ class ComparedRevisions:
             if old.selects and (old.target == patch.target or is_retargeted):
                 return True
         return False
+
+    def _iter_lost_settings(self) -> Iterator[LostSettings]:
+        """Leave out the workloads of upgrades, whose summary has the amounts."""
+        upgraded = {change.after for upgrade in self.upgrades for change in upgrade.changes}
+        changes = (item for item in self.comparison.workloads if item.after not in upgraded)
+        return find_lost_settings(changes, self.base, self.head, self.files)
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head

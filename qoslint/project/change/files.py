@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, cached_property
 from itertools import chain, islice, takewhile
 
 from qoslint.core.findings import SourceTextLookup
 from qoslint.core.span import Span, split_lines
-from qoslint.source.line_diff import ChangedLines, find_changed_lines
+from qoslint.source.line_diff import ChangedLines, find_changed_lines, iter_line_changes
 from qoslint.source.paths import iter_parents
 from qoslint.source.stream import split_documents
 
@@ -40,6 +40,7 @@ class ChangedFiles:
         self._line_budget = _MAX_COMPARED_LINES
         self.find_origin = cache(self._find_origin)
         self._diff_file = cache(self._compute_diff)
+        self._split_file = cache(self._split_versions)
         self._list_old_documents = cache(self._split_old_texts)
 
     def is_edited(self, file: str) -> bool:
@@ -60,6 +61,31 @@ class ChangedFiles:
         Indentation counts here, because indenting a comment can put a suppression into effect.
         """
         return _has_change(self._diff_file(file, str), span, margin=1)
+
+    def has_written_line(self, file: str, line: int) -> bool:
+        """Return whether the change adds or edits a line, and does not only move it."""
+        old, new = self._split_file(file)
+        if not 0 < line <= len(new):
+            return False
+        changes, text = self._diff_file(file, _remove_blanks), new[line - 1]
+        return bool(changes and line in changes.edited) and new.count(text) > old.count(text)
+
+    def find_kept_line(self, file: str, line: int) -> int | None:
+        """Return the new number of a line of the base; None if it or an equal line is gone."""
+        old, new = self._split_file(file)
+        if not 0 < line <= len(old) or new.count(old[line - 1]) < old.count(old[line - 1]):
+            return None
+        shift = 0
+        for change in iter_line_changes(old, new):
+            if change.old < line <= change.old_end:
+                return None
+            if change.old_end < line:
+                shift = change.new_end - change.old_end
+        return line + shift
+
+    def _split_versions(self, file: str) -> tuple[Sequence[str], Sequence[str]]:
+        old, new = self._read_base(self.find_origin(file)), self._read_head(file)
+        return split_lines(_remove_blanks(old or "")), split_lines(_remove_blanks(new or ""))
 
     def translate_name(self, name: str, file: str) -> str:
         """Return the name with the path of `file`, or of a parent, replaced by its old path.

@@ -26,7 +26,9 @@ from qoslint.project.change.comparison import ComparedRevisions
 from qoslint.project.selection.types import TargetName, name_target
 
 _CLASS_CHANGE, _RANK_CHANGE, _BLAST_RADIUS, _UPGRADE = "QOS001", "QOS002", "QOS003", "QOS005"
-_UNREAD_VALUE = "QOS711"
+_LOST_SETTING, _UNREAD_VALUE = "QOS011", "QOS711"
+_CAUSES_OF_LOSS = ("QOS010", _UNREAD_VALUE, "QOS712", "QOS713")
+"""A broken reference, a value without effect, a patch that selects nothing or drops a setting."""
 
 _Subject: TypeAlias = ObjectId | TargetName
 
@@ -54,7 +56,8 @@ class _Explanations:
 
     def _iter_subjects(self, violation: Violation) -> Iterator[_Subject]:
         yield violation.ref.object
-        yield self._name_target(violation)
+        if violation.affected.evaluated is None:
+            yield self._name_target(violation)
         if violation.rule.page.code != _UPGRADE:
             return
         for upgrade in self._compared.upgrades:
@@ -80,8 +83,13 @@ class _Explanations:
         def is_reported(code: str, subject: _Subject) -> bool:
             return self._severities[code, subject] >= violation.severity
 
-        if page.code in (_CLASS_CHANGE, _BLAST_RADIUS):
+        if page.code == _CLASS_CHANGE:
             return is_reported(_UPGRADE, owner)
+        if page.code == _BLAST_RADIUS:
+            return is_reported(_UPGRADE, owner) or is_reported(_LOST_SETTING, owner)
+        if page.code == _LOST_SETTING:
+            has_cause = any(is_reported(code, target) for code in _CAUSES_OF_LOSS)
+            return has_cause or is_reported(_CLASS_CHANGE, owner)
         is_consequence = page.advice == "sizing" or page.code == _RANK_CHANGE
         if is_consequence and owner in self._with_fewer_amounts:
             return is_reported(_UPGRADE, owner) and is_reported(_UNREAD_VALUE, target)

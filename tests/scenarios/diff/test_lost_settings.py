@@ -1,0 +1,159 @@
+"""QOS011: settings that are unchanged in Git, but no longer reach their container."""
+
+import json
+
+import pytest
+
+from tests.project import sources
+
+pytestmark = pytest.mark.slow
+
+CONTAINER = """\
+    - name: {}
+      image: app:1
+      resources:
+        requests: {{memory: 32Mi}}
+        limits:
+          memory: {}
+"""
+INDEX_PATCH = """\
+- target: {kind: Pod}
+  patch: |
+    - op: replace
+      path: /spec/containers/0/resources/limits/memory
+      value: 2Gi
+"""
+OVERLAY = f"resources: [../base]\npatches:\n{INDEX_PATCH}"
+TEMPLATE = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: web}
+spec:
+  containers: {{ if .Values.proxy }}
+    - {name: proxy, image: proxy, resources: {limits: {memory: 64Mi}}}
+    {{- end }}
+    - name: web
+      image: web:1
+      resources: {{ toJson .Values.resources }}
+"""
+VALUES = "resources:\n  requests: {{memory: 32Mi}}\n  limits:\n    memory: {}\n"
+RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: shop}
+spec:
+  chart:
+    spec: {chart: web, sourceRef: {kind: GitRepository, name: flux-system, namespace: flux-system}}
+  postRenderers:
+    - kustomize:
+        patches:
+""" + "".join(f"          {line}\n" for line in INDEX_PATCH.splitlines())
+
+
+def pod(**limits):
+    containers = "".join(CONTAINER.format(*item) for item in limits.items())
+    return "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec:\n  containers:\n" + containers
+
+
+def application(*files):
+    return {"app.yaml": sources.application("web", "web", helm={"valueFiles": files})}
+
+
+KUSTOMIZE = {
+    "base/kustomization.yaml": "resources: [web.yaml]\n",
+    "base/web.yaml": pod(web="256Mi", proxy="64Mi"),
+    "prod/kustomization.yaml": OVERLAY,
+}
+CHART = {
+    "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+    "web/values.yaml": VALUES.format("256Mi"),
+    "web/templates/web.yaml": TEMPLATE,
+}
+HELM = {
+    **CHART,
+    **application("shared.yaml", "large.yaml"),
+    "web/shared.yaml": VALUES.format("512Mi"),
+    "web/large.yaml": VALUES.format("2Gi"),
+}
+FLUX = {**CHART, "source.yaml": sources.GIT_REPOSITORY, "release.yaml": RELEASE}
+
+
+@pytest.fixture
+def check(history):
+    """Return a function that gives the warnings and errors of a change, with their lines."""
+
+    def run(before, after, *options):
+        history.git("remote", "add", "origin", sources.URL)
+        history.commit(before).commit(after)
+        result = history.run("check", "--since=HEAD~1", "--format=json", *options)
+        findings = []
+        for item in json.loads(result.stdout)["findings"]:
+            lines = (history.root / item["at"]["file"]).read_text().split("\n")
+            place = f"{item['at']['file']}: {lines[item['at']['line'] - 1].strip()}"
+            if item["severity"] != "note":
+                findings.append((item["rule"], place, item["message"].partition(": ")[2]))
+        return findings
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "place", "amount"),
+    [
+        pytest.param(
+            KUSTOMIZE,
+            {"base/web.yaml": pod(proxy="64Mi", web="256Mi")},
+            "prod/kustomization.yaml: value: 2Gi",
+            "256Mi",
+            id="reordered containers",
+        ),
+        pytest.param(
+            HELM,
+            application("large.yaml", "shared.yaml"),
+            "web/large.yaml: memory: 2Gi",
+            "512Mi",
+            id="reordered values files",
+        ),
+        pytest.param(
+            FLUX,
+            {"release.yaml": f"{RELEASE}  values: {{proxy: true}}\n"},
+            "release.yaml: value: 2Gi",
+            "256Mi",
+            id="post renderer",
+        ),
+    ],
+)
+def test_names_the_setting_and_both_amounts(check, before, after, place, amount):
+    expected = f"container 'web' limits.memory 2Gi → {amount}."
+    assert check(before, after) == [("QOS011", place, expected)]
+
+
+@pytest.mark.parametrize(("options", "rule"), [((), "QOS711"), (("--ignore=QOS711",), "QOS011")])
+def test_a_renamed_key_is_one_finding(check, options, rule):
+    renamed = {"web/large.yaml": VALUES.format("2Gi").replace("resources", "webResources")}
+    assert [item[0] for item in check(HELM, renamed, *options)] == [rule]
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        pytest.param(
+            HELM,
+            application("large.yaml", "shared.yaml") | {"web/shared.yaml": VALUES.format("1Gi")},
+            id="the replacement is written",
+        ),
+        pytest.param(HELM, {"web/large.yaml": "{}"}, id="the setting is deleted"),
+        pytest.param(
+            HELM | application("large.yaml", "last.yaml") | {"web/last.yaml": "{}"},
+            {"web/last.yaml": "resources:\n  limits: null\n"},
+            id="a null removes it",
+        ),
+        pytest.param(
+            KUSTOMIZE | {"prod/kustomization.yaml": OVERLAY.replace("kind: Pod", "kind: Job")},
+            {"prod/kustomization.yaml": OVERLAY},
+            id="a repaired patch overrides the manifest",
+        ),
+    ],
+)
+def test_an_intended_change_is_no_finding(check, before, after):
+    assert check(before, after) == []

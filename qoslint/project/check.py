@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -13,8 +13,10 @@ from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.core.findings import Notice, NoticeKind, Report
+from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Report
+from qoslint.core.span import FILE_START
 from qoslint.discovery.result import UnreadValue
+from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.kinds import Filter
 from qoslint.engine.locations import add_line_keys, annotate_stdin_findings
@@ -36,14 +38,25 @@ from qoslint.engine.suppression.filtering import (
     build_suppressed_findings,
 )
 from qoslint.project.guessed_values import lower_guessed_rejections
-from qoslint.project.selection.types import Selection, get_route
+from qoslint.project.selection.types import Selection, TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.project.undeployed_values import suggest_exclusion
 from qoslint.source.document import Document, InvalidDocument
-from qoslint.source.locations import locate_refs
+from qoslint.source.locations import DocumentIndex, locate_refs
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
 
+
+class SkippedProbes(NamedTuple):
+    """The targets that a run does not render again, because it has nothing to report there."""
+
+    values: frozenset[TargetName] = frozenset()
+    """Those that are not searched for ineffective values."""
+    lines: frozenset[TargetName] = frozenset()
+    """Those whose findings are only counted, and so are not traced to their lines."""
+
+
 _NO_CHANGE = ChangeInput()
+_NO_SKIPPED_PROBES = SkippedProbes()
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +88,10 @@ def check_state(state: ProjectState) -> CheckResult:
 
 
 def run_rules(
-    state: ProjectState, rules: Sequence[Rule], change: ChangeInput = _NO_CHANGE
+    state: ProjectState,
+    rules: Sequence[Rule],
+    change: ChangeInput = _NO_CHANGE,
+    skipped: SkippedProbes = _NO_SKIPPED_PROBES,
 ) -> RuleRun:
     """Run the rules, apply suppressions and the baseline, and keep what is selected."""
     config, documents = state.config, state.documents
@@ -83,12 +99,13 @@ def run_rules(
     checked = state.with_cluster("") if state.selector.has_cluster("") else state
 
     measured, notices = load_measured_requests(checked)
-    check_input = _build_check_input(checked, _assign_invalid(state), measured, change, notices)
+    unread = _iter_unread_values(checked, skipped.values, notices)
+    check_input = _build_check_input(checked, _assign_invalid(state), measured, change, unread)
     scanned = _scan_for_suppressions(checked)
     run = run_checks(
         rules,
         lambda kind: kind.iter_subjects(check_input),
-        partial(locate_refs, documents=documents),
+        partial(_locate_refs, documents=documents, skipped=skipped.lines),
         [item.workload for cluster in checked.clusters for item in cluster.workloads],
         partial(_needs_lines, state, scanned.commented_sources),
     )
@@ -116,7 +133,7 @@ def _build_check_input(
     invalid: Iterable[tuple[InvalidDocument, Sequence[str]]],
     measured: Sequence[MeasuredRequest],
     change: ChangeInput,
-    notices: list[Notice],
+    unread_values: Iterable[UnreadValue],
 ) -> CheckInput:
     config, selector = state.config, state.selector
     selected = frozenset(
@@ -136,18 +153,37 @@ def _build_check_input(
         is_whole_project=state.request.has_all_paths and not state.selection.cluster,
         values=state.selected.values,
         invalid=invalid,
-        unread_values=_iter_unread_values(state, notices),
         patches=state.patches,
+        unread_values=unread_values,
         measured=measured,
         change=change,
     )
 
 
-def _iter_unread_values(state: ProjectState, notices: list[Notice]) -> Iterator[UnreadValue]:
+def _locate_refs(
+    refs: Iterable[FieldRef], documents: DocumentIndex, skipped: Container[TargetName]
+) -> Mapping[FieldRef, Location]:
+    """Locate fields. One of a skipped target gets no line, like a field of a remote chart."""
+    traced, untraced = [], {}
+    for ref in refs:
+        document = documents[ref.object.source, ref.object.document]
+        if name_target(document) in skipped:
+            source = document.source
+            untraced[ref] = Location(source.path, FILE_START, exact=False, remote_file=source.id)
+        else:
+            traced.append(ref)
+    return locate_refs(traced, documents) | untraced
+
+
+def _iter_unread_values(
+    state: ProjectState, skipped: Container[TargetName], notices: list[Notice]
+) -> Iterator[UnreadValue]:
     """Search for the Helm values without effect, which renders again, if a rule asks for them."""
-    for item in state.loader.scanner.find_unread_values(
-        state.discovery, state.selector.has_values_of
-    ):
+
+    def is_searched(target: TargetStatus) -> bool:
+        return (target.name, target.route) not in skipped and state.selector.has_values_of(target)
+
+    for item in state.loader.scanner.find_unread_values(state.discovery, is_searched):
         if not isinstance(item, Notice):
             yield item
         elif item not in notices:

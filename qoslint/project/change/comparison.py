@@ -28,12 +28,17 @@ from qoslint.project.change.gaps import (
 from qoslint.project.change.lost_settings import find_lost_settings
 from qoslint.project.change.revisions import RevisionArguments, RevisionPair, check_out_revisions
 from qoslint.project.change.submodules import report_changed_submodules
-from qoslint.project.change.upgrades import attribute_upgrades, find_upgraded_targets, find_upgrades
+from qoslint.project.change.upgrades import (
+    UpgradedTarget,
+    attribute_upgrades,
+    find_upgraded_targets,
+    find_upgrades,
+)
 from qoslint.project.load import load_request
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.request import RANKING_NEEDS
 from qoslint.project.selection.footprint import collect_context_paths
-from qoslint.project.selection.types import Selection
+from qoslint.project.selection.types import Selection, TargetName
 from qoslint.project.state import ProjectState
 from qoslint.render.records import PatchResult
 from qoslint.reports.diff.document import DiffDocument, build_diff_document
@@ -52,7 +57,9 @@ class ComparedRevisions:
     files: ChangedFiles
     comparison: Comparison
     locations: Mapping[RevisionRef, Location]
+    upgraded: Mapping[TargetName, UpgradedTarget]
     upgrades: Sequence[Upgrade]
+    """The upgraded targets whose pods change."""
 
     @cached_property
     def losses(self) -> list[CoverageLoss]:
@@ -177,7 +184,8 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     comparison = drop_uncompared_workloads(
         compare_clusters(base.clusters, head.clusters), base, head
     )
-    upgrades = list(find_upgrades(find_upgraded_targets(base, head), comparison, base, head))
+    upgraded = find_upgraded_targets(base, head)
+    upgrades = list(find_upgrades(upgraded, comparison, base, head))
     comparison = attribute_upgrades(comparison, upgrades)
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))
     locations: dict[RevisionRef, Location] = {}
@@ -185,7 +193,7 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
         refs = [sided_ref.ref for sided_ref in sided_refs if sided_ref.side is side]
         for ref, location in _locate_in_revision(refs, state):
             locations[RevisionRef(side, ref)] = location
-    return ComparedRevisions(pair, base, head, files, comparison, locations, upgrades)
+    return ComparedRevisions(pair, base, head, files, comparison, locations, upgraded, upgrades)
 
 
 @dataclass(frozen=True, slots=True)

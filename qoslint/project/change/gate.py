@@ -26,7 +26,8 @@ from qoslint.project.change.gaps import list_new_gaps, promote_new_assumptions
 from qoslint.project.change.overlap import list_explained_groups
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
-from qoslint.project.check import CheckResult, RuleRun, build_report, run_rules
+from qoslint.project.change.unchanged_releases import find_needless_probes
+from qoslint.project.check import CheckResult, RuleRun, SkippedProbes, build_report, run_rules
 from qoslint.project.load import load_request
 from qoslint.project.request import Needs
 from qoslint.project.state import ProjectState
@@ -84,9 +85,10 @@ def _check_against(
     compared = compare_revisions(pair, load_request(pair.build_request(cluster, needs), shared))
     base, head = compared.base, compared.head
 
-    run = run_rules(head, head.request.rules, compared.build_check_input())
+    skipped = find_needless_probes(compared)
+    run = run_rules(head, head.request.rules, compared.build_check_input(), skipped)
     result = build_report(run, head)
-    findings, omissions = _select_findings(result.report.findings, run, compared)
+    findings, omissions = _select_findings(result.report.findings, run, compared, skipped)
     report = replace(
         result.report,
         findings=_drop_superseded(findings, _list_change_rules(run)),
@@ -112,7 +114,7 @@ def _check_against(
 
 
 def _select_findings(
-    findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions
+    findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions, skipped: SkippedProbes
 ) -> tuple[list[Finding], list[Notice]]:
     """Keep the findings that the change touches or the base lacks, and count the others."""
     groups = run.baseline_match.new  # One for each finding.
@@ -124,7 +126,7 @@ def _select_findings(
         for item, is_kept, is_guessed in zip(findings, touched, guessed, strict=True)
         if is_guessed or not is_kept
     }
-    new = list_new_groups(groups, _run_rules_at_base(compared.base, codes), compared)
+    new = list_new_groups(groups, _run_rules_at_base(compared.base, codes, skipped), compared)
     repaired = RepairedInput(compared)
     reported, promoted, existing, uncovered = [], [], [], []
     rows = zip(findings, groups, touched, guessed, new, strict=True)
@@ -156,7 +158,9 @@ def _select_findings(
     return shown, notices
 
 
-def _run_rules_at_base(base: ProjectState, codes: Collection[str]) -> ViolationGroups:
+def _run_rules_at_base(
+    base: ProjectState, codes: Collection[str], skipped: SkippedProbes
+) -> ViolationGroups:
     """Run those of the rules that the base revision's configuration selects."""
     all_rules = [
         rule for rule in base.request.rules if rule.check.kind.requires is not Input.CHANGE
@@ -165,7 +169,7 @@ def _run_rules_at_base(base: ProjectState, codes: Collection[str]) -> ViolationG
     # Whether a suppression is used depends on the findings of all other rules.
     if any(filter_suppression_rules(rules)):
         rules = all_rules
-    return run_rules(base, rules).baseline_match.new if rules else ()
+    return run_rules(base, rules, skipped=skipped).baseline_match.new if rules else ()
 
 
 def _list_change_rules(run: RuleRun) -> set[str]:

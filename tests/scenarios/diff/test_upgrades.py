@@ -1,10 +1,13 @@
 """The summary of an upgrade, in `check --since` and `diff`."""
 
 import json
+from unittest import mock
 
 import pytest
 
+from qoslint.render.helm import rendering
 from qoslint.render.helm.error_keys import find_named_key
+from qoslint.render.helm.sourcemap import trials
 from qoslint.render.records import ValuesLayer
 from tests.project import sources
 
@@ -167,6 +170,43 @@ def test_a_release_behind_a_broken_file_is_not_removed(history, upgrade, file):
     changes = history.changes("HEAD~1")["workloads"]
 
     assert [item["name"] for item in changes if item["changeType"] == "removed"] == []
+
+
+@slow
+@pytest.mark.parametrize(
+    ("values", "rules"),
+    [
+        pytest.param({"tag": "2"}, [], id="another value"),
+        pytest.param({"worker": {"resources": SIZED}}, ["QOS711"], id="a new setting"),
+        pytest.param({"heap": "-Xmx4g"}, ["QOS504"], id="a new finding"),
+    ],
+)
+def test_an_upgrade_that_changes_no_pod_needs_no_probe(history, upgrade, values, rules):
+    def build(version):
+        java = '"command": ["java", "{{ .Values.heap }}"], "image"'
+        templates = workload("web", {"app": "<.Values.resources>"}), workload("api", {"app": SIZED})
+        text = templates[1].replace('"image"', java) + f"# {version}\n"
+        return chart(version, templates[0], text, values="resources: {}\nheap: -Xmx256m")
+
+    # Each release has two old findings: a pod is BestEffort, and a setting has no effect.
+    unread = {"cache": {"resources": SIZED}}
+    upgrade(build("1.0.0") | release(**unread) | release("b", **unread), {})
+    assert history.run("check").stdout.count("QOS") >= 2
+    history.commit(build("2.0.0") | release(**unread, **values))
+
+    with (
+        mock.patch.object(
+            rendering, "build_helm_request", wraps=rendering.build_helm_request
+        ) as renders,
+        mock.patch.object(trials, "build_helm_request", wraps=trials.build_helm_request) as probes,
+    ):
+        report = json.loads(history.run("check", "--since=HEAD~1", "--format=json").stdout)
+
+    assert [item["rule"] for item in report["findings"]] == rules
+    if not rules:
+        assert (renders.call_count, probes.call_count) == (2, 0)
+    for finding in report["findings"]:
+        assert finding["at"]["exact"]
 
 
 @pytest.mark.parametrize(

@@ -84,8 +84,16 @@ class Snapshot:
         if age > MAX_AGE_DAYS:
             message = f"The snapshot is {age} days old; refresh it with `qoslint snapshot`."
             yield Notice(message, self.file.name)
+        if is_in_future(self.date):
+            message = f"The snapshot's date, {self.date}, is in the future, so it lowers nothing."
+            yield Notice(message, self.file.name)
         if incomplete := self.file.data.get("incomplete"):
             yield Notice(describe_incomplete(incomplete), self.file.name)
+
+
+def is_in_future(date: datetime.date) -> bool:
+    """Return whether a date has begun neither here nor in UTC, in which snapshots are dated."""
+    return date > max(datetime.date.today(), datetime.datetime.now(datetime.UTC).date())
 
 
 class SnapshotReader:

@@ -23,7 +23,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.heaps import resolve_program_inputs
 from qoslint.cluster.manifests.objects import KubeObject, iter_authored_containers
-from qoslint.config.snapshot import MAX_AGE_DAYS
+from qoslint.config.snapshot import MAX_AGE_DAYS, is_in_future
 from qoslint.core.fields import Fields, as_list, get_str
 from qoslint.core.heap_flags import JVM_HINT, HeapLimit
 from qoslint.core.measurements import MeasuredRange, UsageResource
@@ -179,6 +179,8 @@ class Guards:
             return "lowering needs the history that `qoslint snapshot --prometheus` records"
         if (datetime.date.today() - evidence.date).days > MAX_AGE_DAYS:
             return f"lowering needs a snapshot that is at most {MAX_AGE_DAYS} days old"
+        if is_in_future(evidence.date):
+            return "the snapshot's date is in the future"
         if evidence.days < MIN_HISTORY_DAYS or not self.usage.has_history:
             return f"lowering needs {MIN_HISTORY_DAYS} days of history"
         if is_memory and evidence.oom_kills is None:

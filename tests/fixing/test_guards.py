@@ -104,6 +104,7 @@ LIVE = {"autoscalers": {"shop/Deployment/web": ["cpu"]}}
             {"sections": {"date": days_ago(31)}},
             "at most 30 days old",
         ),
+        (LARGE, {"sections": {"date": days_ago(-2)}}, "date is in the future"),
         (LARGE, {"resources": memory(2000, 2000)}, "(has 2000Mi/2000Mi, uses 400Mi peak)"),
         (LARGE, {"resources": memory(None, 2000)}, "limits are never lowered"),
         (BUSY, {"suffix": autoscaler("cpu")}, "utilization target"),

@@ -9,12 +9,14 @@ import pytest
 from qoslint.source.document import load_yaml
 from tests.remote.download.manifests import application, chart_spec, flux_source, release
 from tests.usage.snapshot.manifests import (
+    HISTORY,
     KILL,
     PEAK,
     build_object,
     deployment,
     limit_range,
     memory,
+    snapshot,
 )
 
 
@@ -629,3 +631,97 @@ class TestHelm:
         changed, _ = resize({**files, **chart()}, {"shop/a": PEAK})
         values = textwrap.indent(ADDED, " " * 8)
         assert changed == {"a.yaml": f"{app}    helm:\n      valuesObject:\n{values}"}
+
+
+def application_set(*environments, source="source"):
+    entry = {"repoURL": URL, "targetRevision": "HEAD", "path": "apps/web"}
+    spec = {
+        "destination": {
+            "name": "{{env}}" if environments[1:] else "in-cluster",
+            "namespace": "shop",
+        },
+        source: entry if source == "source" else [entry],
+    }
+    template = {"metadata": {"name": "web-{{env}}"}, "spec": spec}
+    generators = [{"list": {"elements": [{"env": name} for name in environments]}}]
+    spec = {"generators": generators, "template": template}
+    return build_object("ApplicationSet", "web", "argocd", "argoproj.io/v1alpha1", spec=spec)
+
+
+@pytest.mark.slow
+class TestOwnCopies:
+    WEB = deployment("web", memory(2000))
+
+    def build_files(self, parent, web=WEB, set_file="apps/set.yaml"):
+        return REMOTES | {
+            set_file: json.dumps(application_set("prod")),
+            "apps/kustomization.yaml": parent,
+            "apps/web/kustomization.yaml": "resources: [web.yaml]",
+            "apps/web/web.yaml": web,
+        }
+
+    @pytest.mark.parametrize(
+        ("parent", "web", "set_file"),
+        [
+            ("resources: [set.yaml, web]", WEB, "apps/set.yaml"),
+            ("resources: [set.yaml, web]", WEB.replace("  namespace: shop\n", ""), "apps/set.yaml"),
+            ("resources: [web]", WEB, "argocd/set.yaml"),
+        ],
+    )
+    def test_copy_in_a_parent_does_not_block(self, resize, parent, web, set_file):
+        files = self.build_files(parent, web, set_file)
+        changed, _ = resize(files, {"shop/web": PEAK}, "--downsize", cluster="in-cluster")
+        assert changed == {"apps/web/web.yaml": web.replace("2000Mi", "464Mi")}
+
+    @pytest.mark.parametrize("is_deployed", [False, True])
+    def test_parent_that_is_another_environment_blocks(self, resize, is_deployed):
+        files = self.build_files("resources: [web]\n", set_file="argocd/set.yaml")
+        if is_deployed:
+            edge = application(URL, "HEAD", "path: apps")
+            files["argocd/edge.yaml"] = edge.replace("{namespace: shop}", "{name: edge}")
+        else:
+            files["apps/kustomization.yaml"] += "namespace: other\n"
+        changed, output = resize(files, {"shop/web": PEAK}, "--downsize", cluster="in-cluster")
+        assert not changed
+        assert "is shared with" in output
+
+    @pytest.mark.parametrize(("init_peak", "amount"), [(None, "464Mi"), ("700Mi", "700Mi")])
+    def test_init_container_of_an_operator_follows(self, repository, qoslint, init_peak, amount):
+        spec = {"instances": 1, "resources": {"requests": {"memory": "2000Mi"}}}
+        database = build_object("Cluster", "db", "shop", "postgresql.cnpg.io/v1", spec=spec)
+        usage = {"shop/Cluster/db/postgres": PEAK}
+        if init_peak:
+            usage["shop/Cluster/db/bootstrap-controller"] = {"memory": init_peak, **HISTORY}
+        measured = json.dumps(json.loads(snapshot()) | {"usage": usage})
+        repository.write({"db.yaml": json.dumps(database), "qoslint-snapshot.yaml": measured})
+
+        qoslint("check", "--fix", "--unsafe-fixes", "--downsize")
+
+        edited = load_yaml((repository.root / "db.yaml").read_text())
+        assert edited["spec"]["resources"] == {"requests": {"memory": amount}}
+
+    @pytest.mark.parametrize("source", ["source", "sources"])
+    def test_printed_patch_works_in_the_application_set(self, resize, repository, source):
+        generator = application_set("prod", source=source)
+        files = self.build_files("", f"# DO NOT EDIT\n{self.WEB}", "set.yaml")
+        del files["apps/kustomization.yaml"]
+        files["apps/web/kustomization.yaml"] = "# DO NOT EDIT\nresources: [web.yaml]"
+        files["set.yaml"] = json.dumps(generator)
+        _, output = resize(files, {"shop/web": PEAK}, "--downsize")
+
+        field = "source" if source == "source" else "sources[0]"
+        place = f"`spec.template.spec.{field}.kustomize` of ApplicationSet web in set.yaml"
+        entry = generator["spec"]["template"]["spec"][source]
+        entry = entry if source == "source" else entry[0]
+        entry["kustomize"] = load_yaml(read_snippet(output, place))
+        repository.write({"set.yaml": json.dumps(generator)})
+        _, output = resize({}, {"shop/web": PEAK}, "--downsize")
+        assert output == "0 containers resized in 0 files.\n"
+
+    def test_patch_is_not_printed_for_a_template_that_others_share(self, resize):
+        files = self.build_files("", set_file="set.yaml")
+        del files["apps/kustomization.yaml"]
+        files["set.yaml"] = json.dumps(application_set("dev", "prod"))
+        changed, output = resize(files, {"shop/web": PEAK}, "--downsize", cluster="dev")
+        assert not changed
+        assert "a copy of ApplicationSet web in set.yaml that takes over only App" in output

@@ -4,26 +4,31 @@ from __future__ import annotations
 
 import math
 import posixpath
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import product
 from typing import NamedTuple
 
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.cluster.manifests.heaps import resolve_program_inputs
 from qoslint.cluster.manifests.objects import iter_authored_containers
 from qoslint.core.findings import OBJECT, FieldRef
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
+from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.fixing.source_fixes import VALUE_CARRIERS
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_kind, get_resource_id
-from qoslint.render.records import ChartSpec
+from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document
+from qoslint.source.paths import is_under_any
 from qoslint.targets.field_sources import get_document_target
 from qoslint.usage.guards import MEMORY_TARGET_FIXES, Amounts, describe_memory_target, is_autoscaled
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
@@ -42,12 +47,31 @@ class ProjectSizes(ClusterSizes):
         self.tool_files = state.discovery.guessed_routes
         """By route, the file of a tool that sets values which qoslint does not see."""
         self._targets = state.discovery.plan.targets
+        self.copies = dict(self._iter_copies(state.discovery.plan.graph))
+        """For each document that only repeats a deployed workload, the deployed document."""
+
+    def _iter_copies(self, graph: DeploymentGraph) -> Iterator[tuple[Document, Document]]:
+        for item in self.clusters:
+            for copy, original in item.cluster.originals.items():
+                yield copy.document, original.document
+        by_name = defaultdict(list)
+        for evaluated in self.workloads.values():
+            by_name[evaluated.workload.object.kind, evaluated.workload.name].append(evaluated)
+        for namesakes in by_name.values():
+            standalone = [item for item in namesakes if not _get_deployer(item)]
+            for parent, deployed in product(standalone, filter(_get_deployer, namesakes)):
+                if _is_copy_in_parent(parent, deployed, graph):
+                    yield parent.workload.object.document, deployed.workload.object.document
 
     def is_shared(self, file: str, target: RenderTarget) -> bool:
         """Return whether another target of the same kind reads a file, even one that failed."""
+        own = {target.id}
+        for pair in self.copies.items():
+            if target.id in (ids := set(map(_get_target_id, pair))):
+                own |= ids
         for other in self._targets:
             reader = other.definition
-            if file not in other.inputs or (reader and reader.id == target.id):
+            if file not in other.inputs or (reader and reader.id in own):
                 continue
             # The inputs of an unresolved target are the values of a chart.
             if isinstance(target.spec, type(reader.spec) if reader else ChartSpec):
@@ -122,7 +146,7 @@ class SizeBounds:
     def iter_minimums(self, key: WorkloadKey) -> Iterator[tuple[EvaluatedWorkload, FieldRef, int]]:
         """Yield the field and least amount of each request and limit, written or not."""
         evaluated = self.sizes.workloads.get(key)
-        if evaluated is None or evaluated.effective is None:
+        if evaluated is None or evaluated.effective is None or self._is_copy(evaluated):
             return
         for path, name, block in iter_resources(evaluated.effective.pod):
             for resource in SIZED_RESOURCES:
@@ -135,10 +159,13 @@ class SizeBounds:
     def find_breaches(self, after: ClusterSizes) -> dict[WorkloadKey, str]:
         """Return a clause for each workload whose new amounts are out of bounds."""
         breaches = {}
-        for key in self.sizes.workloads:
-            if breach := self._explain_breach(key, after):
+        for key, evaluated in self.sizes.workloads.items():
+            if not self._is_copy(evaluated) and (breach := self._explain_breach(key, after)):
                 breaches[key] = f"it would also {breach}"
         return breaches
+
+    def _is_copy(self, evaluated: EvaluatedWorkload) -> bool:
+        return evaluated.workload.object.document in self.sizes.copies
 
     def _explain_breach(self, key: WorkloadKey, after: ClusterSizes) -> str:
         evaluated = self.sizes.workloads[key]
@@ -171,6 +198,8 @@ class SizeBounds:
             new = after.documents.get(name)
             if not (isinstance(old, Document) and isinstance(new, Document)):
                 continue
+            if old in self.sizes.copies and new in after.copies:
+                continue  # The original is judged.
             if old.data == new.data or get_kind(old.data) in VALUE_CARRIERS:
                 continue
             if posixpath.basename(old.source.path) in FLEET_FILES and not old.source.rendered:
@@ -222,9 +251,28 @@ class SizeBounds:
     ) -> Amounts:
         current = get_amounts(old, resource)
         measured = self.measured.get((evaluated, name, resource))
+        if main := self._find_main_container(evaluated, name, resource):
+            need = max(main.fit_request().request, measured.usage.peak if measured else 0)
+            return Amounts(min(current.request, need), current.limit)
         if measured is None or measured.is_init or measured in self._exempt:
             return current
         return Amounts(min(current.request, measured.fit_request().request), current.limit)
+
+    def _find_main_container(
+        self, evaluated: EvaluatedWorkload, name: str | None, resource: UsageResource
+    ) -> MeasuredRequest | None:
+        """For an init container, return the measured container whose field an operator copies."""
+        if evaluated.effective is None or name not in build_pod_owner(evaluated).completed:
+            return None
+        refs = {}
+        for path, container, _ in iter_resources(evaluated.effective.pod):
+            refs[container] = evaluated.field_ref((*path, "resources", "requests", resource.value))
+        for container, ref in refs.items():
+            main = self.measured.get((evaluated, container, resource))
+            is_same_field = ref == refs[name] and ref.path[-1:] == (resource,)
+            if main and is_same_field and not main.is_init and main not in self._exempt:
+                return main
+        return None
 
     def _is_autoscaled(
         self, evaluated: EvaluatedWorkload, name: str | None, resource: UsageResource
@@ -232,6 +280,31 @@ class SizeBounds:
         measured = self.measured.get((evaluated, name, resource))
         is_live = measured is not None and measured.usage.evidence.is_autoscaled
         return is_live or is_autoscaled(evaluated, name, resource)
+
+
+def _get_deployer(evaluated: EvaluatedWorkload) -> str:
+    target = get_document_target(evaluated.workload.object.document)
+    return target.deployer if target else ""
+
+
+def _is_copy_in_parent(
+    candidate: EvaluatedWorkload, deployed: EvaluatedWorkload, graph: DeploymentGraph
+) -> bool:
+    """Return whether a kustomization only lists the subdirectory from which GitOps deploys a pod.
+
+    With a cluster, variant or namespace of its own, the kustomization is another environment.
+    """
+    copy, original = candidate.workload.object, deployed.workload.object
+    parent, child = get_document_target(copy.document), get_document_target(original.document)
+    if not (parent and child and isinstance(parent.spec, Overlay)):
+        return False
+    is_unused = graph.is_unreached(copy.route) and not graph.variants.find(copy.route)
+    return (
+        (is_unused or candidate.cluster == deployed.cluster)
+        and is_under_any([parent.directory or "."], child.directory)
+        and copy.namespace in (None, deployed.namespace)
+        and candidate.workload.pod_spec == deployed.workload.pod_spec
+    )
 
 
 def _is_lowered(old: Resources, new: Resources) -> bool:

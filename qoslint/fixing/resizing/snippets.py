@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, get_str
+from qoslint.core.fields import as_mapping, get_field, get_str
 from qoslint.core.findings import Location
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
@@ -131,6 +131,9 @@ def _build_values_snippet(
             query = LocationQuery(release, ("spec", "values", *key))
             return _build_overlay_patch(query, value, overlay, files, project)
     place = f"the Helm values of {target.name} alone, which {file} declares"
+    if target.deployer == "ApplicationSet":
+        owner = f"ApplicationSet {target.deployer_name} in {file}"
+        place = f"the Helm values that {owner} gives to {target.name} alone"
     return Snippet(place, tuple(_format_values(values)))
 
 
@@ -147,11 +150,44 @@ def _build_overlay_patch(
         if _is_own_file(file, target, files, project):
             name = strip_affixes(name, files.get_value(files.find_document(file)))
             return Snippet(file, _format_patch(query, block, name))
-    field = "spec.source.kustomize" if target.deployer == "Application" else "spec"
-    place = f"`{field}` of {target.name} in {target.declared_at.file}"
-    if not target.deployer:
+    if target.deployer in ("Application", "ApplicationSet"):
+        place = _describe_argo_source(query, target, project)
+    elif target.deployer:
+        place = f"`spec` of {target.name} in {target.declared_at.file}"
+    else:
         place = f"a new overlay that builds on {target.directory or '.'}"
     return Snippet(place, _format_patch(query, block, name))
+
+
+def _describe_argo_source(query: LocationQuery, target: RenderTarget, project: ProjectSizes) -> str:
+    """Name the `kustomize` field of an Application, or of the template that generates it."""
+    root, owner = "spec", f"{target.name} in {target.declared_at.file}"
+    if target.deployer == "ApplicationSet":
+        root = "spec.template.spec"
+        owner = f"ApplicationSet {target.deployer_name} in {target.declared_at.file}"
+        if _has_namesake_in_sibling(query, target, project):
+            owner = f"a copy of {owner} that takes over only {target.name}"
+    declaration = project.documents.get(target.declared_by) if target.declared_by else None
+    source = "source"
+    if isinstance(declaration, Document) and get_field(
+        declaration.data, *root.split("."), "sources"
+    ):
+        source = f"sources[{max(0, target.source_number - 1)}]"
+    return f"`{root}.{source}.kustomize` of {owner}"
+
+
+def _has_namesake_in_sibling(
+    query: LocationQuery, target: RenderTarget, project: ProjectSizes
+) -> bool:
+    """Return whether a patch would also select an object in another Application of the same set."""
+    own = get_resource_id(query.data)
+    for document in project.documents.values():
+        other = get_resource_id(document.data) if isinstance(document, Document) else None
+        if other and (other.kind, other.name) == (own.kind, own.name):
+            sibling = get_document_target(document)
+            if sibling and sibling.declared_by == target.declared_by and sibling.id != target.id:
+                return True
+    return False
 
 
 def _is_own_file(

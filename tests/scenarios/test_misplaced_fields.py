@@ -148,6 +148,27 @@ def test_setting_of_custom_resource_names_its_place(repository, text, advice):
     assert not any(group.kind == "setting" for group in repository.check().coverage.unchecked)
 
 
+@pytest.mark.parametrize("position", [0, 1, 2])
+@pytest.mark.parametrize(
+    ("mistake", "place"),
+    [
+        ("podTemplate: {spec: {nodeSelector: {a: b}}, CONTAINERS}", "podTemplate.spec.containers"),
+        ("CONTAINERS", "podTemplate.spec.containers"),
+        (f"podTemplate: {{resources: {BLOCK}}}", "resources"),
+    ],
+)
+def test_setting_is_misplaced_in_any_item_of_a_list(repository, position, mistake, place):
+    containers = CONTAINERS.replace("image: a, ", "")  # The operator supplies the image.
+    fields = ["podTemplate: {spec: {CONTAINERS}}"] * 3
+    fields[position] = mistake
+    items = ", ".join(f"{{name: n{number}, {text}}}" for number, text in enumerate(fields))
+    text = custom(*ELASTIC, f"{{nodeSets: [{items}]}}".replace("CONTAINERS", containers))
+
+    [finding] = find(repository, text)
+
+    assert finding.help == f"Move it to `spec.nodeSets[{position}].{place}`."
+
+
 def test_setting_that_may_have_a_reader_is_unchecked(repository):
     spec = f"{{resources: {BLOCK}, exporter: {{resources: {BLOCK}}}}}"
     assert find(repository, custom(*POSTGRES, spec)) == []

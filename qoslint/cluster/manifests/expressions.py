@@ -474,6 +474,10 @@ class FieldRecorder(Interpreter):
             self._record(patch)
         return super()._merge_pair(base, patch)
 
+    def call_required(self, value: Value) -> Value:
+        """Accept an unset value, which the object needs only in a branch that it does not take."""
+        return value
+
     def _record(self, value: Value) -> Value:
         if value.path:
             self.fields.add(value.path)

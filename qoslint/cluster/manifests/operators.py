@@ -78,9 +78,12 @@ def list_read_fields(obj: KubeObject, kind: WorkloadKind) -> set[FieldPath]:
     """Return the paths that the roles read in any branch, including those of unset fields."""
     recorder = FieldRecorder()
     for role in kind.roles:
-        # A branch that the object does not take may need a field that it lacks.
+        scopes: list[Scope] = []
         with suppress(ModelError, RecursionError):
-            for scope in _iter_item_scopes(recorder, obj, kind, role):
+            scopes += _iter_item_scopes(recorder, obj, kind, role)
+        for scope in scopes:
+            # A branch that one item does not take may fail, which says nothing about the others.
+            with suppress(ModelError, RecursionError):
                 origins: dict[FieldPath, FieldPath] = {}
                 recorder.to_json(recorder.render(role["spec"], scope), (), origins)
                 recorder.fields.update(origins.values())

@@ -9,8 +9,8 @@ revision is evidence that it does not:
     web needs gold, not here      the same                        it may exist elsewhere
     and db needs top, not here    web needs top                   it may exist elsewhere
 
-Classes, the ConfigMaps, Secrets and variables that Flux reads, and values files are all compared in
-this way.
+Classes, the ConfigMaps, Secrets and variables that Flux reads, values files and the workloads of
+autoscalers are all compared in this way.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from functools import cache, cached_property
 from itertools import chain
 from typing import NamedTuple
 
+from qoslint.analysis.autoscaler_targets import iter_autoscaler_targets
 from qoslint.analysis.declared_objects import walk_class_references
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -51,7 +52,9 @@ VARIABLE = "variable"
 """The kind of a reference to a Flux `postBuild` variable."""
 _DATA = "data"
 """The kind of a reference to a ConfigMap or Secret, which can replace each other."""
-_OBJECT_KINDS = ("PriorityClass", "RuntimeClass", _DATA)
+_WORKLOAD = "workload"
+"""The kind of the reference of an autoscaler."""
+_OBJECT_KINDS = ("PriorityClass", "RuntimeClass", _DATA, _WORKLOAD)
 """The kinds of references that something outside the repository can satisfy."""
 
 _DATA_FIELDS = {
@@ -84,6 +87,8 @@ class Reference:
     ref: FieldRef
     """The field that holds the name."""
     evaluated: EvaluatedWorkload | None = None
+    creators: frozenset[str] = frozenset()
+    """For a workload, the objects and targets that may create it without qoslint seeing it."""
 
 
 class BrokenReference(NamedTuple):
@@ -110,6 +115,7 @@ class ReferenceReader:
         for cluster in self.clusters:
             for evaluated in cluster.workloads:
                 yield from self._iter_class_references(evaluated)
+            yield from self._iter_autoscaler_references(cluster)
         for document in self.discovery.values:
             yield from self._iter_values_references(document)
         for kind, field in _DATA_FIELDS.items():
@@ -144,6 +150,21 @@ class ReferenceReader:
             yield Reference(
                 kind, f"{kind} {name}", evaluated.label, evaluated.cluster, provider, ref, evaluated
             )
+
+    def _iter_autoscaler_references(self, evaluated: EvaluatedCluster) -> Iterator[Reference]:
+        cluster = evaluated.cluster
+        for target in iter_autoscaler_targets(cluster):
+            user = target.autoscaler
+            if not self.discovery.plan.graph.is_ignored(user.route):
+                yield Reference(
+                    _WORKLOAD,
+                    f"{target.kind} {cluster.resolve_namespace(user)}/{target.name}",
+                    target.label,
+                    cluster.name,
+                    self._find_provider(target.matches, user.route),
+                    target.ref,
+                    creators=target.creators,
+                )
 
     def _iter_values_references(self, values: Document) -> Iterator[Reference]:
         """Yield the PriorityClasses that the values of an unavailable chart name."""
@@ -281,6 +302,10 @@ def find_broken_references(
     for after in unsatisfied:
         before = history.find_predecessor(after)
         if before is None or before.provider is None or not before.provider.file:
+            continue
+        # A workload can move into a chart that is not fetched, or be handed to an operator.
+        former_creators = before.creators if before.name == after.name else frozenset()
+        if after.kind == _WORKLOAD and (failed or after.creators - former_creators):
             continue
         if before.name != after.name or before.provider.target not in failed:
             yield BrokenReference(after, before)

@@ -197,6 +197,22 @@ class Cluster:
         """Return whether an object, such as an autoscaler, is applied wherever a workload is."""
         return obj.target == workload.target or self._finder.is_shared(obj)
 
+    @property
+    def inventory(self) -> Inventory:
+        """The objects and targets of all clusters."""
+        return self._finder.inventory
+
+    def list_autoscalers(self) -> list[KubeObject]:
+        """Return the horizontal and vertical autoscalers of the cluster, except mere context."""
+        present = self._finder.list_present(*SCALER_KINDS, (VPA_GROUP, VPA_KIND))
+        own = (obj for obj in present if self.contains(obj.route))
+        return [obj for obj in own if not obj.is_under(self.context_paths)]
+
+    def list_named(self, name: str, user: KubeObject) -> list[KubeObject]:
+        """Return the objects of any kind and namespace with a name that are applied with `user`."""
+        present = filter(self._finder.is_present, self.inventory.by_name.get(name, ()))
+        return [obj for obj in present if self.is_applied_with(obj, user)]
+
     def find_scalers(self, workload: KubeObject) -> tuple[HorizontalAutoscaler, ...]:
         """Return the horizontal autoscalers of a workload."""
         named = self._scaling.get((self.resolve_namespace(workload), workload.kind, workload.name))

@@ -157,7 +157,28 @@ class Inventory:
         self.targets = plan.targets
         self.failed_routes = plan.failed_routes
         self.detected_variants = plan.detected_variants
+        self.targets_with_invalid_documents = {
+            (item.source.rendered.target, item.source.route)
+            for item in discovery.invalid
+            if item.source.rendered
+        }
         self._files = [item.object.file for item in self.items]
+
+    @cached_property
+    def by_name(self) -> Mapping[str, list[KubeObject]]:
+        """All parsed objects by name."""
+        index: dict[str, list[KubeObject]] = {}
+        for obj in chain.from_iterable(self.by_kind.values()):
+            index.setdefault(obj.name, []).append(obj)
+        return index
+
+    @cached_property
+    def by_target(self) -> Mapping[tuple[TargetKey, Route], list[KubeObject]]:
+        """All parsed objects by their target and its route."""
+        index: dict[tuple[TargetKey, Route], list[KubeObject]] = {}
+        for obj in chain.from_iterable(self.by_kind.values()):
+            index.setdefault((obj.target, obj.route), []).append(obj)
+        return index
 
     @cached_property
     def config_maps(self) -> Mapping[str, Mapping[TargetKey, Sequence[KubeObject]]]:

@@ -234,12 +234,20 @@ def index_vertical_autoscalers(
     return by_target
 
 
+def parse_target_reference(obj: KubeObject) -> tuple[FieldPath, str, str]:
+    """Return the path, kind and name of the reference of any autoscaler; "" for what is unset."""
+    fields = _REPLICA_FIELDS.get((obj.group, obj.kind))
+    path = "spec", "scaleTargetRef" if fields else "targetRef"
+    target = as_mapping(get_at_path(obj.data, path))
+    kind = as_str(target.get("kind")) or (fields.default_kind if fields else "")
+    return path, kind, as_str(target.get("name"))
+
+
 def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
     """Parse an object of one of `SCALER_KINDS`, treating fields of the wrong type as missing."""
     fields = _REPLICA_FIELDS[obj.group, obj.kind]
     spec = as_mapping(obj.data.get("spec"))
-    target = as_mapping(spec.get("scaleTargetRef"))
-    kind = as_str(target.get("kind")) or fields.default_kind
+    _, kind, name = parse_target_reference(obj)
     minimums = [_parse_replicas(spec.get(fields.min_key, fields.default_min)) or 0]
     if "idleReplicaCount" in spec:
         minimums.append(_parse_replicas(spec["idleReplicaCount"]) or 0)
@@ -247,7 +255,7 @@ def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
     settings = get_field(spec, "advanced", "horizontalPodAutoscalerConfig") if is_keda else spec
     return HorizontalAutoscaler(
         object=obj,
-        target=(kind, as_str(target.get("name"))),
+        target=(kind, name),
         min_replicas=min(minimums),
         max_replicas=_parse_replicas(spec.get(fields.max_key, fields.default_max)),
         max_path=("spec", fields.max_key),

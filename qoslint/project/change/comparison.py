@@ -130,7 +130,7 @@ class ComparedRevisions:
 
         Its other users are not affected by the change, so they may have to be loaded first.
         """
-        base, word = self.base, name.rpartition(" ")[2]
+        base, word = self.base, name.rpartition(" ")[2].rpartition("/")[2]
         if _read_references(base).relies_on(name):
             return True
         files = tuple(file for file in base.discovery.files if word in (base.read_text(file) or ""))

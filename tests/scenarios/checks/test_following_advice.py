@@ -657,6 +657,7 @@ NOT_ABOUT_RESOURCES = {
     *(152, 211, 215, 216),  # what is known about the cluster
     *(301, 302, 303, 305, 306, 308, 310, 311, 313),  # priority
     *(409, 601, 602, 603, 604, 605, 606, 609),  # the kubelet's configuration
+    814,  # the target of an autoscaler
     *(901, 902, 903, 904, 905, 911),  # qoslint's input
 }
 """The default rules whose advice is not to edit a request or a limit."""

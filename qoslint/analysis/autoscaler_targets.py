@@ -1,0 +1,169 @@
+"""The workloads that autoscalers name, and the evidence that one does not exist.
+
+A workload that is not in the repository proves nothing, because anything may deploy it. There are
+two exceptions. For an autoscaler of Deployment web:
+
+    the namespace has StatefulSet web           the kind is wrong
+    its own release has Deployment web-server   the name is wrong
+
+The second holds only if the release is fully rendered, and has nothing that may create workloads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.manifests.api_types import is_builtin_kind
+from qoslint.cluster.manifests.autoscalers import VPA_KIND, parse_target_reference
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.placeholders import has_placeholder
+from qoslint.core.fields import as_mapping
+from qoslint.core.findings import FieldRef
+from qoslint.core.span import FieldPath
+from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.render.records import ChartSpec, Overlay
+from qoslint.targets.field_sources import get_document_target
+
+_PASSIVE_KINDS = frozenset(
+    {"ScaledObject", "TriggerAuthentication", "ClusterTriggerAuthentication", VPA_KIND}
+    | {"ServiceMonitor", "PodMonitor", "PrometheusRule", "PodMonitoring", "GrafanaDashboard"}
+    | {"VMServiceScrape", "VMPodScrape", "VMRule", "AnalysisTemplate", "ImageStream"}
+    | {"Certificate", "Issuer", "ClusterIssuer", "ManagedCertificate", "SealedSecret"}
+    | {"ExternalSecret", "SecretStore", "ClusterSecretStore", "SecretProviderClass"}
+    | {"HTTPRoute", "GRPCRoute", "Route", "IngressRoute", "Middleware", "HTTPProxy"}
+    | {"BackendConfig", "FrontendConfig", "TargetGroupBinding", "CiliumNetworkPolicy"}
+    | {"VirtualService", "DestinationRule", "ServiceEntry", "Sidecar", "EnvoyFilter"}
+    | {"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication"}
+)
+"""Common custom kinds that create no workload. Any other may."""
+
+
+@dataclass(frozen=True)
+class AutoscalerTarget:
+    """The workload that an autoscaler names in one cluster."""
+
+    cluster: Cluster
+    autoscaler: KubeObject
+    path: FieldPath
+    """The field with the reference."""
+    kind: str
+    name: str
+
+    @property
+    def label(self) -> str:
+        """The autoscaler's kind, namespace and name."""
+        obj = self.autoscaler
+        return truncate_label(f"{obj.kind} {self.cluster.qualified_name(obj)}")
+
+    @property
+    def ref(self) -> FieldRef:
+        """The field to correct."""
+        return self.autoscaler.field_ref((*self.path, "kind" if self.other_kinds else "name"))
+
+    @cached_property
+    def matches(self) -> list[KubeObject]:
+        """The definitions of the workload."""
+        return [obj for obj in self._namesakes if obj.kind == self.kind]
+
+    @cached_property
+    def other_kinds(self) -> list[KubeObject]:
+        """The workloads with the right name and another kind, unless the target exists."""
+        return [] if self.matches else list(filter(self._is_scalable, self._namesakes))
+
+    @cached_property
+    def creators(self) -> frozenset[str]:
+        """The custom resources and unrendered targets whose names suggest that they create it."""
+        found = set()
+        for obj in (*self._release, *self._namesakes):
+            is_operated = _may_create_workloads(obj) and obj.kind not in DEPLOYING_KINDS
+            if is_operated and obj.name in self.name:
+                found.add(f"{obj.kind} {obj.name}")
+        for target in self.cluster.inventory.targets:
+            if target.reason and self.cluster.contains(target.route):
+                name = target.name.replace(" ", "/").rpartition("/")[2]
+                if name in self.name or self.name in name:
+                    found.add(target.name)
+        return frozenset(found)
+
+    def list_release_workloads(self) -> list[KubeObject]:
+        """Return the workloads of the autoscaler's release, if the target should be among them."""
+        if self.matches or not self._is_release_complete() or self.creators:
+            return []
+        workloads = list(filter(self._is_scalable, self._release))
+        if any(self._may_have_name(obj) for obj in workloads):
+            return []
+        # An autoscaler for another namespace is usually meant for someone else's workload.
+        return [obj for obj in workloads if obj.name == self.name or self._shares_namespace(obj)]
+
+    @cached_property
+    def _namesakes(self) -> list[KubeObject]:
+        visible = self.cluster.list_named(self.name, self.autoscaler)
+        return list(filter(self._shares_namespace, visible))
+
+    @cached_property
+    def _release(self) -> list[KubeObject]:
+        """The objects of the same chart or kustomization. A directory of files is no release."""
+        target = get_document_target(self.autoscaler.document)
+        if target is None or not isinstance(target.spec, ChartSpec | Overlay):
+            return []
+        return self.cluster.inventory.by_target[self.autoscaler.target, self.autoscaler.route]
+
+    def _is_release_complete(self) -> bool:
+        own = self.autoscaler
+        info, target = own.document.source.rendered, get_document_target(own.document)
+        if info is None or target is None or info.is_partial or target.caveat:
+            return False
+        if (info.target, own.route) in self.cluster.inventory.targets_with_invalid_documents:
+            return False
+        return not any(map(_may_create_workloads, self._release))
+
+    def _shares_namespace(self, obj: KubeObject) -> bool:
+        own = self.autoscaler
+        if obj in self._release and not (obj.has_stated_namespace and own.has_stated_namespace):
+            return True  # The namespace is chosen at deploy time.
+        return self.cluster.resolve_namespace(obj) == self.cluster.resolve_namespace(own)
+
+    def _is_scalable(self, obj: KubeObject) -> bool:
+        is_batch = self.autoscaler.kind == VPA_KIND and obj.kind in ("Job", "CronJob")
+        return _is_controller(obj) or is_batch
+
+    def _may_have_name(self, obj: KubeObject) -> bool:
+        """Return whether a value or release name that is not in Git could make it the target."""
+        if has_placeholder(obj.name) or has_placeholder(obj.namespace or ""):
+            return obj.name == self.name or has_placeholder(obj.name)
+        rendered = obj.document.source.rendered
+        release = rendered.assumed_release if rendered else ""
+        return bool(release) and obj.name != self.name and _may_equal(obj.name, self.name, release)
+
+
+def iter_autoscaler_targets(cluster: Cluster) -> Iterator[AutoscalerTarget]:
+    """Yield the target of each horizontal, vertical and KEDA autoscaler that names one."""
+    for obj in cluster.list_autoscalers():
+        path, kind, name = parse_target_reference(obj)
+        if kind and name and not any(map(has_placeholder, (kind, name, obj.namespace or ""))):
+            yield AutoscalerTarget(cluster, obj, path, kind, name)
+
+
+def _is_controller(obj: KubeObject) -> bool:
+    """Return whether an object runs its pods itself, like a Deployment or a Rollout."""
+    keys = as_mapping(obj.data.get("spec")).keys()
+    return obj.group == "apps" or (obj.kind != "Job" and keys >= {"selector", "template"})
+
+
+def _may_create_workloads(obj: KubeObject) -> bool:
+    is_passive = is_builtin_kind(obj.group, obj.kind) or obj.kind in _PASSIVE_KINDS
+    return not (is_passive or _is_controller(obj))
+
+
+def _may_equal(first: str, second: str, release: str) -> bool:
+    """Return whether two names could be equal if the release were not named after its chart."""
+    # The usual `fullname` helper omits the chart's name if that of the release contains it.
+    first, second = (name.replace(f"{release}-{release}", release) for name in (first, second))
+    if (release in first) == (release in second):
+        return first == second
+    derived, literal = (first, second) if release in first else (second, first)
+    prefix, _, suffix = derived.partition(release)
+    return literal.startswith(prefix) and literal.endswith(suffix)

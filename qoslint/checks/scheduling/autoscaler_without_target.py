@@ -1,0 +1,51 @@
+"""QOS814: an autoscaler names a workload that does not exist."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from difflib import SequenceMatcher
+
+from qoslint.analysis.autoscaler_targets import AutoscalerTarget, iter_autoscaler_targets
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.manifests.autoscalers import VPA_KIND
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.core.findings import OBJECT, Problem
+
+
+def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
+    """Report each autoscaler for which another workload shows that the reference is wrong."""
+    for target in iter_autoscaler_targets(evaluated.cluster):
+        if candidates := target.other_kinds or target.list_release_workloads():
+            nearest = max(candidates, key=lambda obj: _measure_similarity(obj, target))
+            cause, remedy = _describe_difference(nearest, target)
+            yield Problem(
+                target.ref,
+                f"{OBJECT} targets {target.kind} {target.name}, {cause}.",
+                help=remedy,
+                object_label=target.label,
+            )
+
+
+def _measure_similarity(obj: KubeObject, target: AutoscalerTarget) -> tuple[float, bool]:
+    return SequenceMatcher(None, obj.name[:253], target.name[:253]).ratio(), obj.kind == target.kind
+
+
+def _describe_difference(obj: KubeObject, target: AutoscalerTarget) -> tuple[str, str]:
+    """Return the end of the message, and the remedy."""
+    field = target.path[-1]
+    kind = f"`kind: {obj.kind}` and `apiVersion: {obj.api_version}`"
+    if target.other_kinds:
+        remedy = f"Set {kind} in {field}."
+        if obj.kind == "DaemonSet" and target.autoscaler.kind != VPA_KIND:
+            remedy = "Remove the autoscaler, because a DaemonSet has no replicas."
+        return f"but the workload of that name is a {obj.kind}", remedy
+    if obj.name == target.name:
+        return (
+            f"which is in the namespace {obj.namespace}",
+            "Move the autoscaler to that namespace.",
+        )
+    fields = f"`name: {obj.name}`" + ("" if obj.kind == target.kind else f", {kind}")
+    remedy = (
+        f"If it is meant for {obj.kind} {obj.name}, set {fields} in {field}. Otherwise remove it."
+    )
+    return "which is not deployed with it", remedy

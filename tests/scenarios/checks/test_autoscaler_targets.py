@@ -1,0 +1,152 @@
+"""Autoscalers whose workload is missing, in full runs, selections and changes."""
+
+import json
+import subprocess
+
+import pytest
+
+from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
+from tests.remote.download.manifests import application, chart_spec, flux_source, release
+from tests.usage.snapshot.manifests import build_object, deployment
+
+KINDS = {
+    "HorizontalPodAutoscaler": ("autoscaling/v2", "scaleTargetRef"),
+    "VerticalPodAutoscaler": ("autoscaling.k8s.io/v1", "targetRef"),
+    "ScaledObject": ("keda.sh/v1alpha1", "scaleTargetRef"),
+}
+SIZE = "{requests: {cpu: 100m, memory: 64Mi}}"
+URL = "https://git.example/repo"
+
+
+def scaler(name="web", kind="HorizontalPodAutoscaler", namespace="shop", target="Deployment"):
+    version, field = KINDS[kind]
+    reference = {"name": name} if kind == "ScaledObject" else {"kind": target, "name": name}
+    obj = build_object(kind, "scaler", namespace, version, spec={field: reference})
+    return f"---\n{json.dumps(obj)}\n"
+
+
+def workload(name="web", kind="Deployment", namespace="shop"):
+    text = deployment(name, SIZE, namespace, kind=kind)
+    return text.replace("apps/v1", "argoproj.io/v1alpha1") if kind == "Rollout" else text
+
+
+def custom(kind, name="web", version="example.com/v1"):
+    return f"---\n{json.dumps(build_object(kind, name, 'shop', version, spec={}))}\n"
+
+
+def overlay(text, directory="app"):
+    return {f"{directory}/kustomization.yaml": "resources: [a.yaml]", f"{directory}/a.yaml": text}
+
+
+def find(repository, *paths):
+    return [item for item in repository.check(*paths).findings if item.rule == "QOS814"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("kind", "other"), [*zip(KINDS, ["StatefulSet", "DaemonSet", "Rollout"], strict=True)]
+)
+def test_workload_of_another_kind(repository, kind, other):
+    repository.write({"a.yaml": workload(kind=other)})
+    repository.write({"b/b.yaml": scaler(kind=kind)}).commit()
+
+    [finding] = find(repository)
+
+    assert f"Set `kind: {other}`" in finding.help
+    assert [item.message for item in find(repository, "b")] == [finding.message]
+    assert find(repository, "a.yaml") == []
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        workload() + workload(kind="StatefulSet"),
+        workload("api"),
+        workload(kind="StatefulSet", namespace="other"),
+        workload(kind="Job").replace("apps/v1", "batch/v1"),
+        custom("RabbitmqCluster", version="rabbitmq.com/v1beta1"),
+    ],
+    ids=["both kinds", "no release", "other namespace", "job", "operator"],
+)
+def test_plain_manifests_without_evidence(repository, text):
+    assert find(repository.write({"a.yaml": text + scaler()})) == []
+
+
+MONITOR = custom("ServiceMonitor", version="monitoring.coreos.com/v1")
+REMOTE = flux_source("HelmRepository", "https://charts.example")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "others", "advice"),
+    [
+        (workload("db") + workload("web-server") + MONITOR, {}, "set `name: web-server`"),
+        (workload(namespace="other"), {}, "Move the autoscaler"),
+        (workload().replace("  namespace: shop\n", ""), {}, None),
+        (workload("api", namespace="other"), {}, None),
+        (workload("${NAME}"), {}, None),
+        (workload("api") + custom("Database", "db"), {}, None),
+        (workload("api") + REMOTE + release(*chart_spec("1.0.0")), {}, None),
+        (workload("api"), overlay(workload(), "other"), None),
+        (workload("api"), {"r.yaml": REMOTE + release(*chart_spec("1.0.0"), name="web")}, None),
+        (MONITOR, {}, None),
+    ],
+    ids=range(10),
+)
+def test_release_without_the_workload(repository, text, others, advice):
+    repository.write({**overlay(text + scaler()), **others}).commit()
+    for paths in ([], ["app"]):
+        assert [advice in item.help for item in find(repository, *paths)] == [True] * bool(advice)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "target", "count"),
+    [
+        ("RELEASE-server", "RELEASE", 1),
+        ("RELEASE", "RELEASE-server", 1),
+        ("RELEASE", "api", 0),
+        ("RELEASE", "RELEASE-web", 0),
+    ],
+)
+def test_assumed_release_name_is_no_evidence(repository, name, target, count):
+    template = (workload(name) + scaler(target)).replace("RELEASE", "{{ .Release.Name }}")
+    chart = "{apiVersion: v2, name: web, version: 1.0.0}"
+    repository.write({"web/Chart.yaml": chart, "web/templates/a.yaml": template})
+    assert len(find(repository)) == count
+
+
+GITOPS = {
+    ".qoslint.yaml": f"remotes: {{'{URL}': .}}",
+    "apps.yaml": application(URL, "HEAD", "path: app")
+    + application(URL, "HEAD", "path: b", name="b"),
+    **overlay(workload()),
+    **overlay(scaler(kind="ScaledObject"), "b"),
+}
+PLAIN = {"app/a.yaml": workload(), "b/a.yaml": scaler(kind="ScaledObject")}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("base", [PLAIN, GITOPS], ids=["plain", "gitops"])
+@pytest.mark.parametrize(
+    ("change", "rules"),
+    [
+        ({"app/a.yaml": workload("api")}, ["QOS010"]),
+        ({"app/a.yaml": workload(kind="Rollout")}, ["QOS010"]),
+        ({"app/a.yaml": MONITOR}, ["QOS010"]),
+        ({"b/a.yaml": scaler("wbe", "ScaledObject")}, ["QOS010"]),
+        ({"app/a.yaml": workload("api"), "b/a.yaml": scaler("api")}, []),
+        ({"app/a.yaml": workload("api"), "b/a.yaml": MONITOR}, []),
+        ({"app/a.yaml": REMOTE + release(*chart_spec("1.0.0"))}, []),
+        ({"app/a.yaml": custom("WebApp")}, []),
+        ({"b/a.yaml": scaler() + scaler("elsewhere", "VerticalPodAutoscaler")}, []),
+    ],
+    ids=range(9),
+)
+def test_change_that_removes_the_workload(repository, qoslint, base, change, rules):  # noqa: F811
+    repository.write(base).commit().write(change)
+    subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
+
+    result = qoslint("check", "--staged", "--select=QOS010,QOS814", "-o", "json")
+
+    assert [item["rule"] for item in json.loads(result.stdout)["findings"]] == rules

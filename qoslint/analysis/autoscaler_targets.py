@@ -25,7 +25,7 @@ from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.records import ChartSpec, Overlay
-from qoslint.targets.field_sources import get_document_target
+from qoslint.render.target import RenderTarget
 
 _PASSIVE_KINDS = frozenset(
     {"ScaledObject", "TriggerAuthentication", "ClusterTriggerAuthentication", VPA_KIND}
@@ -104,16 +104,24 @@ class AutoscalerTarget:
         return list(filter(self._shares_namespace, visible))
 
     @cached_property
+    def _target(self) -> RenderTarget | None:
+        if not self.autoscaler.is_rendered:
+            return None
+        # A check of plain manifests must not load the renderers.
+        from qoslint.targets.field_sources import get_document_target
+
+        return get_document_target(self.autoscaler.document)
+
+    @cached_property
     def _release(self) -> list[KubeObject]:
         """The objects of the same chart or kustomization. A directory of files is no release."""
-        target = get_document_target(self.autoscaler.document)
-        if target is None or not isinstance(target.spec, ChartSpec | Overlay):
+        if self._target is None or not isinstance(self._target.spec, ChartSpec | Overlay):
             return []
         return self.cluster.inventory.by_target[self.autoscaler.target, self.autoscaler.route]
 
     def _is_release_complete(self) -> bool:
         own = self.autoscaler
-        info, target = own.document.source.rendered, get_document_target(own.document)
+        info, target = own.document.source.rendered, self._target
         if info is None or target is None or info.is_partial or target.caveat:
             return False
         if (info.target, own.route) in self.cluster.inventory.targets_with_invalid_documents:

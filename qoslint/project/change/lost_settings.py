@@ -27,7 +27,7 @@ from qoslint.project.change.files import ChangedFiles
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.locations import locate_query, locate_refs
-from qoslint.source.remote import is_vendored
+from qoslint.source.path_roles import is_vendored
 from qoslint.targets.field_sources import get_document_target
 
 _SETTING = re.compile(r"\b(?:(?:requests|limits)\.(?:cpu|memory)|priorityClassName)$")

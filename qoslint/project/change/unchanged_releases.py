@@ -29,7 +29,8 @@ from qoslint.project.state import ProjectState
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.value_use.settings import iter_layer_settings, iter_release_settings
 from qoslint.render.records import ChartSpec, ValuesLayer
-from qoslint.source.remote import is_mounted, is_vendored
+from qoslint.source.path_roles import is_vendored
+from qoslint.source.remote import is_mounted
 
 
 def find_needless_probes(compared: ComparedRevisions) -> SkippedProbes:

@@ -3,14 +3,28 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from enum import Enum, auto
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.git.listing import SUBMODULE_MODE, SYMLINK_MODE, select_relevant_files
-from qoslint.git.process import find_git
-from qoslint.git.revisions import find_commit, iter_staged_changes, list_tracked_files, resolve_head
+from qoslint.git.listing import (
+    REGULAR_MODES,
+    SYMLINK_MODE,
+    find_target_directories,
+    is_harmless_file,
+    read_index,
+)
+from qoslint.git.process import Git, find_git, run_git
+from qoslint.git.revisions import (
+    Commit,
+    StagedChange,
+    find_commit,
+    iter_staged_changes,
+    resolve_head,
+)
 
+_ABSENT_MODE = "000000"
 NOTHING_STAGED = "qoslint: no staged file affects pods"
 
 
@@ -44,22 +58,55 @@ def detect_hook_run(root: Path) -> HookRun:
         UsageError: Git is missing or fails, or `root` is not a repository.
     """
     git = find_git(root)
-    changes = list(iter_staged_changes(git, resolve_head(git)))
-    staged = [change.path for change in changes]
+    head = resolve_head(git)
+    changes = list(iter_staged_changes(git, head))
     if since := os.environ.get("PRE_COMMIT_FROM_REF"):
         until = os.environ.get("PRE_COMMIT_TO_REF") or "HEAD"
-        is_checked_out = find_commit(git, until) == find_commit(git, "HEAD") and not staged
+        is_checked_out = find_commit(git, until) == find_commit(git, "HEAD") and not changes
         return HookRun(HookScope.CHANGE, since, None if is_checked_out else until)
     is_manual = "GIT_INDEX_FILE" not in os.environ
-    if is_manual and not staged:
+    if is_manual and not changes:
         return HookRun(HookScope.EVERYTHING)
     messages: tuple[str, ...] = ()
     if is_manual and "PRE_COMMIT" in os.environ:  # It does not tell hooks about --all-files.
         messages = ("qoslint: checking only the staged changes; --all-files needs a clean index",)
-    modes = {mode for change in changes for mode in (change.old_mode, change.mode)}
-    is_relevant = (
-        select_relevant_files(staged, staged)
-        or modes & {SYMLINK_MODE, SUBMODULE_MODE}  # Either may stand for a directory.
-        or select_relevant_files(staged, list_tracked_files(git))
+    scope = HookScope.NOTHING if _are_harmless(git, head, changes) else HookScope.CHANGE
+    return HookRun(scope, messages=messages)
+
+
+def _are_harmless(git: Git, head: Commit, changes: Sequence[StagedChange]) -> bool:
+    """Return whether each change edits a harmless file, or adds one to an existing directory.
+
+    Any file makes a directory exist, which is all that a generator or a deployed path asks.
+    """
+    for change in changes:
+        is_edit = change.old_mode in (_ABSENT_MODE, *REGULAR_MODES) and change.mode in REGULAR_MODES
+        if not is_edit or not is_harmless_file(change.path, frozenset()):
+            return False
+
+    index = read_index(git)
+    targets = find_target_directories(index)
+    if not all(is_harmless_file(change.path, targets) for change in changes):
+        return False
+
+    added = {change.path for change in changes if change.old_mode == _ABSENT_MODE}
+    committed = run_git(git, "ls-tree", "-r", "-d", "-z", "--name-only", head.id) if added else b""
+    directories = {"", *os.fsdecode(committed).split("\0")}
+    if any(path.rpartition("/")[0] not in directories for path in added):
+        return False
+
+    # A link gives a file another name, or puts it into a chart.
+    links = (path for path, entry in index.items() if entry.mode == SYMLINK_MODE)
+    edited = [Path(os.path.realpath(git.root), change.path) for change in changes]
+    return not any(
+        _may_lead_to(git.root / link, edited)
+        for link in links
+        if not is_harmless_file(link, targets)
     )
-    return HookRun(HookScope.CHANGE if is_relevant else HookScope.NOTHING, messages=messages)
+
+
+def _may_lead_to(link: Path, files: Sequence[Path]) -> bool:
+    if not link.is_symlink():  # A sparse checkout lacks it.
+        return True
+    destination = os.path.realpath(link)
+    return any(file.is_relative_to(destination) for file in files)

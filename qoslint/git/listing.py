@@ -1,10 +1,10 @@
-"""Listing of the files in a revision, and selection of those that can affect pods."""
+"""Listing of the files in a revision, and the files that cannot affect pods."""
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
@@ -12,53 +12,36 @@ from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.process import Git, run_git
 from qoslint.git.revisions import INDEX, Commit, WorktreeFiles, iter_staged_changes, resolve_head
 from qoslint.source.paths import iter_parents
-from qoslint.source.worktree import (
-    KUSTOMIZATION_FILE_NAMES,
-    MAX_DIRECTORY_DEPTH,
-    MAX_FILE_BYTES,
-    TEMPLATE_SUFFIXES,
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MAX_DIRECTORY_DEPTH, MAX_FILE_BYTES
+
+_HARMLESS_SUFFIXES = (
+    *(".md", ".mdx", ".rst", ".adoc", ".pdf", ".drawio"),
+    *(".png", ".jpg", ".jpeg", ".gif", ".svg", ".webp", ".ico", ".woff", ".woff2", ".ttf"),
+    *(".c", ".cc", ".cpp", ".h", ".hpp", ".cs", ".fs", ".go", ".java", ".kt", ".scala", ".rs"),
+    *(".py", ".pyi", ".rb", ".php", ".ex", ".exs", ".swift", ".dart", ".sql", ".proto"),
+    *(".js", ".jsx", ".mjs", ".cjs", ".ts", ".tsx", ".vue", ".svelte", ".html", ".css", ".scss"),
+    *("/license", "/codeowners", "/dockerfile", "/go.mod", "/go.sum"),
 )
-
-_RELEVANT_SUFFIXES = (
-    *(".yaml", ".yml", ".json", ".tgz", ".lock"),
-    *(".env", ".properties", ".conf", ".ini", ".sh", ".txt"),
-    *(".sourceignore", ".gitmodules"),
-    *(".jsonnet", ".libsonnet", ".cue", ".tf", ".tofu", "tiltfile", ".tilt"),
-    *TEMPLATE_SUFFIXES,
-)
-"""The suffixes of manifests, render inputs, config, usage data, node config and other tools."""
-_TARGET_FILES = {*KUSTOMIZATION_FILE_NAMES, "Chart.yaml", "Pulumi.yaml", "cdk8s.yaml"}
+"""How the lowercase paths of documentation, images and the sources of programs end."""
+_TARGET_FILES = {*KUSTOMIZATION_FILE_NAMES, "Chart.yaml", "Pulumi.yaml", "Pulumi.yml", "cdk8s.yaml"}
 
 
-def _find_target_directories(all_files: Iterable[str]) -> frozenset[str]:
-    """Return the directories of charts, kustomizations and programs; "" is the root."""
+def find_target_directories(all_files: Iterable[str]) -> frozenset[str]:
+    """Return the directories of charts, kustomizations and programs that deploy; "" is the root."""
     split = (name.rpartition("/") for name in all_files)
     return frozenset(directory for directory, _, name in split if name in _TARGET_FILES)
 
 
-def select_relevant_files(names: Iterable[str], all_files: Iterable[str]) -> tuple[str, ...]:
-    """Return the files in `names` that can affect pods, based on their paths.
-
-    Any file under a chart or kustomization in `all_files` counts, whatever its suffix.
-    """
-    target_directories = _find_target_directories(all_files)
-    return tuple(
-        name
-        for name in names
-        if name.lower().endswith(_RELEVANT_SUFFIXES)
-        or not target_directories.isdisjoint(iter_parents(name))
-    )
-
-
-def select_needed_files(paths: Collection[str]) -> Collection[str]:
-    """Return the files that a run may read: all, if there is a chart or kustomization."""
-    return paths if _find_target_directories(paths) else select_relevant_files(paths, ())
+def is_harmless_file(path: str, target_directories: frozenset[str]) -> bool:
+    """Return whether the content of a file is known not to affect pods, judging by its path."""
+    is_in_target = not target_directories.isdisjoint(iter_parents(path))
+    return not is_in_target and f"/{path}".lower().endswith(_HARMLESS_SUFFIXES)
 
 
 _MAX_FILES = 200_000
 """The limit for files and, separately, for directories."""
 MAX_REVISION_BYTES = 2 << 30
-_REGULAR_MODES = ("100644", "100755", "100664")
+REGULAR_MODES = ("100644", "100755", "100664")
 SYMLINK_MODE = "120000"
 SUBMODULE_MODE = "160000"
 _SKIP_WORKTREE_TAG = b"S "
@@ -148,6 +131,11 @@ def list_work_tree_submodules(git: Git, worktree_files: WorktreeFiles) -> dict[s
     return commits
 
 
+def read_index(git: Git) -> dict[str, GitTreeEntry]:
+    """Return the entries of the index by path, including those of `git add --intent-to-add`."""
+    return _parse_entries(run_git(git, "ls-files", "-z", "--stage"))
+
+
 def _read_tree_entries(git: Git, commit: Commit) -> dict[str, GitTreeEntry]:
     return _parse_entries(run_git(git, "ls-tree", "-r", "-z", "--full-tree", commit.id))
 
@@ -170,7 +158,7 @@ def _build_listing(
     regular = {
         path: entry.id
         for path, entry in entries.items()
-        if entry.mode in (*_REGULAR_MODES, SYMLINK_MODE) and _is_safe_path(path)
+        if entry.mode in (*REGULAR_MODES, SYMLINK_MODE) and _is_safe_path(path)
     }
     sizes = reader.find_sizes(regular.values())
     blobs = tuple(

@@ -15,19 +15,31 @@ from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES, create_copy_director
 from qoslint.git.listing import (
     MAX_REVISION_BYTES,
     RevisionListing,
+    find_target_directories,
+    is_harmless_file,
     list_revision,
     list_sparse_exclusions,
     list_work_tree_submodules,
-    select_needed_files,
-    select_relevant_files,
 )
 from qoslint.git.process import Git
 from qoslint.git.revision_tree import RevisionTree
 from qoslint.git.revisions import Commit, WorktreeFiles, list_tracked_files, list_untracked_files
-from qoslint.source.paths import is_under_any
-from qoslint.source.worktree import ManifestFile, SkipReason, UnreadableFileError, WorkTree
+from qoslint.source.paths import is_under_any, iter_parents
+from qoslint.source.worktree import (
+    TEMPLATE_SUFFIXES,
+    ManifestFile,
+    SkipReason,
+    UnreadableFileError,
+    WorkTree,
+)
 
 _MAX_UNVERSIONED_FILES = 50_000
+_IGNORED_INPUT_SUFFIXES = (
+    *(".yaml", ".yml", ".json", ".tgz", ".lock", ".env", ".properties", ".conf", ".ini", ".sh"),
+    *(".txt", ".jsonnet", ".libsonnet", ".cue", ".tf", ".tofu", "tiltfile", ".tilt"),
+    *(".sourceignore", *TEMPLATE_SUFFIXES),
+)
+"""The ignored files that are copied from outside targets. Most others are the output of builds."""
 _LFS_PREFIX = b"version https://git-lfs.github.com/spec/"
 _LFS_POINTER_SIZES = range(120, 150)
 """A pointer has a version, a SHA-256 digest and a size (git-lfs docs/spec.md)."""
@@ -41,15 +53,18 @@ def list_unversioned_files(
     No commit contains them, yet a revision without them would seem to have other pods. For example,
     the output of `helm dependency build` is often ignored.
     """
-    names = (
-        *_iter_submodule_files(WorkTree(git.root), submodules),
-        *_exclude_git_directory(worktree_files.ignored),
-    )
-    if not names:
+    in_submodules = list(_iter_submodule_files(WorkTree(git.root), submodules))
+    ignored = list(_exclude_git_directory(worktree_files.ignored))
+    if not in_submodules and not ignored:
         return ()
     # A chart at the root would make every ignored file an input, even node_modules.
-    all_files = (name for name in (*names, *worktree_files.tracked) if "/" in name)
-    return select_relevant_files(names, all_files)
+    targets = find_target_directories((*in_submodules, *ignored, *worktree_files.tracked)) - {""}
+    files = [name for name in in_submodules if not is_harmless_file(name, targets)]
+    for name in ignored:
+        is_in_target = not targets.isdisjoint(iter_parents(name))
+        if is_in_target or name.lower().endswith(_IGNORED_INPUT_SUFFIXES):
+            files.append(name)
+    return tuple(files)
 
 
 def _iter_file_sizes(git: Git, paths: Iterable[str]) -> Iterator[int]:
@@ -81,17 +96,17 @@ class RevisionCopies:
         stack: ExitStack,
         *,
         from_work_tree: bool,
-        is_complete: bool = False,
+        may_execute: bool = False,
         context: Sequence[str] = (),
     ) -> None:
         """Start with no copies. Closing `stack` deletes their directories.
 
-        `is_complete` includes files with any suffix. A path in `context` that Git does not track
-        was generated for this run, and is added to every copy.
+        `may_execute` says that programs may be run from the copies. A path in `context` that Git
+        does not track was generated for this run, and is added to every copy.
         """
         self._git = git
         self._stack = stack
-        self._is_complete = is_complete
+        self._may_execute = may_execute
         self._context = context
         self._work_tree = WorkTree(git.root)
         self._worktree_files = WorktreeFiles(git, stack) if from_work_tree else None
@@ -131,7 +146,7 @@ class RevisionCopies:
         if excluded is None:
             return self._work_tree
         untracked = _exclude_git_directory(list_untracked_files(self._git))
-        present = select_needed_files((*self._worktree_files.tracked, *untracked))
+        present = (*self._worktree_files.tracked, *untracked)
         unversioned = self._list_unversioned(excluded)
         tree = self._create_tree(excluded, (*present, *unversioned))
         self._add_blobs(tree, excluded)
@@ -164,7 +179,7 @@ class RevisionCopies:
             *_iter_file_sizes(self._git, extra_files),
             *repeat(0, listing.directory_count),
         ]
-        if self._is_complete:
+        if self._may_execute:
             # Stay out of shared memory, which is often mounted noexec.
             sizes.append(MAX_IN_MEMORY_BYTES)
         directory = self._stack.enter_context(create_copy_directory(sizes))
@@ -173,13 +188,9 @@ class RevisionCopies:
         return self.trees[-1]
 
     def _add_blobs(self, tree: RevisionTree, listing: RevisionListing) -> tuple[str, ...]:
-        """Add the needed files of a revision, and return those that are Git LFS pointers."""
-        by_path = {blob.path: blob for blob in listing.blobs}
-        # A symlink can turn a file with any name into a manifest.
-        has_symlinks = any(blob.is_symlink for blob in listing.blobs)
-        needed = by_path if has_symlinks or self._is_complete else select_needed_files(by_path)
+        """Add the files of a revision, and return those that are Git LFS pointers."""
         by_id = defaultdict(list)
-        for blob in map(by_path.__getitem__, needed):
+        for blob in listing.blobs:
             if not blob.is_symlink:
                 tree.add_blob(blob)
             if blob.is_symlink or blob.size in _LFS_POINTER_SIZES:

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from tests.cli.conftest import run_in_process
+from tests.project import sources
 
 pytestmark = pytest.mark.slow
 
@@ -96,6 +97,12 @@ def test_deleting_last_manifest_passes(clone, run_check):
     [
         ("main.go", False),
         ("docs/README.md", False),
+        ("docs/index.md", False),
+        ("LICENSE", False),
+        ("services/new/README.md", True),
+        ("docs/values.yaml.prod", True),
+        ("docs/prod", True),
+        ("chart/README.md", True),
         ("docs/notes.YAML", True),
         ("chart/files/anything", True),
         ("chart/templates/deep/_helpers.tpl", True),
@@ -109,6 +116,7 @@ def test_skips_files_that_cannot_affect_pods(clone, run_check, file, relevant):
             "chart/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n",
             "overlay/kustomization.yaml": "resources: [pod.yaml]\n",
             "overlay/pod.yaml": make_pod(),
+            "docs/index.md": "",
         }
     )
     clone.write({file: "nothing: special\n"})
@@ -123,6 +131,40 @@ def test_link_to_a_directory_is_relevant(clone, run_check):
     (clone.directory / "current").symlink_to("envs/a")
     clone.git("add", "--all")
     assert "no staged file affects pods" not in run_check("--staged")[1]
+
+
+def test_deleting_documentation_is_relevant(clone, run_check):
+    clone.commit({"pod.yaml": make_pod(), "jobs/README.md": "Jobs\n"})
+    clone.git("rm", "--quiet", "jobs/README.md")
+    assert "no staged file affects pods" not in run_check("--staged")[1]
+
+
+@pytest.mark.parametrize(
+    ("link", "destination", "relevant"),
+    [
+        ("pod.yaml", "docs/pod.md", True),
+        ("files", "docs", True),
+        ("README.md", "docs/pod.md", False),
+        ("pod.yaml", "docs/other.md", False),
+    ],
+)
+def test_edit_behind_a_link_is_judged_by_the_link(clone, run_check, link, destination, relevant):
+    (clone.directory / link).symlink_to(destination)
+    clone.commit({"docs/pod.md": make_pod(), "docs/other.md": make_pod()})
+    clone.write({"docs/pod.md": REJECTED})
+    clone.git("add", "--all")
+    assert ("no staged file affects pods" in run_check("--staged")[1]) is not relevant
+
+
+def test_directory_without_a_manifest_exists_in_the_index(clone, run_check):
+    clone.git("remote", "add", "origin", sources.URL)
+    clone.commit({"web.yaml": sources.application("web", "web"), "web/pod.yaml": make_pod()})
+    clone.write({"jobs.yaml": sources.application("jobs", "jobs"), "jobs/.gitkeep": ""})
+    clone.git("add", "--all")
+    assert run_check("--staged")[0] == 0
+    clone.git("commit", "--quiet", "--message=Add jobs")
+    clone.git("rm", "--quiet", "jobs/.gitkeep")
+    assert run_check("--staged")[0] == 1
 
 
 def test_nothing_staged_checks_everything_except_during_commit(clone, run_check):

@@ -219,7 +219,7 @@ def _open_checkouts(arguments: RevisionArguments, stack: ExitStack) -> _Checkout
         git,
         stack,
         from_work_tree=arguments.head is None,
-        is_complete=_needs_all_files(arguments),
+        may_execute=bool(arguments.options.get("allow_exec")),
         context=context,
     )
 
@@ -461,17 +461,6 @@ def _validate_config(checkout: _Checkout, checkouts: _Checkouts, plugins: Plugin
     """Raise QoslintError if a revision's config does not load, or names an unknown rule."""
     config = _load_revision(checkout, checkout, checkouts, plugins).config
     select_rules(config.rules, config.plugins.rule_packs)
-
-
-def _needs_all_files(arguments: RevisionArguments) -> bool:
-    """Return whether files with any suffix matter, because the configuration may name them."""
-    if arguments.config_from or arguments.options.get("allow_exec"):
-        return True
-    try:
-        file = find_project(arguments.paths, arguments.config_file).file
-    except QoslintError:
-        return True
-    return file is not None and "commands" in as_mapping(file.data)
 
 
 def _resolve_commits(git: Git, arguments: RevisionArguments) -> tuple[Commit, ...]:

@@ -18,6 +18,7 @@ from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
 from qoslint.source.document import ApplyMethod, Document, LocationQuery, RemoteDependency
 from qoslint.source.locations import find_field_line
+from qoslint.source.text_fields import find_kinds
 
 PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
 TargetResolution: TypeAlias = RenderTarget | UnresolvedTarget | Notice
@@ -328,6 +329,13 @@ def is_deploying_object(data: object) -> bool:
     """Return whether an object deploys a chart or directory. Other operators use its kind too."""
     group = _DEPLOYING_GROUPS.get(get_str(data, "kind"))
     return group == get_str(data, "apiVersion").rpartition("/")[0]
+
+
+def find_deploying_kinds(text: str) -> frozenset[str]:
+    """Return the `DEPLOYING_KINDS` that a text, even a template or invalid YAML, states."""
+    kinds = (find_kinds(text) & DEPLOYING_KINDS) - {"Kustomization"}  # It is also Kustomize's.
+    is_flux = f"{_DEPLOYING_GROUPS['Kustomization']}/v" in text
+    return kinds | {"Kustomization"} if is_flux else kinds
 
 
 DATA_KINDS = frozenset({"ConfigMap", "Secret"})

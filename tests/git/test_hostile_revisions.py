@@ -290,12 +290,10 @@ def test_ignored_subcharts_exist_in_both_revisions(trapped):
     assert "or eviction changes in 2 workloads" in " ".join(run_diff("HEAD").split())
 
 
-KUBELET = "containerLogMaxFiles: 3\n"
-
-
-def test_node_config_is_extracted_but_source_code_is_not(trapped):
-    trapped.commit({"api.yaml": POD, "nodes/kubelet.conf": KUBELET, "main.go": "package main\n"})
-    assert list_copied_files(trapped) == {"api.yaml", "nodes/kubelet.conf"}
+def test_revision_has_files_with_any_suffix(trapped):
+    files = {"api.yaml": POD, "nodes/kubelet.conf": "", "main.go": "", "jobs/.gitkeep": ""}
+    trapped.commit(files)
+    assert list_copied_files(trapped) == set(files)
 
 
 def list_copied_files(trapped):

@@ -23,6 +23,7 @@ from qoslint.core.fields import get_field
 from qoslint.core.findings import Notice
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs
+from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.remote.references import is_fetchable
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
@@ -39,10 +40,7 @@ if TYPE_CHECKING:
     from qoslint.targets.checkout import Checkout
     from qoslint.targets.context import RenderContext
 
-_DEPLOYER = re.compile(
-    r"""kind"?: *["']?(Application(?:Set)?|FluxInstance)|kustomize\.toolkit\.fluxcd\.io/v"""
-)
-"""Matches text, even a template or invalid YAML, that may declare an entry point."""
+_ENTRY_POINT_KINDS = frozenset({"Application", "ApplicationSet", "FluxInstance", "Kustomization"})
 _BROKEN_FILE = re.compile(
     r"syntax error|(?:cannot|does not|unable to) parse|yaml: |invalid YAML|MalformedYAML"
     r"|unknown field|already registered id|no such file|does not exist",
@@ -337,7 +335,7 @@ def mark_unreached(parsed: ParsedFile) -> ParsedFile:
             not source.rendered and posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
         )
         is_sample = find_directory_role(source.path, SAMPLE_ROLES) is not None
-        if not is_sample and (is_kustomization or _DEPLOYER.search(source.text)):
+        if not is_sample and (is_kustomization or _find_deployer_kinds(source.text)):
             return parsed
     reason = UnreadReason.UNREACHED
     invalid = tuple(replace(item, reason=item.reason or reason) for item in parsed.invalid)
@@ -354,8 +352,8 @@ def find_deployers(target: RenderTarget, checkout: Checkout) -> set[str]:
 
 
 @lru_cache(maxsize=256)  # Many targets share their inputs.
-def _find_deployer_kinds(text: str) -> set[str]:
-    return {kind or "Kustomization" for kind in _DEPLOYER.findall(text)}
+def _find_deployer_kinds(text: str) -> frozenset[str]:
+    return find_deploying_kinds(text) & _ENTRY_POINT_KINDS
 
 
 def _withhold_dependents(

@@ -35,12 +35,12 @@ from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import iter_parents, join_path
 from qoslint.source.recorder import RecordingTree
+from qoslint.source.text_fields import find_kinds
 from qoslint.source.worktree import SkipReason, WorkTree
 
 _EXPRESSION = re.compile(r"\{\{[^{}\n]{0,999}\}\}|\$\{[^{}\n]{0,999}\}|%s")
 _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
-_POLICY_KIND = re.compile(r"""kind["']?: *["']?(?:LimitRange|ResourceQuota)""")
 _POLICY_NAME = re.compile("limit_?range|resource_?quota", re.IGNORECASE)
 _CHARTS_ADVICE = "Copy the `charts` setting from `qoslint check -v`, fill it in"
 _COMMANDS_ADVICE = "Copy the `commands` setting from `qoslint check -v`, then pass --allow-exec."
@@ -132,7 +132,12 @@ class CheckedInput:
     @cached_property
     def has_namespace_policy(self) -> bool:
         """Whether a file has a LimitRange or quota. Rendered output depends on the selection."""
-        return bool(self.tree.search_texts("policy", self.manifests, _POLICY_KIND.search))
+        return bool(self.tree.search_texts("policy", self.manifests, _has_policy_kind))
+
+
+def _has_policy_kind(text: str) -> bool:
+    mentioned = [kind for kind in ("LimitRange", "ResourceQuota") if kind in text]
+    return bool(mentioned) and not find_kinds(text).isdisjoint(mentioned)
 
 
 @cache

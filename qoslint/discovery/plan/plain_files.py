@@ -37,6 +37,7 @@ from qoslint.source.loader import AliasBudget
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.templates import has_bare_variable, is_ytt_template
+from qoslint.source.text_fields import UNKNOWN, find_kinds
 from qoslint.source.worktree import (
     MANIFEST_SUFFIXES,
     STDIN,
@@ -50,7 +51,6 @@ from qoslint.source.worktree import (
 # contain a workload.
 NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
 
-_KIND = re.compile(r"""^[ \t{-]*+"?kind"?: *+["']?(\w*)""", re.MULTILINE)
 _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
 
 
@@ -249,7 +249,7 @@ def _has_cluster_object(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
 
 def may_affect_pods(text: str, kind_filter: KindFilter) -> bool:
     """Return whether a text, which may be a template, looks like a relevant manifest."""
-    kinds = set(_KIND.findall(text)) if "apiVersion" in text else set()
+    kinds = find_kinds(text) if "apiVersion" in text else frozenset()
     # A Service is relevant only if it is Knative's, which has containers.
     is_known = any(
         kind in kind_filter.relevant or kind in DEPLOYING_KINDS for kind in kinds - {"Service"}
@@ -259,8 +259,8 @@ def may_affect_pods(text: str, kind_filter: KindFilter) -> bool:
 
 def _has_only_other_kinds(text: str, kind_filter: KindFilter) -> bool:
     """Return whether a template states its kinds, and all are as harmless as an Ingress."""
-    kinds = _KIND.findall(text)
-    is_literal = bool(kinds) and all(kind and not kind.endswith("List") for kind in kinds)
+    kinds = find_kinds(text)
+    is_literal = bool(kinds) and not any(kind.endswith((UNKNOWN, "List")) for kind in kinds)
     return is_literal and "apiVersion" in text and not may_affect_pods(text, kind_filter)
 
 

@@ -16,7 +16,6 @@ Its three parts narrow each other. `check apps/web --cluster prod --since main` 
 from __future__ import annotations
 
 import posixpath
-import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import replace
@@ -24,10 +23,12 @@ from functools import cache, cached_property
 from itertools import chain
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.core.findings import OBJECT, Notice, NoticeKind
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part, TargetStatus
+from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.project.request import Request
 from qoslint.project.selection.footprint import FootprintReader
@@ -36,17 +37,9 @@ from qoslint.project.selection.types import Selection, get_route
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
 from qoslint.source.paths import PathSet
+from qoslint.source.text_fields import find_kinds
 
-_DEPLOYING_KIND = re.compile(
-    r"""kind["']?: *["']?(Application|ApplicationSet|HelmRelease)\b"""
-    r"|kustomize\.toolkit\.fluxcd\.io/v"
-)
-"""Matches text, even invalid YAML, that may deploy other targets."""
-_CONTEXT_KIND = re.compile(
-    r"""kind["']?: *["']?(LimitRange|ResourceQuota|PriorityClass|RuntimeClass|Namespace"""
-    rf"|Mutating\w+|ClusterPolicy)\b|{_DEPLOYING_KIND.pattern}"
-)
-"""Matches text that may affect the pods of other files."""
+_CONTEXT_KINDS = frozenset({*SCOPE_KINDS, "Namespace", "ClusterPolicy"})
 _BROKEN = (None, UnreadReason.RENDER_FAILED, UnreadReason.UNREACHED)
 """The reasons of documents that are invalid, not merely unsupported. None is a syntax error."""
 
@@ -264,9 +257,9 @@ class Selector:
                 continue
             # Under the paths, a failure is unselected only because it is older than the change.
             may_apply = not self._is_under_paths(item) and self._may_apply_in(route, clusters)
-            is_context = may_apply and _mentions_kind(item, _CONTEXT_KIND, read)
+            is_context = may_apply and _mentions_kind(item, _has_context, read)
             # A target may look standalone only because what deploys it is broken.
-            if is_context or (has_standalone and _mentions_kind(item, _DEPLOYING_KIND, read)):
+            if is_context or (has_standalone and _mentions_kind(item, find_deploying_kinds, read)):
                 problem = item.message if item.route else f"Cannot parse {OBJECT}: {item.message}"
                 message = f"{problem}. It is not selected, but may affect the selected pods"
                 yield replace(item, message=message, reason=UnreadReason.UNSUPPORTED)
@@ -283,13 +276,20 @@ class Selector:
         return not notice.file or notice.kind is NoticeKind.UNCHECKED or self.has_path(notice.file)
 
 
+def _has_context(text: str) -> bool:
+    """Return whether a text, even invalid YAML, states a kind that affects other files' pods."""
+    if any(kind in _CONTEXT_KINDS or kind.startswith("Mutating") for kind in find_kinds(text)):
+        return True
+    return bool(find_deploying_kinds(text))
+
+
 def _mentions_kind(
-    item: InvalidDocument, pattern: re.Pattern[str], read: Callable[[str], str | None]
+    item: InvalidDocument, search: Callable[[str], object], read: Callable[[str], str | None]
 ) -> bool:
     """Search an invalid file, or the inputs of a failed target but not its declaration."""
-    if not item.route and pattern.search(item.source.text):
+    if not item.route and search(item.source.text):
         return True
-    return any(pattern.search(read(file) or "") for file in item.inputs)
+    return any(search(read(file) or "") for file in item.inputs)
 
 
 def _filter_files(

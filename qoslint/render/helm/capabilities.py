@@ -13,13 +13,14 @@ from qoslint.remote.semver import is_version_in_range
 from qoslint.render.helm.charts import ChartTree, walk_charts
 from qoslint.render.records import ChartSpec
 from qoslint.source.document import load_yaml
+from qoslint.source.text_fields import find_kinds
 
 _CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?>(?:\1 .*+\n?|\n)*)", re.MULTILINE)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
 _LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')
 _VERSION_TEST = re.compile(rb'semverCompare\s+"([^"\n]{1,256})"[^\n]{0,200}?KubeVersion')
-_AFFECTS_PODS = re.compile(rb"containers|kind: (?:LimitRange|ResourceQuota|PriorityClass)")
+_POLICY_KINDS = ("LimitRange", "ResourceQuota", "PriorityClass")
 
 
 @cache
@@ -94,10 +95,15 @@ def report_cluster_assumptions(tree: ChartTree, chart: ChartSpec) -> Iterable[No
     return notices.values()
 
 
+def _affects_pods(template: bytes) -> bool:
+    kinds = find_kinds(template.decode(errors="replace"))
+    return b"containers" in template or not kinds.isdisjoint(_POLICY_KINDS)
+
+
 def _iter_assumptions(template: bytes, chart: ChartSpec) -> Iterator[tuple[int, str]]:
     if b"lookup" in template and (lookup := _LOOKUP.search(template)):
         yield lookup.end(), "calls lookup, which is assumed to find nothing"
-    if _AFFECTS_PODS.search(template) and (absent := find_absent_apis(template, chart)):
+    if (absent := find_absent_apis(template, chart)) and _affects_pods(template):
         yield min(absent.values()), f"tests for APIs that are assumed absent: {', '.join(absent)}"
     if chart.kubernetes.count(".") == 1:
         later_patch = re.compile(re.escape(chart.kubernetes).encode() + rb"\.[1-9]")

@@ -46,6 +46,7 @@ from qoslint.render.helm.value_use.suggestions import (
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
 from qoslint.render.records import RenderedTemplate
 from qoslint.source.remote import is_mounted
+from qoslint.source.text_fields import find_kinds
 
 _SWITCHES = {"enabled": False, "enable": False, "create": False, "deploy": False, "disabled": True}
 """The conventional keys that turn a component off, with the value that does so."""
@@ -54,7 +55,7 @@ _MAX_NULLS = 20
 _MAX_SUGGESTIONS = 3
 _MAX_SUGGESTED_KEYS = 100
 _POD_FIELD = re.compile(r"\bcontainers:|\bimage:")
-_SERVING_KIND = re.compile(r"kind: (?:Deployment|StatefulSet|DaemonSet)")
+_SERVING_KINDS = frozenset({"Deployment", "StatefulSet", "DaemonSet"})
 _CHECKSUM = re.compile(r"\b[0-9a-f]{64}\b")
 
 
@@ -366,7 +367,7 @@ def _find_intended_template(
         mentions = [reads[f"{chart.path}/{name}", end] for end in ends]
         if _POD_FIELD.search(text) if is_for_pod else any(mentions):
             is_named = any(str(part) in name for part in key[len(scope) : -1])
-            ranks[name] = mentions, is_named, bool(_SERVING_KIND.search(text)), -len(name)
+            ranks[name] = mentions, is_named, bool(find_kinds(text) & _SERVING_KINDS), -len(name)
     file, archive_path = chart.locate_file(max(ranks, key=ranks.__getitem__, default=""))
     return file if ranks and not archive_path and not is_mounted(file) else ""
 

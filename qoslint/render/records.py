@@ -81,6 +81,8 @@ class ChartSpec(NamedTuple):
     """Whether some values are not in Git, so that the schema and `required` cannot be enforced."""
     is_standalone: bool = False
     """Whether nothing states how it is installed, so that a script may set further values."""
+    hidden: frozenset[str] = frozenset()
+    """The files under the chart that Helm must not see, because the cache key lacks them."""
 
 
 class RenderedTemplate(NamedTuple):

@@ -10,7 +10,7 @@ import hashlib
 import json
 import posixpath
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cached_property, partial
 from itertools import islice
@@ -52,6 +52,8 @@ _CHART_PATHS = (
 )
 _SUBCHART_ENVIRONMENT = re.compile(r"(?:charts/[^/]+/)+values[-._][^/]+\.ya?ml")
 """Matches a file such as `charts/api/values-prod.yaml`, which Helm does not read by itself."""
+_ENVIRONMENT_VALUES = re.compile(r"(?:^|/)(?:ci/|envs?/|environments?/|[^/]*values).*\.ya?ml$")
+"""Matches the path in a chart of a file that probably holds the values of one environment."""
 _REWRITTEN_FILES = (*DEPENDENCY_FILES, *KUSTOMIZATION_FILE_NAMES)
 
 
@@ -133,12 +135,12 @@ class Checkout:
                 continue
             self._added[file] = True
 
-    def add_chart(self, directory: str) -> tuple[str, ...]:
-        """Copy the directories of a chart and its dependencies; return the chart files.
+    def add_chart(self, directory: str, hidden: Container[str] = ()) -> tuple[str, ...]:
+        """Copy `list_chart_inputs`, and return the chart files.
 
         Other files remain ordinary manifests: a chart at the root contains the whole repository.
         """
-        self.add(self.list_chart_inputs(directory))
+        self.add(self.list_chart_inputs(directory, hidden))
         return self.filter_copied(self.list_chart_files(directory))
 
     def _list_chart_files(self, directory: str) -> tuple[str, ...]:
@@ -150,23 +152,34 @@ class Checkout:
             and not _SUBCHART_ENVIRONMENT.fullmatch(file.removeprefix(f"{chart}/"))
         )
 
-    def list_chart_inputs(self, directory: str) -> list[str]:
-        """Return all files under a chart and under its dependencies.
+    def list_chart_inputs(self, directory: str, hidden: Container[str] = ()) -> list[str]:
+        """Return what Helm sees: all files under a chart and its dependencies, except `hidden`.
+
+        These are the files to copy, and the files to hash.
 
         Raises:
             CopyLimitError: Symlinks lead to too many files.
         """
         charts = self._find_chart_directories(directory)
-        files = [file for chart in charts for file in self.list_files(chart)]
+        files = [file for chart in charts for file in self.list_files(chart) if file not in hidden]
         if self._truncated_listings.intersection(charts):
             raise CopyLimitError
         return files
 
-    def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
-        """Return `list_chart_inputs` without the values files that this release cannot read.
+    def find_hidden_files(self, chart: ChartSpec) -> frozenset[str]:
+        """Return the values files in a chart that no template asks for, to keep from Helm.
 
-        Helm gives templates every file of the chart, but only through `.Files`.
+        Otherwise an edit to `values-prod.yaml` would render every environment again.
         """
+        candidates = frozenset(
+            file
+            for file in self.list_chart_inputs(chart.directory)
+            if _ENVIRONMENT_VALUES.search(file.removeprefix(f"{chart.directory}/"))
+        ).difference(self.list_chart_files(chart.directory))
+        return candidates.difference(self.list_readable_inputs(chart)) if candidates else candidates
+
+    def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
+        """Return the chart files, and the others that this release may ask `.Files` for."""
         files = self.list_chart_inputs(chart.directory)
         prefixes = [*self._find_readable_prefixes(chart.directory)]
         # `tpl` makes a template of any value.
@@ -174,13 +187,7 @@ class Checkout:
             prefixes += iter_readable_prefixes(text.encode(errors="replace"))
         readable = self._join_prefixes(chart.directory, prefixes)
         chart_files = set(self.list_chart_files(chart.directory))
-        return [
-            file
-            for file in files
-            if file in chart_files
-            or file.startswith(readable)
-            or not file.endswith((".yaml", ".yml"))
-        ]
+        return [file for file in files if file in chart_files or file.startswith(readable)]
 
     def _join_prefixes(self, directory: str, prefixes: Collection[str]) -> tuple[str, ...]:
         """Return the paths that `.Files` prefixes can mean in a chart or any dependency."""

@@ -1,18 +1,72 @@
-"""What can be said about the output of a chart or kustomization without rendering it."""
+"""An upper bound for the output of a chart or kustomization, without rendering it.
+
+The bound holds if the renderer only copies each `kind` and `namespace` from the text of an input:
+
+    kind: Service                          a Service
+    metadata:
+      namespace: {{ .Release.Namespace }}  in the namespace of the release
+      labels:
+        {{- include "labels" . | nindent 4 }}
+
+This module lists the constructs that are known to do so. Anything else, such as a packaged
+subchart, `{{ tpl .Values.extra . }}` at the top level or a Kustomize replacement, makes the output
+unknown, so that the target is rendered. Names and labels are never estimated.
+"""
 
 from __future__ import annotations
 
 import json
-import posixpath
-from collections.abc import Iterator
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 
+from qoslint.core.fields import as_mapping
 from qoslint.render.errors import RenderError
-from qoslint.render.helm.values import merge_layers
+from qoslint.render.helm.templates.syntax import Action, Call, parse_template
+from qoslint.render.helm.values import build_release_values
+from qoslint.render.kustomize.kustomization import GENERATED_KINDS, PATCH_FIELDS
 from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.summary import UNKNOWN_CONTENT, TargetSummary, estimate_summary, merge_summaries
+from qoslint.render.summary import (
+    ANY,
+    ANY_LINK,
+    GITOPS_KEYWORDS,
+    TargetSummary,
+    estimate_summary,
+    merge_summaries,
+)
 from qoslint.render.target import RenderTarget
 from qoslint.targets.checkout import Checkout
 from qoslint.targets.context import RenderContext
+
+_AFFIX_FIELDS = frozenset({"namePrefix", "nameSuffix"})
+_COPYING_FIELDS = frozenset(
+    {
+        *("apiVersion", "kind", "metadata", "resources", "bases", "components", "namespace"),
+        *("labels", "commonLabels", "commonAnnotations", "images", "replicas", "generatorOptions"),
+        *("helmCharts", "helmGlobals", "sortOptions", "buildMetadata", "openapi"),
+        *_AFFIX_FIELDS,
+        *GENERATED_KINDS,
+        *PATCH_FIELDS,
+    }
+)
+"""The fields of a kustomization that set a kind or namespace only to one that an input states."""
+_PATCH_OPERATION = re.compile(r"""(?:\b|\\n)op\\?["']? *:""")
+_PATCH_PATH = re.compile(
+    r"""path\\?["']? *+:(?![ \\"']*+(?:/(?:spec|data|stringData|rules|subjects|webhooks)\b"""
+    r"|/metadata/(?:labels|annotations)\b|[\w.][\w./-]*\.(?:ya?ml|json)\b))"
+)
+"""Matches a `path` other than a file, or a field that does not identify an object."""
+_RELEASE_NAMESPACE = re.compile(
+    r"""(?<=: )(["']?)\{\{ *\$?\.Release\.Namespace *(?:\| *quote *)?\}\}\1"""
+)
+_FIELD_ARGUMENT = re.compile(r"""["`](?:kind|[nN]amespace)["`] +[^\s:]""")
+"""Matches the key in a call such as `dict "kind" $kind` or `set .Release "Namespace" $name`."""
+_NESTED_LINE = re.compile(r" *+#| ++(?:[^{]|\{\{ [^{}]*+\}\}:)")
+"""Matches a comment, or an indented line that starts with text or with a computed key."""
+
+
+class _UnknownOutputError(Exception):
+    """The inputs have a construct that is not known to only copy kinds and namespaces."""
 
 
 def list_existing_inputs(target: RenderTarget, checkout: Checkout) -> list[str]:
@@ -32,30 +86,105 @@ def list_existing_inputs(target: RenderTarget, checkout: Checkout) -> list[str]:
 
 def estimate_output(target: RenderTarget, context: RenderContext) -> TargetSummary:
     """Return a summary that claims at least what a render would contain."""
-    return merge_summaries(_iter_estimates(target, context.checkout, context.kind_filter.keywords))
+    keywords = context.kind_filter.keywords
+    try:
+        return merge_summaries(_iter_estimates(target, context.checkout, keywords))
+    except (_UnknownOutputError, RenderError, RecursionError):
+        return TargetSummary(frozenset([ANY]), frozenset([ANY]), keywords, (ANY_LINK,), (ANY_LINK,))
 
 
 def _iter_estimates(
     target: RenderTarget, checkout: Checkout, keywords: frozenset[str]
 ) -> Iterator[TargetSummary]:
-    texts = {file: checkout.read_text(file) for file in list_existing_inputs(target, checkout)}
-    if any(text is None and file.endswith(".tgz") for file, text in texts.items()):
-        yield UNKNOWN_CONTENT
-    if any(".Files" in (text or "") for text in texts.values()):
-        # A template can include any file of its chart.
-        charts = [posixpath.dirname(file) for file in texts if file.endswith("Chart.yaml")]
-        for chart in charts:
-            texts.update((file, checkout.read_text(file)) for file in checkout.list_files(chart))
-    for text in filter(None, texts.values()):
-        yield estimate_summary(text, keywords)
-    settings: list[object] = [target.post_renderers]
-    if isinstance(target.spec, Overlay):
-        settings.append(target.spec.additions)
-    elif isinstance(target.spec, ChartSpec):
-        settings.append({item.name: item.value for item in target.spec.parameters})
-        settings.append({"namespace": target.spec.namespace})
-        try:
-            settings.append(merge_layers(target.spec.layers))
-        except RenderError:
-            yield UNKNOWN_CONTENT
-    yield estimate_summary(json.dumps(settings, default=dict).replace('\\"', '"'), keywords)
+    spec = target.spec
+    kustomizations = list(target.post_renderers)
+    texts = [json.dumps([target.post_renderers, target.variables], default=dict)]
+    if isinstance(spec, Overlay):
+        inputs = checkout.find_inputs(spec)
+        kustomizations += (as_mapping(item.data) for item in inputs.kustomizations.values())
+        kustomizations.append(spec.additions)
+        texts.append(json.dumps(spec.additions, default=dict))
+        texts += (_read(file, checkout) for file in inputs.files if checkout.hash_file(file))
+        # The values of such a chart are among the other inputs.
+        for chart in inputs.charts:
+            yield _estimate_chart(ChartSpec(chart, "", "default", ""), texts, checkout, keywords)
+    elif isinstance(spec, ChartSpec):
+        values = build_release_values(spec.layers, spec.parameters, spec.directory)
+        yield _estimate_chart(spec, [json.dumps(values, default=str)], checkout, keywords)
+
+    for kustomization in kustomizations:
+        yield _estimate_kustomization(kustomization, keywords)
+    for text in texts:
+        if _PATCH_OPERATION.search(text) and _PATCH_PATH.search(text):
+            raise _UnknownOutputError
+        yield estimate_summary(text.replace("~1", "/"), keywords)  # A JSON pointer escapes `/`.
+    if target.variables is not None and any("${" in text for text in texts):
+        yield TargetSummary(keywords=keywords)
+
+
+def _read(file: str, checkout: Checkout) -> str:
+    text = checkout.read_text(file)
+    if text is None:  # It may be a packaged subchart.
+        raise _UnknownOutputError
+    return text
+
+
+def _estimate_kustomization(
+    content: Mapping[str, object], keywords: frozenset[str]
+) -> TargetSummary:
+    if not _COPYING_FIELDS.issuperset(content):
+        raise _UnknownOutputError
+    kinds = frozenset(kind for field, kind in GENERATED_KINDS.items() if field in content)
+    if _AFFIX_FIELDS.isdisjoint(content):
+        return TargetSummary(kinds)
+    return TargetSummary(kinds, keywords=keywords.difference(GITOPS_KEYWORDS))
+
+
+def _estimate_chart(
+    chart: ChartSpec, values: Sequence[str], checkout: Checkout, keywords: frozenset[str]
+) -> TargetSummary:
+    """Return the bound for a chart. Its templates can assemble any keyword."""
+    summaries = [_estimate_template(text) for text in values]
+    for file in checkout.list_readable_inputs(chart):
+        if file.endswith("/values.schema.json"):
+            continue
+        text, name = _read(file, checkout), file.rpartition("/")[2]
+        is_manifest = "/templates/" in f"/{file}" and not name.startswith(("_", "NOTES.txt"))
+        if is_manifest and _may_compute_objects(text):
+            raise _UnknownOutputError
+        summaries.append(_estimate_template(text))
+    summary = merge_summaries(summaries)
+    # The name of a Namespace can come from a named template in another file.
+    namespaces = summary.namespaces | {ANY if "Namespace" in summary.kinds else chart.namespace}
+    return summary._replace(namespaces=namespaces, keywords=keywords)
+
+
+@lru_cache(maxsize=8192)  # The releases of a chart share its templates.
+def _estimate_template(text: str) -> TargetSummary:
+    """Return the bound for a file of a chart, or for values. `tpl` makes a template of either."""
+    if "{{" in text and _FIELD_ARGUMENT.search(text.replace('\\"', '"')):
+        raise _UnknownOutputError
+    return estimate_summary(_RELEASE_NAMESPACE.sub('""', text), frozenset())
+
+
+@lru_cache(maxsize=8192)
+def _may_compute_objects(template: str) -> bool:
+    """Return whether an action may write at the top level of a document."""
+    lines = template.split("\n")
+    for action in _iter_writing_actions(parse_template(template).actions):
+        match action.expression:
+            case Call("indent" | "nindent", (Call(width), _)) if width.isdigit() and width != "0":
+                continue
+            case Call("fail"):
+                continue
+        if not (action.field_name or _NESTED_LINE.match(lines[action.lines.start - 1])):
+            return True
+    return False
+
+
+def _iter_writing_actions(actions: Iterable[Action]) -> Iterator[Action]:
+    for action in actions:
+        if action.keyword:
+            yield from _iter_writing_actions((*action.body, *action.otherwise))
+        elif not action.variables:
+            yield action

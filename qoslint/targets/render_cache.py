@@ -67,6 +67,7 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
     try:
         match spec:
             case ChartSpec():
+                hidden = context.checkout.find_hidden_files(spec)
                 spec_parts = [
                     "chart",
                     list_builtin_apis(spec.kubernetes),
@@ -74,7 +75,7 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
                     [_identify_layer(item) for item in spec.layers],
                     context.renderers.helm_fingerprint,
                     context.checkout.hash_files(
-                        *context.checkout.list_readable_inputs(spec),
+                        *context.checkout.list_chart_inputs(spec.directory, hidden),
                         *_iter_values_files(spec),
                     ),
                 ]

@@ -252,9 +252,8 @@ def render_chart_targets(
     for target in targets:
         assert isinstance(target.spec, ChartSpec)
         try:
-            prepared.append(
-                _PreparedChart(target, target.spec, _copy_chart_inputs(target.spec, context))
-            )
+            chart = target.spec._replace(hidden=context.checkout.find_hidden_files(target.spec))
+            prepared.append(_PreparedChart(target, chart, _copy_chart_inputs(chart, context)))
         except CopyLimitError as error:
             yield context.fail_at_declaration(target, error)
     source_map = ChartSourceMap(context.checkout, renderer, {})
@@ -276,11 +275,10 @@ def render_chart_targets(
 
 
 def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:
-    files = context.checkout.add_chart(chart.directory)
-    context.checkout.add(layer.file for layer in chart.layers)
+    files = context.checkout.add_chart(chart.directory, chart.hidden)
     # A file with inline values is a manifest in its own right, not just an input.
     layers = (layer.file for layer in chart.layers if layer.is_file)
-    return tuple(sorted({*files, *context.checkout.filter_copied(layers)}))
+    return tuple(sorted({*files, *filter(context.checkout.hash_file, layers)}))
 
 
 def _parse_chart_output(

@@ -98,7 +98,7 @@ def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> K
     injectors, so that a source without sizes can be distinguished from a missing one.
     """
     names = kinds.names | NODE_KINDS
-    keywords = GITOPS_KEYWORDS | kinds.lookup_keywords | {PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
+    keywords = kinds.lookup_keywords | {*GITOPS_KEYWORDS, PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
     known = names | DEPLOYING_KINDS | list_mutator_kinds(clusters)
     return KindFilter(names, known, keywords, kinds.data_keys)
 

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.inference.failures import list_target_inputs
-from qoslint.discovery.plan.contents import Contents, describe_contents, parse_objects
+from qoslint.discovery.plan.contents import Contents, describe_contents, hash_links, parse_objects
 from qoslint.discovery.targets import PartKey
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.deployer_rows import DeployerRows
@@ -133,6 +133,7 @@ class Builds:
         """The part that each rendered text with GitOps objects belongs to, by its source id."""
         self.needs = DiscoveryNeeds()
         self._referenced: set[tuple[str, str]] = set()
+        self._data_links = {ANY_LINK}
 
     def add_needs(self, results: Iterable[RenderResult], objects: Iterable[ObjectHandle]) -> None:
         """Record what the results of a round and their GitOps objects need from other targets."""
@@ -141,6 +142,7 @@ class Builds:
             self.needs.data_references.union(*(obj.outline.data_references for obj in objects)),
         )
         self._referenced = list_data_objects(needs.data_references)
+        self._data_links.update(hash_links(map("/".join, self._referenced)))
         if needs != self.needs:
             self.needs = needs
             for build in self.by_id.values():
@@ -251,27 +253,14 @@ class Builds:
         target, summary, needs = part.build.target, part.summary, self.needs
         if not isinstance(target.spec, ChartSpec | Overlay):
             return True
-        if summary.has_any_kind(_DEPLOYER_KINDS) or summary.keywords & GITOPS_KEYWORDS:
+        marked = (kind for word, kind in GITOPS_KEYWORDS.items() if word in summary.keywords)
+        if summary.has_any_kind((*_DEPLOYER_KINDS, *marked)):
             return True
         if needs.has_api_tests and CRD_KIND in summary.kinds and not target.is_standalone_chart:
             return True
         if not needs.data_references or not summary.has_any_kind(DATA_KINDS):
             return False
-        if isinstance(target.spec, Overlay):
-            return True
-        names = sorted({item.name for item in needs.data_references})
-        key = "mentions", part.digest, names
-        return self._recorder.get_row(key, partial(self._mentions_any, part.build, names))
-
-    def _mentions_any(self, build: Build, names: Sequence[str]) -> bool:
-        """Return whether a chart may create an object with one of the names."""
-        [target] = self._rows.complete([build.target])
-        assert isinstance(target.spec, ChartSpec)
-        if any(name.startswith(target.spec.release) for name in names):
-            return True
-        texts = [self._checkout.read_text(file) or "" for file in build.inputs.files]
-        texts += (layer.text for layer in target.spec.layers)
-        return any(name in text for text in texts for name in names)
+        return isinstance(target.spec, Overlay) or not self._data_links.isdisjoint(summary.provides)
 
     def _render(self, parts: Iterable[BuildPart]) -> None:
         """Render the parts that are not rendered yet, and record their contents."""

@@ -160,6 +160,7 @@ def _normalize_member_path(member: str, display_path: str) -> str:
 
 _FILES_ACCESS = re.compile(
     rb"""[.\"`]Files\b(?:\.(?:Get|GetBytes|Glob|Lines)\s+(?:\(\s*printf\s+)?"([\w./-]*))?"""
+    rb"|(?:index|get)\s+[.$]\s+[($.]"  # A computed key of the root may be `Files`.
 )
 
 
@@ -174,7 +175,7 @@ def iter_readable_prefixes(content: bytes) -> Iterator[str]:
             content = zlib.decompressobj(_GZIP_WBITS).decompress(content, MAX_CHART_BYTES)
         if b".tgz" in content:  # It may hold another archive.
             yield ""
-    if b"Files" in content:
+    if any(word in content for word in (b"Files", b"index", b"get ")):
         yield from (prefix.decode() for prefix in _FILES_ACCESS.findall(content))
 
 

@@ -56,6 +56,8 @@ class PreparedChart(NamedTuple):
     omitted: tuple[RenderError, ...] = ()
     """An error for each enabled subchart that is remote and not vendored."""
     assumptions: tuple[Notice, ...] = ()
+    has_hidden_files: bool = False
+    """Whether its directory has any of `ChartSpec.hidden`, as the input of another target."""
 
 
 def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
@@ -69,6 +71,8 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
             tree, f"{tree.name} is a library chart and cannot be installed", ("type",)
         )
     _check_kube_version(tree, chart)
+    visible = _hide_files(tree, chart.hidden) if chart.hidden else tree
+    tree, has_hidden_files = visible, visible != tree
     if chart.skip_default_values:
         tree = tree._replace(files={**tree.files, "values.yaml": b""})
     if chart.has_unknown_values:
@@ -92,7 +96,16 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
             *_report_skipped_schemas(tree),
             *report_cluster_assumptions(tree, chart),
         ),
+        has_hidden_files,
     )
+
+
+def _hide_files(node: ChartTree, hidden: frozenset[str]) -> ChartTree:
+    files = {
+        name: data for name, data in node.files.items() if node.locate_file(name)[0] not in hidden
+    }
+    subcharts = tuple(_hide_files(item, hidden) for item in node.subcharts)
+    return node._replace(files=files, subcharts=subcharts)
 
 
 def _check_dependencies(
@@ -246,6 +259,7 @@ def is_copy_needed(prepared: PreparedChart) -> bool:
     """Return whether the chart must be modified before it can be rendered."""
     return bool(
         prepared.missing_subcharts
+        or prepared.has_hidden_files
         or (prepared.chart.skip_schema and _has_schema(prepared.tree))
         or any(
             node.is_local_dependency

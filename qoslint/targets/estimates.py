@@ -56,9 +56,8 @@ _PATCH_PATH = re.compile(
     r"|/metadata/(?:labels|annotations)\b|[\w.][\w./-]*\.(?:ya?ml|json)\b))"
 )
 """Matches a `path` other than a file, or a field that does not identify an object."""
-_RELEASE_NAMESPACE = re.compile(
-    r"""(?<=: )(["']?)\{\{ *\$?\.Release\.Namespace *(?:\| *quote *)?\}\}\1"""
-)
+_RELEASE_NAMESPACE = re.compile(r"\{\{ *+\$?\.Release\.Namespace *+(?:\| *+quote *+)?\}\}")
+_RELEASE_MARKER = "RELEASE_NAMESPACE"
 _FIELD_ARGUMENT = re.compile(r"""["`](?:kind|[nN]amespace)["`] +[^\s:]""")
 """Matches the key in a call such as `dict "kind" $kind` or `set .Release "Namespace" $name`."""
 _NESTED_LINE = re.compile(r" *+#| ++(?:[^{]|\{\{ [^{}]*+\}\}:)")
@@ -154,8 +153,10 @@ def _estimate_chart(
             raise _UnknownOutputError
         summaries.append(_estimate_template(text))
     summary = merge_summaries(summaries)
+    stated = summary.namespaces - {_RELEASE_MARKER}
     # The name of a Namespace can come from a named template in another file.
-    namespaces = summary.namespaces | {ANY if "Namespace" in summary.kinds else chart.namespace}
+    is_computed = "Namespace" in summary.kinds or any(_RELEASE_MARKER in name for name in stated)
+    namespaces = stated | {ANY if is_computed else chart.namespace}
     return summary._replace(namespaces=namespaces, keywords=keywords)
 
 
@@ -164,7 +165,7 @@ def _estimate_template(text: str) -> TargetSummary:
     """Return the bound for a file of a chart, or for values. `tpl` makes a template of either."""
     if "{{" in text and _FIELD_ARGUMENT.search(text.replace('\\"', '"')):
         raise _UnknownOutputError
-    return estimate_summary(_RELEASE_NAMESPACE.sub('""', text), frozenset())
+    return estimate_summary(_RELEASE_NAMESPACE.sub(_RELEASE_MARKER, text), frozenset())
 
 
 @lru_cache(maxsize=8192)

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from qoslint.core.cache import Cache, CachedJson
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
-from qoslint.render.helm.charts import ChartTree, load_chart
+from qoslint.render.helm.charts import ChartTree, hide_files, load_chart
 from qoslint.render.helm.resource_settings import find_block
 from qoslint.render.helm.scopes import find_scope
 from qoslint.render.helm.sourcemap.probes import RenderedRelease, search_releases
@@ -120,8 +120,9 @@ class ValueUseFinder:
     def load_tree(self, directory: str) -> ChartTree | None:
         """Return the chart in a directory with its subcharts, or None if it cannot be read."""
         try:
-            self._checkout.add_chart(directory)
-            return load_chart(self._checkout.directory, directory)
+            hidden = self._checkout.find_hidden_files(ChartSpec(directory, "", "", ""))
+            self._checkout.add_chart(directory, hidden)
+            return hide_files(load_chart(self._checkout.directory, directory), hidden)
         except (RenderError, CopyLimitError):
             return None
 

@@ -311,6 +311,17 @@ def load_chart(checkout: Path, directory: str) -> ChartTree:
     )
 
 
+def hide_files(node: ChartTree, hidden: frozenset[str]) -> ChartTree:
+    """Return a chart and its subcharts without the files that have these repository paths."""
+    if not hidden:
+        return node
+    files = {
+        name: data for name, data in node.files.items() if node.locate_file(name)[0] not in hidden
+    }
+    subcharts = tuple(hide_files(item, hidden) for item in node.subcharts)
+    return node._replace(files=files, subcharts=subcharts)
+
+
 def walk_charts(node: ChartTree) -> Iterator[ChartTree]:
     """Yield a chart and all its subcharts, recursively."""
     yield node

@@ -24,6 +24,7 @@ from qoslint.render.helm.charts import (
     FILE_SCHEME,
     ChartDependency,
     ChartTree,
+    hide_files,
     is_compatible_subchart,
     parse_dependencies,
     walk_charts,
@@ -71,7 +72,7 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
             tree, f"{tree.name} is a library chart and cannot be installed", ("type",)
         )
     _check_kube_version(tree, chart)
-    visible = _hide_files(tree, chart.hidden) if chart.hidden else tree
+    visible = hide_files(tree, chart.hidden)
     tree, has_hidden_files = visible, visible != tree
     if chart.skip_default_values:
         tree = tree._replace(files={**tree.files, "values.yaml": b""})
@@ -98,14 +99,6 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
         ),
         has_hidden_files,
     )
-
-
-def _hide_files(node: ChartTree, hidden: frozenset[str]) -> ChartTree:
-    files = {
-        name: data for name, data in node.files.items() if node.locate_file(name)[0] not in hidden
-    }
-    subcharts = tuple(_hide_files(item, hidden) for item in node.subcharts)
-    return node._replace(files=files, subcharts=subcharts)
 
 
 def _check_dependencies(

@@ -14,9 +14,12 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from qoslint.core.cache import Cache
 from qoslint.gitops.deployer_rows import DeployerRows
+from qoslint.source.paths import PathSet
 from qoslint.source.recorder import PlanStore, Recorder
 from qoslint.source.worktree import SkipReason
 from tests.project import sources
+from tests.remote.download.conftest import certificate, home, server  # noqa: F401
+from tests.remote.download.servers import pack
 from tests.render.cache_helpers import CANARY
 
 pytestmark = pytest.mark.slow
@@ -146,7 +149,111 @@ def build_flux():
     return fixed, variable, absent
 
 
-PROJECTS = [build_plain, build_helm, build_kustomize, build_argocd, build_flux]
+def format_limits(namespace):
+    return lambda memory: sources.limit_range(memory).replace("shop", namespace)
+
+
+def build_computed():
+    """No text states the kind of the Application `child`, or the namespace of any workload."""
+    in_team = sources.deployment("web", namespace="{{ include `web.namespace` . }}")
+    child = sources.application("child", "child").replace("Application", "{{ .Values.type }}")
+    source = {"name": "web", "fieldPath": "metadata.labels.to"}
+    target = {"select": {"name": "web"}, "fieldPaths": ["metadata.namespace"]}
+    moved = json.loads(sources.deployment("web"))
+    moved["metadata"]["labels"] = {"to": "moved"}
+    fixed = sources.chart("web") | {
+        "web/templates/deployment.yaml": in_team,
+        "web/templates/_helpers.tpl": '{{ define "web.namespace" }}{{ .Chart.Name }}-a{{ end }}',
+        "apps/Chart.yaml": "{apiVersion: v2, name: apps, version: 1.0.0}",
+        "apps/values.yaml": "type: Application\n",
+        "apps/templates/child.yaml": child,
+        "overlay/web.yaml": json.dumps(moved),
+        "overlay/kustomization.yaml": json.dumps(
+            {"resources": ["web.yaml"], "replacements": [{"source": source, "targets": [target]}]}
+        ),
+        "policy/README.md": "",
+        "root.yaml": sources.application("root", "argocd"),
+    }
+    for name in ("web", "apps", "overlay", "policy"):
+        fixed[f"argocd/{name}.yaml"] = sources.application(name, name)
+    variable = {"child/web.yaml": lambda memory: sources.deployment("child", memory, "lab")}
+    absent = {f"policy/{name}.yaml": format_limits(name) for name in ("web-a", "moved", "lab")}
+    return fixed, variable, absent
+
+
+def build_odd_files():
+    """The inputs have unusual suffixes, or are behind links."""
+    files = {"valueFiles": ["/envs/values.yaml.prod"], "ignoreMissingValueFiles": True}
+    teams = {"directories": [{"path": "teams/*"}]}
+    fixed = sources.chart("web") | {
+        "root.yaml": sources.application("root", "argocd"),
+        "argocd/web.yaml": sources.application("web", "web", helm=files),
+        "argocd/teams.yaml": format_application_set(teams, "{{path}}/deploy"),
+        "teams/a/deploy/web.yaml": Path("../../../docs/web.md"),
+        "teams/a/deploy/late.yaml": Path("../../../docs/late.md"),
+        "teams/a/deploy/limits.yaml": sources.limit_range("1Gi"),
+    }
+    variable = {"docs/web.md": lambda memory: sources.deployment("linked", memory)}
+    absent = {
+        "envs/values.yaml.prod": format_values,
+        "docs/late.md": lambda memory: sources.deployment("late", memory),
+        "teams/new/README.md": str,
+    }
+    return fixed, variable, absent
+
+
+INSTANCE_CHART = {
+    "instance/Chart.yaml": "{apiVersion: v2, name: instance, version: 1.0.0}",
+    "instance/templates/instance.yaml": sources.manifest(
+        "fluxcd.controlplane.io/v1",
+        "FluxInstance",
+        "flux",
+        "flux-system",
+        spec={"sync": {"kind": "GitRepository", "url": "{{ .Values.url }}", "path": "cluster"}},
+    ),
+}
+"""It renders the Git source and the Kustomization through which it is deployed itself."""
+
+
+def build_own_source(url="https://charts.example", config=None):
+    def release(name, values):
+        source = {"kind": "HelmRepository", "name": "charts"}
+        chart = {"spec": {"chart": name, "version": "1.0.0", "sourceRef": source}}
+        return sources.helm_release(name, None, chart=chart, values=values)
+
+    if config is None:
+        remotes = {f"{url}/{name}": name for name in ("instance", "web")}
+        fixed = INSTANCE_CHART | sources.chart("web")
+        config = {"remotes": remotes}
+    else:
+        fixed = {}
+    fixed |= {
+        ".qoslint.yaml": json.dumps(config),
+        "cluster/apps.yaml": sources.flux_kustomization("apps", "apps"),
+        "apps/charts.yaml": sources.manifest(
+            "source.toolkit.fluxcd.io/v1", "HelmRepository", "charts", "shop", spec={"url": url}
+        ),
+    }
+    variable = {
+        "apps/web.yaml": lambda memory: release("web", sources.size(memory)),
+        "apps/instance.yaml": lambda memory: release("instance", {"url": sources.URL, "a": memory}),
+    }
+    return fixed, variable, {"apps/limits.yaml": sources.limit_range}
+
+
+def build_own_deployer():
+    """A chart renders the Application that deploys it."""
+    own = sources.application("apps", "charts/apps")
+    fixed = sources.chart("charts/web") | sources.APP_OF_APPS
+    fixed |= {"root.yaml": own, "charts/apps/templates/own.yaml": own}
+    variable = {"charts/apps/values.yaml": lambda item: sources.list_applications({"a": item})}
+    return fixed, variable, {"charts/apps/templates/limits.yaml": sources.limit_range}
+
+
+PROJECTS = [
+    *(build_plain, build_helm, build_kustomize, build_argocd, build_flux),
+    *(build_computed, build_odd_files, build_own_source, build_own_deployer),
+]
 
 
 class History:
@@ -156,7 +263,10 @@ class History:
         self.repository, self.rng = repository, random.Random(seed)
         fixed, self.variable, self.absent = build()
         self.formats = self.variable | self.absent
+        links = {file: fixed.pop(file) for file in [*fixed] if isinstance(fixed[file], Path)}
         repository.write(fixed | {file: write("512Mi") for file, write in self.variable.items()})
+        for file, destination in links.items():
+            (repository.root / file).symlink_to(destination)
         repository.commit()
         self.git("remote", "add", "origin", sources.URL)
         self.git("branch", "other")
@@ -186,7 +296,7 @@ class History:
 
     def rename(self):
         file = self.choose_file()
-        Path(file).rename(file.replace(".yaml", "-old.yaml"))
+        Path(file).rename(file.replace(".", "-old.", 1))
 
     def switch_branch(self):
         self.repository.write({"README.md": str(self.rng.random())}).commit()
@@ -212,8 +322,11 @@ class History:
 
 def check(*arguments):
     options = ("check", "--format=json", "--allow-empty", *arguments)
-    result = CliRunner().invoke(cli, options, standalone_mode=False, catch_exceptions=False)
-    return result.return_value, json.loads(result.stdout)
+    # As during a commit. Otherwise the hook checks everything if a step has changed nothing.
+    runner = CliRunner(env={"GIT_INDEX_FILE": ".git/index"})
+    result = runner.invoke(cli, options, standalone_mode=False, catch_exceptions=False)
+    # A hook that exits early writes no report.
+    return result.return_value, json.loads(result.stdout or '{"findings": [], "pods": []}')
 
 
 def check_without_rows(argument):
@@ -224,13 +337,27 @@ def check_without_rows(argument):
         return check(argument, "--no-cache")
 
 
+def check_everything():
+    """Check the staged change, without an early exit, an estimate or a skipped part."""
+    everything = PathSet.from_paths(["."])
+    with mock.patch("qoslint.project.load._list_wanted_paths", return_value=everything):
+        return check("--since=HEAD")
+
+
+def get_verdict(result):
+    status, report = result
+    return status or 0, report["findings"], report["pods"]
+
+
 def assert_cache_changes_nothing(history):
     check()
     for name in history.iter_steps():
-        change = history.rng.choice(["--staged", "--since=HEAD"])
-        other = history.rng.choice([".", history.choose_file()])
-        for argument in history.rng.sample([change, other], 2):
-            assert check(argument) == check_without_rows(argument), (name, argument)
+        other = history.rng.choice([".", "--since=HEAD", history.choose_file()])
+        results = {}
+        for argument in history.rng.sample(["--staged", other], 2):
+            results[argument] = check(argument)
+            assert results[argument] == check_without_rows(argument), (name, argument)
+        assert get_verdict(results["--staged"]) == get_verdict(check_everything()), name
 
 
 @pytest.fixture(autouse=True)
@@ -242,6 +369,16 @@ def enter_repository(repository, monkeypatch):
 @pytest.mark.parametrize("build", PROJECTS)
 def test_every_result_equals_that_without_a_cache(repository, build, seed):
     assert_cache_changes_nothing(History(repository, build, seed))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_fetched_charts_give_the_same_results(repository, server, seed):  # noqa: F811
+    for name, files in (("instance", INSTANCE_CHART), ("web", sources.chart("web"))):
+        server.add_chart(name, "1.0.0", pack(files))
+    config = {"fetch": {"allowHosts": ["127.0.0.1"]}}
+    history = History(repository, lambda: build_own_source(server.url, config), seed)
+    assert [pod["name"] for pod in check("--fetch")[1]["pods"]] == ["web"]
+    assert_cache_changes_nothing(history)
 
 
 def test_property_fails_if_absent_files_are_not_recorded(repository, monkeypatch):

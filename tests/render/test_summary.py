@@ -14,9 +14,8 @@ def estimate_namespaces(text):
     [
         ("namespace: shop # or bank", {"shop"}),
         ("namespace: &ns shop", {"shop"}),
-        ('{"namespace": "{{ .Release.Namespace }}", "b": {"namespace": "shop"}}', {"shop"}),
-        ("namespace: {{ .Values.namespace | default $.Release.Namespace | quote }}", set()),
-        ('namespace: {{- include "common.names.namespace" . -}}', set()),
+        ('{"namespace": "bank", "b": {"namespace": "shop"}}', {"bank", "shop"}),
+        ("kind: Namespace\nmetadata: {name: shop}", {"shop"}),
         ("kind: LimitRange\nnamespace: shop", {"shop"}),
     ],
 )
@@ -31,6 +30,7 @@ def test_stated_namespace_is_found(text, expected):
         "namespace: team-${ENV}",
         "namespace: *app",
         "namespace: {{ . }}",
+        'namespace: {{- include "common.names.namespace" . -}}',
         "namespace: {{ $namespace }}",
         "namespace: {{ .Release.Namespace }}-db",
         "namespace: {{ .Values.namespace.name }}",

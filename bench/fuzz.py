@@ -2,13 +2,17 @@
 
 import argparse
 import faulthandler
+import json
 import os
 import random
 import re
 import shutil
 import sys
 import tempfile
+import threading
 from contextlib import chdir, redirect_stderr, redirect_stdout
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
 
 from run import commit_files
@@ -16,9 +20,11 @@ from run import commit_files
 from qoslint.cli.main import run_command
 
 ROOT = Path(__file__).parents[1]
+SOURCES = ROOT / "bench" / "sources"
 EXAMPLES = [
     *(ROOT / "examples" / name for name in ("gitops", "pressure", "right-sizing", "shop")),
     *(ROOT / "bench" / name for name in ("deployers", "templates", "tools")),
+    SOURCES,
 ]
 TIMEOUT_SECONDS = 120
 COMMANDS = [
@@ -82,6 +88,29 @@ def copy_repository(source: Path, destination: Path) -> list[Path]:
     return files
 
 
+def copy_with_fetched_charts(destination: Path) -> list[Path]:
+    """Copy `SOURCES`, fetch its remote charts from a local server, and return its files."""
+    with tempfile.TemporaryDirectory() as served, tempfile.TemporaryDirectory() as source:
+        shutil.copytree(SOURCES, source, dirs_exist_ok=True)
+        entries = {}
+        for name in ("instance", "web"):
+            shutil.make_archive(f"{served}/{name}", "gztar", SOURCES / "charts", name)
+            shutil.rmtree(f"{source}/charts/{name}")
+            entries[name] = [{"version": "1.0.0", "urls": [f"{name}.tar.gz"]}]
+        Path(served, "index.yaml").write_text(json.dumps({"apiVersion": "v1", "entries": entries}))
+        server = HTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=served))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        mirrors = {"https://charts.example": f"http://127.0.0.1:{server.server_port}"}
+        Path(source, ".qoslint.yaml").write_text(json.dumps({"fetch": {"mirrors": mirrors}}))
+        files = copy_repository(Path(source), destination)
+        with chdir(destination):
+            if run_command(["fetch"]):
+                sys.exit("cannot fetch the charts")
+        server.shutdown()
+        server.server_close()
+    return files
+
+
 def check_mutation(file: Path, rng: random.Random) -> str:
     """Run a random command with `file` mutated. Return the failure, or "" if there is none."""
     original, command = file.read_bytes(), rng.choice(COMMANDS)
@@ -106,6 +135,9 @@ def main() -> int:
         os.environ["QOSLINT_CACHE_DIR"] = f"{root}/cache"
         copies = {Path(root, str(n)): source for n, source in enumerate(options.repositories)}
         files = {copy: copy_repository(source, copy) for copy, source in copies.items()}
+        if SOURCES in map(Path.resolve, options.repositories):
+            fetched = Path(root, "fetched")
+            copies[fetched], files[fetched] = SOURCES, copy_with_fetched_charts(fetched)
         for seed in range(options.seed, options.seed + options.count):
             faulthandler.dump_traceback_later(TIMEOUT_SECONDS, exit=True)
             rng = random.Random(seed)

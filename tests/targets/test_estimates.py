@@ -192,7 +192,9 @@ def test_example_is_covered(repository, compare, path):
 
 @pytest.mark.parametrize("build", test_stored_plan.PROJECTS[1:])
 def test_project_of_the_stored_plan_is_covered(repository, compare, build):
-    test_stored_plan.History(repository, build, 0)
+    history = test_stored_plan.History(repository, build, 0)
+    for file in history.absent:
+        history.write(file)
     assert compare(repository)
 
 

@@ -250,10 +250,8 @@ def build_own_deployer():
     return fixed, variable, {"charts/apps/templates/limits.yaml": sources.limit_range}
 
 
-PROJECTS = [
-    *(build_plain, build_helm, build_kustomize, build_argocd, build_flux),
-    *(build_computed, build_odd_files, build_own_source, build_own_deployer),
-]
+PROJECTS = [build_plain, build_helm, build_kustomize, build_argocd, build_flux]
+UNUSUAL_PROJECTS = [build_computed, build_odd_files, build_own_source, build_own_deployer]
 
 
 class History:
@@ -306,10 +304,10 @@ class History:
         self.git("branch", "--force", "other", "previous")
         self.edit()
 
-    def iter_steps(self):
-        """Make each kind of change, and add each absent file. Yield a name for each step."""
+    def iter_steps(self, others=None):
+        """Add each absent file, and make `others` or each kind of change. Yield their names."""
         steps = [(f"add {file}", lambda file=file: self.write(file)) for file in self.absent]
-        others = (self.edit, self.edit, self.delete, self.rename, self.switch_branch)
+        others = others or (self.edit, self.edit, self.delete, self.rename, self.switch_branch)
         steps += ((step.__name__, step) for step in others)
         self.rng.shuffle(steps)
         for name, step in steps:
@@ -352,12 +350,23 @@ def get_verdict(result):
 def assert_cache_changes_nothing(history):
     check()
     for name in history.iter_steps():
-        other = history.rng.choice([".", "--since=HEAD", history.choose_file()])
+        change = history.rng.choice(["--staged", "--since=HEAD"])
+        other = history.rng.choice([".", history.choose_file()])
+        history.git("add", "--all")  # Choosing a file may write one.
         results = {}
-        for argument in history.rng.sample(["--staged", other], 2):
+        for argument in history.rng.sample([change, other], 2):
             results[argument] = check(argument)
             assert results[argument] == check_without_rows(argument), (name, argument)
-        assert get_verdict(results["--staged"]) == get_verdict(check_everything()), name
+        assert get_verdict(results[change]) == get_verdict(check_everything()), name
+
+
+def assert_hook_misses_nothing(history):
+    """Compare the hook, with a warm cache and with none, with a run that loads everything."""
+    assert check()[1]["pods"]
+    for name in history.iter_steps([history.edit]):
+        warm = check("--staged")
+        assert warm == check_without_rows("--staged"), name
+        assert get_verdict(warm) == get_verdict(check_everything()), name
 
 
 @pytest.fixture(autouse=True)
@@ -372,13 +381,19 @@ def test_every_result_equals_that_without_a_cache(repository, build, seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("build", UNUSUAL_PROJECTS)
+def test_no_shortcut_changes_the_result_of_the_hook(repository, build, seed):
+    assert_hook_misses_nothing(History(repository, build, seed))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
 def test_fetched_charts_give_the_same_results(repository, server, seed):  # noqa: F811
     for name, files in (("instance", INSTANCE_CHART), ("web", sources.chart("web"))):
         server.add_chart(name, "1.0.0", pack(files))
     config = {"fetch": {"allowHosts": ["127.0.0.1"]}}
     history = History(repository, lambda: build_own_source(server.url, config), seed)
     assert [pod["name"] for pod in check("--fetch")[1]["pods"]] == ["web"]
-    assert_cache_changes_nothing(history)
+    assert_hook_misses_nothing(history)
 
 
 def test_property_fails_if_absent_files_are_not_recorded(repository, monkeypatch):

@@ -11,7 +11,8 @@ from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.summary import ANY, ANY_LINK
 from tests.conftest import Repository
 from tests.corpus import CORPUS
-from tests.project import sources, test_stored_plan
+from tests.project import sources
+from tests.project.test_stored_plan import PROJECTS, UNUSUAL_PROJECTS, History
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
@@ -190,9 +191,9 @@ def test_example_is_covered(repository, compare, path):
     assert compare(repository)
 
 
-@pytest.mark.parametrize("build", test_stored_plan.PROJECTS[1:])
+@pytest.mark.parametrize("build", [*PROJECTS[1:], *UNUSUAL_PROJECTS])
 def test_project_of_the_stored_plan_is_covered(repository, compare, build):
-    history = test_stored_plan.History(repository, build, 0)
+    history = History(repository, build, 0)
     for file in history.absent:
         history.write(file)
     assert compare(repository)

@@ -118,7 +118,14 @@ def _iter_estimates(
             raise _UnknownOutputError
         yield estimate_summary(text.replace("~1", "/"), keywords)  # A JSON pointer escapes `/`.
     if target.variables is not None and any("${" in text for text in texts):
-        yield TargetSummary(keywords=keywords)
+        yield TargetSummary(keywords=_assemble_keywords(keywords, texts))
+
+
+def _assemble_keywords(keywords: frozenset[str], texts: Iterable[str]) -> frozenset[str]:
+    """Return the keywords that pieces of the texts may add up to: any, but ours only by name."""
+    if any("qoslint" in text for text in texts):
+        return keywords
+    return frozenset(word for word in keywords if "qoslint" not in word)
 
 
 def _read(file: str, checkout: Checkout) -> str:
@@ -136,28 +143,27 @@ def _estimate_kustomization(
     kinds = frozenset(kind for field, kind in GENERATED_KINDS.items() if field in content)
     if _AFFIX_FIELDS.isdisjoint(content):
         return TargetSummary(kinds)
-    return TargetSummary(kinds, keywords=keywords.difference(GITOPS_KEYWORDS))
+    return TargetSummary(kinds, keywords=_assemble_keywords(keywords, ()) - {*GITOPS_KEYWORDS})
 
 
 def _estimate_chart(
     chart: ChartSpec, values: Sequence[str], checkout: Checkout, keywords: frozenset[str]
 ) -> TargetSummary:
-    """Return the bound for a chart. Its templates can assemble any keyword."""
-    summaries = [_estimate_template(text) for text in values]
+    texts = list(values)
     for file in checkout.list_readable_inputs(chart):
-        if file.endswith("/values.schema.json"):
+        name = file.rpartition("/")[2]
+        if name == "values.schema.json":
             continue
-        text, name = _read(file, checkout), file.rpartition("/")[2]
+        texts.append(_read(file, checkout))
         is_manifest = "/templates/" in f"/{file}" and not name.startswith(("_", "NOTES.txt"))
-        if is_manifest and _may_compute_objects(text):
+        if is_manifest and _may_compute_objects(texts[-1]):
             raise _UnknownOutputError
-        summaries.append(_estimate_template(text))
-    summary = merge_summaries(summaries)
+    summary = merge_summaries(map(_estimate_template, texts))
     stated = summary.namespaces - {_RELEASE_MARKER}
     # The name of a Namespace can come from a named template in another file.
     is_computed = "Namespace" in summary.kinds or any(_RELEASE_MARKER in name for name in stated)
     namespaces = stated | {ANY if is_computed else chart.namespace}
-    return summary._replace(namespaces=namespaces, keywords=keywords)
+    return summary._replace(namespaces=namespaces, keywords=_assemble_keywords(keywords, texts))
 
 
 @lru_cache(maxsize=8192)  # The releases of a chart share its templates.

@@ -19,7 +19,7 @@ from qoslint.render.helm.sourcemap.conditions import iter_conditions
 from qoslint.render.helm.sourcemap.key_search import FieldSearch, parse_objects, search_keys
 from qoslint.render.helm.sourcemap.probes import Prober, RenderedRelease, search_releases
 from qoslint.render.helm.sourcemap.template_lines import TemplateLineMap, collect_template_sources
-from qoslint.render.helm.sourcemap.trials import TrialBudget, TrialTask
+from qoslint.render.helm.sourcemap.trials import TrialTask
 from qoslint.render.helm.sourcemap.value_keys import locate_values_key
 from qoslint.render.records import HelmRenderer
 from qoslint.source.document import Document, LocationQuery
@@ -53,6 +53,7 @@ def trace_charts(
 
 
 def _trace(prober: Prober, queries: Sequence[LocationQuery]) -> TrialTask[list[HelmFieldOrigin]]:
+    yield from prober.narrow({query.document.source.name for query in queries})
     fields = yield from search_keys(prober, map(_descend_to_leaf, queries))
     origins = {field: _locate_key(prober, field) for field in fields}
     in_templates = [field for field in fields if _is_in_template(prober, field, origins[field])]
@@ -64,7 +65,7 @@ def _trace(prober: Prober, queries: Sequence[LocationQuery]) -> TrialTask[list[H
         if query.part is FieldPart.PLACEMENT
     }
     names = {field.query.document.source.name for field in (*in_templates, *placements)}
-    yield from line_map.build(prober.prepared, names, TrialBudget())
+    yield from line_map.build(prober.prepared, names, prober.blanks)
     for field in in_templates:
         document, path, part = field.query
         if isinstance(document, Document):

@@ -210,16 +210,19 @@ class TemplateLineMap:
         self._line_origins: dict[str, Sequence[TemplateLine | None]] = {}
 
     def build(
-        self, prepared: PreparedChart, names: set[str], budget: TrialBudget
+        self, prepared: PreparedChart, names: set[str], blanks: Mapping[tuple[str, str], str]
     ) -> TrialTask[None]:
-        """Map the named templates with a marked render. Retry if the markers change the output."""
-        previous = None
+        """Map the named templates with a marked render. Retry if the markers change the output.
+
+        `blanks` replaces the templates that need not be rendered.
+        """
+        budget, previous = TrialBudget(), None
         for skip_trimmed in (False, True):
             if names <= self._line_origins.keys() or budget.is_spent:
                 return
             marked = _mark_templates(self._sources, skip_trimmed=skip_trimmed)
             if marked != previous:
-                with copy_chart(prepared, marked, keep_schema=False) as directory:
+                with copy_chart(prepared, {**marked, **blanks}, keep_schema=False) as directory:
                     trial = TrialRender(directory, prepared.values)
                     self._read_markers(*(yield from render_trials(budget, prepared, [trial])))
             previous = marked

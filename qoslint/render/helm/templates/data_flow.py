@@ -57,8 +57,11 @@ _OPAQUE_FUNCTIONS = frozenset(
 """The functions whose result contains nothing of their arguments."""
 _CHOICE_FUNCTIONS = frozenset({"default", "coalesce", "ternary", "or", "and", "required"})
 """The functions that return one of their arguments unchanged."""
+_COPYING_FUNCTIONS = frozenset({"dict", "deepCopy", "mustDeepCopy", "fromYaml", "fromJson"})
+_COPY_PREFIX = "copy:"
+"""With the name of a variable, a variable that is set if the first holds a new mapping."""
 MUTATING_FUNCTIONS = frozenset(
-    {"set", "merge", "mergeOverwrite", "mustMerge", "mustMergeOverwrite"}
+    {"set", "unset", "merge", "mergeOverwrite", "mustMerge", "mustMergeOverwrite"}
 )
 
 
@@ -90,11 +93,17 @@ class ValueReads:
     """The keys that templates read, as patterns in which a step can be `ANY`."""
 
     def __init__(
-        self, named: Collection[Key], written: Collection[Key], steps: Sequence[Step] = ()
+        self,
+        named: Collection[Key],
+        written: Collection[Key],
+        steps: Sequence[Step] = (),
+        defining_files: Collection[str] = (),
     ) -> None:
         """Index the patterns."""
         self.steps = steps
         """The top-level steps of all templates."""
+        self.defining_files = defining_files
+        """Helm's names for the files that define named templates."""
         self.named = named
         """The keys that an expression evaluates, if only in a condition or to get to a child."""
         self._written = written
@@ -210,7 +219,7 @@ def _trace_scopes(
     except (RecursionError, _TooComplexError):
         return None
     named, written = _normalize(tracer.named, prefixes), _normalize(tracer.written, prefixes)
-    return ValueReads(named, written, steps)
+    return ValueReads(named, written, steps, tracer.defining_files)
 
 
 def _list_entry_points(files: Mapping[str, bytes], chart: str) -> _Files:
@@ -258,6 +267,7 @@ class _Tracer:
     def __init__(self) -> None:
         self.named: set[Key] = set()
         self.written: set[Key] = set()
+        self.defining_files: set[str] = set()
         self._definitions: dict[str, list[tuple[str, Template]]] = {}
         self._results: dict[tuple[str, _Value], tuple[_Value, list[Step]]] = {}
         self._active: set[str] = set()
@@ -271,6 +281,7 @@ class _Tracer:
         """Make the named templates of a file available."""
         for name, definition in template.definitions.items():
             self._definitions.setdefault(name, []).append((file, definition))
+            self.defining_files.add(file)
 
     def run(self, file: str, template: Template, dot: _Value, steps: list[Step]) -> _Value:
         """Add a template's steps. Return its output, which a caller can parse with `fromYaml`."""
@@ -314,8 +325,12 @@ class _Tracer:
         for name, item in zip(reversed(action.variables), (value, _COMPUTED), strict=False):
             if action.is_reassignment:
                 _extend_variable(scope, name, item)
+                for outer in scope.maps:
+                    outer.pop(_COPY_PREFIX + name, None)
             else:
                 scope[name] = item
+                is_copy = action.keyword != "range" and _is_copy(action.expression)
+                scope[_COPY_PREFIX + name] = _COMPUTED if is_copy else _NOTHING
         if not action.keyword:
             if action.variables == ("$_",) and _is_hidden_mutation(action.expression):
                 self.write(value)
@@ -332,6 +347,8 @@ class _Tracer:
             arguments = [self._evaluate(item, variables, step) for item in expression.arguments]
             self._spend(sum(map(len, arguments)))
             _record_call(step, expression.function, arguments)
+            if mutated := _list_mutated_keys(expression, arguments, variables):
+                step.mutated = [*step.mutated, *mutated]
             result = self._call(expression, arguments, step)
             self._spend(len(result))
             if name := _get_mutated_variable(expression):
@@ -474,6 +491,22 @@ def _record_call(step: Step, function: str, arguments: Sequence[_Value]) -> None
             step.required = [*step.required, *((message, key) for key in _list_keys(subject))]
 
 
+def _list_mutated_keys(call: Call, arguments: Sequence[_Value], variables: _Variables) -> list[Key]:
+    """Return the keys that a call changes in the values themselves, rather than in a copy."""
+    if call.function not in MUTATING_FUNCTIONS or not arguments:
+        return []
+    if _is_copy(call.arguments[0]) or variables.get(_COPY_PREFIX + _get_mutated_variable(call)):
+        return []
+    keys = _list_keys(arguments[0])
+    if call.function in ("set", "unset") and len(arguments) > 1:
+        return [(*key, name) for key in keys for name in _list_names(arguments[1])]
+    return keys
+
+
+def _is_copy(expression: Expression) -> bool:
+    return isinstance(expression, Call) and expression.function in _COPYING_FUNCTIONS
+
+
 def _list_keys(value: _Value) -> list[Key]:
     return sorted(item for item in value if isinstance(item, tuple))
 
@@ -504,5 +537,7 @@ def _get_mutated_variable(call: Call) -> str:
 def _is_hidden_mutation(expression: Expression) -> bool:
     """Return whether a call changes a mapping that other templates may read by another name."""
     if not isinstance(expression, Call) or expression.function not in MUTATING_FUNCTIONS:
+        return False
+    if expression.function == "unset":  # It adds nothing that could be read.
         return False
     return _get_mutated_variable(expression) in ("", DOT, "$")

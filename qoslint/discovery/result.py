@@ -111,6 +111,8 @@ class RenderBatch(NamedTuple):
     notices: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
+    releases: tuple[Document, ...] = ()
+    """See `Discovery.releases`."""
     graph: DeploymentGraph = DeploymentGraph()
     resolved_helmfiles: frozenset[str] = frozenset()
     raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
@@ -151,6 +153,8 @@ class Discovery(NamedTuple):
     assumptions: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
+    releases: tuple[Document, ...] = ()
+    """The values that configure injectors and operators; see `plan.release_values`."""
     tools: Mapping[str, ToolFile] = MappingProxyType({})
     """The files of tools that qoslint does not run, selected or not."""
     raw_inputs: frozenset[str] = frozenset()
@@ -250,6 +254,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         invalid=(*discovery.invalid, *failures, *batch.failures),
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=(*batch.values, *files.values),
+        releases=batch.releases,
         raw_inputs=frozenset(batch.raw_inputs),
         pairings=batch.pairings,
         left_out=(*batch.left_out, *files.left_out),
@@ -319,6 +324,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         failure=target.message,
         is_skipped=failure is None,
         layers=target.layers,
+        parameters=target.parameters,
         found_paths=target.found_paths,
         unread_paths=(*directories, *target.missing_paths),
         is_remote=target.remote is not None,

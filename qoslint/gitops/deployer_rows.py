@@ -117,7 +117,12 @@ def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
 
 def _restore_unresolved(outline: UnresolvedTarget, full: UnresolvedTarget) -> UnresolvedTarget:
     return outline._replace(
-        message=full.message, remote=full.remote, layers=full.layers, field=full.field, digest=""
+        message=full.message,
+        remote=full.remote,
+        layers=full.layers,
+        parameters=full.parameters,
+        field=full.field,
+        digest="",
     )
 
 
@@ -141,12 +146,14 @@ def _outline(item: object) -> object:
         )
     if isinstance(item, UnresolvedTarget):
         layers = tuple(map(_outline_layer, item.layers))
+        values = [layer.text for layer in layers], item.parameters, item.unread_after
         return item._replace(
             message="",
             remote=item.remote and RemoteDependency(""),
             layers=layers,
+            parameters=(),
             field=None,
-            digest=compute_digest(item.message, item.remote, [layer.text for layer in layers]),
+            digest=compute_digest(item.message, item.remote, values),
         )
     return item
 

@@ -442,6 +442,15 @@ def find_vendored_chart(
     return min(directories, key=len, default=None)
 
 
+def name_remote_chart(url: str, path: str) -> str:
+    """Return the name of a chart from its name or path in a source, or else from the URL.
+
+    A chart in Git is taken to be named like its directory.
+    """
+    location = join_under_root(path) or redact_url(url)
+    return location.rstrip("/").removesuffix(".git").rpartition("/")[2]
+
+
 def format_vendoring_advice(chart: RemoteChart, repository: LocalRepository) -> str:
     """Explain how to make a remote chart available for rendering."""
     url = redact_url(chart.url)

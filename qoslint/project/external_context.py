@@ -35,6 +35,7 @@ class ExternalDocuments:
     """The documents of all external context, and what is unavailable."""
 
     documents: dict[DocumentKey, Document] = field(default_factory=dict)
+    releases: list[Document] = field(default_factory=list)
     missing_sources: dict[RemoteSource, FileLine] = field(default_factory=dict)
     notices: list[Notice] = field(default_factory=list)
 
@@ -44,6 +45,7 @@ class ExternalDocuments:
         return discovery.add_notices(self.notices)._replace(
             plan=replace(discovery.plan, missing_sources=missing),
             documents=(*discovery.documents, *self.documents.values()),
+            releases=(*discovery.releases, *self.releases),
         )
 
 
@@ -96,7 +98,8 @@ def _read_entry(
         return "does not exist. Correct its path"
     found = scanner.discover()
 
-    for document in _rename_documents(found, context):
+    result.releases += _rename_documents(found.releases, context)
+    for document in _rename_documents(found.documents, context):
         # Two entries can overlap.
         result.documents.setdefault((document.source.id, document.number), document)
     for source in found.plan.missing_sources:
@@ -106,8 +109,10 @@ def _read_entry(
     return "" if found.documents else "has no manifests"
 
 
-def _rename_documents(found: Discovery, context: ExternalContext) -> Iterator[Document]:
-    for document in found.documents:
+def _rename_documents(
+    documents: Iterable[Document], context: ExternalContext
+) -> Iterator[Document]:
+    for document in documents:
         source = document.source
         # The kustomization that builds the path may be in a parent directory.
         is_inside = is_under_any([context.path], source.path)
@@ -161,6 +166,10 @@ def replace_with_trusted_context(
         documents=(
             *(item for item in discovery.documents if not is_context(item)),
             *filter(is_context, trusted.documents),
+        ),
+        releases=(
+            *(item for item in discovery.releases if not is_context(item)),
+            *filter(is_context, trusted.releases),
         ),
         invalid=(
             *(item for item in discovery.invalid if not is_context(item)),

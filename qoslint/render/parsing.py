@@ -145,6 +145,14 @@ def find_data_settings(config_map: Fields) -> dict[str, bool]:
     return found
 
 
+def name_values_kind(chart: str, path: str) -> str:
+    """Return the kind of the documents that hold a dotted path of the values of a chart.
+
+    See `discovery.plan.release_values`. The kind has no dot, which would start an API group.
+    """
+    return f"chart:{chart}:{path.replace('.', '/')}"
+
+
 class KindFilter(NamedTuple):
     """The kinds of object that qoslint reads."""
 
@@ -155,12 +163,18 @@ class KindFilter(NamedTuple):
     keywords: frozenset[str] = frozenset()
     """The texts that target summaries look for, because the kind alone does not show a role."""
     data_keys: frozenset[str] = frozenset()
-    """The keys that operator models read in the ConfigMaps that `keywords` name."""
+    """The keys that operators and injectors read in the ConfigMaps that `keywords` name."""
 
     def may_affect_pods(self, kind: str, text: str) -> bool:
         """Return whether a document is of a known kind, or may contain pods or other objects."""
         is_known = kind in self.known or kind.endswith("List")
         return is_known or _POD_FIELDS.search(text) is not None or has_setting(text)
+
+    def find_values_kinds(self, chart: str) -> dict[str, list[str]]:
+        """Return the kinds among `keywords` that name a part of a chart's values, with its path."""
+        prefix = name_values_kind(chart, "")
+        kinds = sorted(word for word in self.keywords if word.startswith(prefix))
+        return {kind: kind.removeprefix(prefix).split("/") for kind in kinds}
 
     def is_operator_config(self, obj: Fields) -> bool:
         """Return whether an operator model may read the data of an object."""

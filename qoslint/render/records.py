@@ -83,6 +83,8 @@ class ChartSpec(NamedTuple):
     """Whether nothing states how it is installed, so that a script may set further values."""
     hidden: frozenset[str] = frozenset()
     """The files under the chart that Helm must not see, because the cache key lacks them."""
+    unread_after: int | None = None
+    """If a whole source of values cannot be read, the number of layers that it may override."""
 
 
 class RenderedTemplate(NamedTuple):

@@ -14,7 +14,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile, UnreadReason
-from qoslint.render.records import ChartSpec, Overlay, PatchResult, ValuesLayer
+from qoslint.render.records import ChartSpec, HelmParameter, Overlay, PatchResult, ValuesLayer
 from qoslint.source.document import (
     ApplyMethod,
     Document,
@@ -211,6 +211,11 @@ class UnresolvedTarget(NamedTuple):
     """The dependency that the repository lacks; None for any other problem."""
     layers: tuple[ValuesLayer, ...] = ()
     """The locally available values of a remote chart."""
+    chart: str = ""
+    """The name of the chart, if it is a Helm release and that is known."""
+    parameters: tuple[HelmParameter, ...] = ()
+    unread_after: int | None = None
+    """As `ChartSpec.unread_after`."""
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
     deployer: str = ""

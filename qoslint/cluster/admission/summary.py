@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -50,7 +51,10 @@ def compute_coverage(
     ]
     workloads = [evaluated for cluster in clusters for evaluated in cluster.workloads]
     unassigned = _find_unassigned_files(workload_items, clusters)
-    config_maps = (obj for obj in inventory.iter_opaque_config_maps() if obj.document in checked)
+    size_objects = (item.cluster.webhooks.size_objects.values() for item in clusters)
+    read_by_injectors = set().union(*chain.from_iterable(size_objects))
+    opaque = (obj for obj in inventory.iter_opaque_config_maps() if obj not in read_by_injectors)
+    config_maps = (obj for obj in opaque if obj.document in checked)
     pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
     return Coverage(
         files=len(discovery.files),

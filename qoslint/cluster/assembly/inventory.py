@@ -121,7 +121,7 @@ class Inventory:
     non_workloads: tuple[KubeObject, ...]
     """All objects without a pod template, including supporting objects."""
     by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]]
-    """All parsed objects by API group and kind."""
+    """All parsed objects, and `Discovery.releases`, by API group and kind."""
 
     def __init__(self, discovery: Discovery, kinds: KindRegistry) -> None:
         """Index the discovered objects in file and document order."""
@@ -144,6 +144,8 @@ class Inventory:
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
         by_kind: dict[tuple[str, str], list[KubeObject]] = {}
         for obj in (item.object for item in all_items):
+            by_kind.setdefault((obj.group, obj.kind), []).append(obj)
+        for obj in chain.from_iterable(map(iter_objects, discovery.releases)):
             by_kind.setdefault((obj.group, obj.kind), []).append(obj)
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
         self.layout = plan.layout

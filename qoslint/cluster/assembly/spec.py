@@ -9,7 +9,7 @@ from typing import NamedTuple
 from qoslint.cluster.assembly.expectations import ConfiguredExpectations
 from qoslint.cluster.manifests.kinds import KindRegistry
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.cluster.mutation.injectors import Injector
+from qoslint.cluster.mutation.injectors import VALUES_KEY, Injector, SizeSource
 from qoslint.cluster.mutation.mutations import MutatorOverride
 from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.cluster.nodes.kubelet_sources import NODE_KINDS
@@ -91,7 +91,7 @@ class ClusterSpec(NamedTuple):
         return (*self.paths, *self.charts, *self.context) if self.declared else self.context
 
 
-def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> KindFilter:
+def build_kind_filter(kinds: KindRegistry, clusters: Sequence[ClusterSpec]) -> KindFilter:
     """Return the kinds that a run reads.
 
     In addition to `kinds`, they include GitOps objects, mutating policies and the size sources of
@@ -100,11 +100,22 @@ def build_kind_filter(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> K
     names = kinds.names | NODE_KINDS
     keywords = kinds.lookup_keywords | {*GITOPS_KEYWORDS, PRIORITY_KEYWORD, EXPECTATION_KEYWORD}
     known = names | DEPLOYING_KINDS | list_mutator_kinds(clusters)
-    return KindFilter(names, known, keywords, kinds.data_keys)
+    data_keys = kinds.data_keys
+    for source in list_size_sources(clusters):
+        if source.config_map:
+            keywords, data_keys = keywords | {source.config_map}, data_keys | {VALUES_KEY}
+        elif source.chart:
+            keywords |= {source.kind}
+    return KindFilter(names, known, keywords, data_keys)
+
+
+def list_size_sources(clusters: Iterable[ClusterSpec]) -> list[SizeSource]:
+    """Return all that can size the containers of the configured injectors."""
+    injectors = (injector for spec in clusters for injector in spec.injectors)
+    return [source for injector in injectors for source in injector.size_sources]
 
 
 def list_mutator_kinds(clusters: Iterable[ClusterSpec]) -> frozenset[str]:
     """Return the kinds of policies, and of the objects that size injected containers."""
-    injectors = (injector for spec in clusters for injector in spec.injectors)
-    size_kinds = {source.kind for injector in injectors for source in injector.size_sources}
+    size_kinds = {source.kind for source in list_size_sources(clusters) if not source.config_map}
     return frozenset(kind for _, kind in POLICY_KINDS) | size_kinds

@@ -34,6 +34,7 @@ from qoslint.k8s.api.quantity import (
     quantity_from_json,
     quantity_from_nanos,
 )
+from qoslint.render.parsing import name_values_kind
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
@@ -424,6 +425,11 @@ class Interpreter:
         """Return the ConfigMap with a name in the given namespace, or else in any."""
         found = self._find(Value("ConfigMap"), name, any_namespace=True)
         return self._select_by_metadata(found, name=name, namespace=namespace)
+
+    def call_release(self, chart: Value, path: Value) -> Value:
+        """Return `value` and `isComplete` for a path in the values of the releases of a chart."""
+        kind = Value(name_values_kind(chart.to_text(), path.to_text()))
+        return self._select_unique(self.list_items(self._find(kind, kind, any_namespace=True)))
 
     def _find(self, kind: Value, text: Value, *, any_namespace: bool) -> Value:
         self._spend(20)

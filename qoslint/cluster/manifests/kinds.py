@@ -17,6 +17,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from itertools import starmap
 from types import MappingProxyType
 from typing import Any, NamedTuple, TypeAlias
 
@@ -26,6 +27,7 @@ from qoslint.core.fields import as_list
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
+from qoslint.render.parsing import name_values_kind
 from qoslint.source.document import load_yaml
 
 KindTable: TypeAlias = Mapping[str, Any]
@@ -46,6 +48,7 @@ _LOOKUP_PATTERNS = (
     r"lookup\('(\w+)[^)]*True\)",
 )
 """Match the texts by which an operator model finds an object in any namespace."""
+_RELEASE_LOOKUP = r"release\('([^']+', '[^']+)'\)"
 _LOCAL_LOOKUP = r"(?:lookup\('|search\('(?![^']*', '))(\w+)"
 """Matches the kind of any other object that a model looks for."""
 CONTEXT_KINDS = SCOPE_KINDS | {"Namespace", "PodDisruptionBudget", *(k for _, k in SCALER_KINDS)}
@@ -177,7 +180,8 @@ class KindRegistry:
     @functools.cached_property
     def lookup_keywords(self) -> frozenset[str]:
         """The texts by which operator models find objects in any namespace."""
-        return self._search_models(_LOOKUP_PATTERNS)
+        releases = (text.split("', '") for text in self._search_models([_RELEASE_LOOKUP]))
+        return self._search_models(_LOOKUP_PATTERNS).union(starmap(name_values_kind, releases))
 
     @functools.cached_property
     def data_keys(self) -> frozenset[str]:

@@ -21,10 +21,14 @@ from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.pod import ContainerType, ResourceList, Resources
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
+from qoslint.render.parsing import name_values_kind
 from qoslint.source.document import load_yaml
 
 ResourceField: TypeAlias = tuple[str, str]
 """`requests` or `limits`, and a resource name."""
+
+VALUES_KEY = "values"
+"""The key under which the ConfigMap of an injector has the values of its release."""
 
 
 class InjectionCondition(NamedTuple):
@@ -69,9 +73,19 @@ class SizeSource(NamedTuple):
     required: bool = False
     replaces_list: bool = False
     name_annotation: str = ""
+    chart: str = ""
+    """If set, the objects are the values of its releases; see `discovery.plan.release_values`."""
+    config_map: str = ""
+    """If set, the objects are the ConfigMaps with this name, which may have a revision after it."""
+    fields: tuple[tuple[str, ResourceField], ...] = ()
+    """If the amounts are not under `requests` and `limits`, the dotted path of each."""
 
     def matches(self, obj: KubeObject) -> bool:
         """Return whether the object has this group and kind and satisfies `filters`."""
+        if self.config_map and not f"{obj.name}-".startswith(f"{self.config_map}-"):
+            return False
+        if self.chart and get_at_path(obj.data, (*self.resources, "enabled")) is False:
+            return False
         same_kind = (obj.group, obj.kind) == (self.group, self.kind)
         return same_kind and all(get_at_path(obj.data, path) == text for path, text in self.filters)
 
@@ -208,7 +222,7 @@ def _parse_container(entry: Mapping[str, Json], path: FieldPath) -> InjectedCont
                 _parse_quantities(resources.get("limits", {}), (*resources_path, "limits"))
             ),
         ),
-        annotations=tuple(_parse_annotations(entry.get("annotations", {}))),
+        annotations=tuple(_parse_resource_fields(entry.get("annotations", {}))),
         drops_defaults=entry.get("drops") == "all",
         paired=entry.get("paired", False),
         size_sources=tuple(map(_parse_size_source, entry.get("values", ()))),
@@ -225,17 +239,23 @@ def _parse_quantities(
             raise ProfileError((*path, name), f"is not a valid quantity: {error}") from error
 
 
-def _parse_annotations(entries: Mapping[str, str]) -> Iterator[tuple[str, ResourceField]]:
+def _parse_resource_fields(entries: Mapping[str, str]) -> Iterator[tuple[str, ResourceField]]:
     for key, field in entries.items():
         list_name, _, resource = field.strip().partition(".")
         yield key, (list_name, resource)
 
 
 def _parse_size_source(entry: Mapping[str, Json]) -> SizeSource:
+    kind, path = entry.get("kind", "ConfigMap"), entry["resources"]
+    if "chart" in entry:
+        kind, path = name_values_kind(entry["chart"], path), "value"
     return SizeSource(
-        group=entry["group"],
-        kind=entry["kind"],
-        resources=parse_path_pattern(entry["resources"]),
+        group=entry.get("group", ""),
+        kind=kind,
+        resources=parse_path_pattern(path),
+        chart=entry.get("chart", ""),
+        config_map=entry.get("configMap", ""),
+        fields=tuple(_parse_resource_fields(entry.get("fields", {}))),
         filters=tuple(
             (parse_path_pattern(path), expected)
             for path, expected in entry.get("where", {}).items()

@@ -8,7 +8,7 @@ Each injector and policy yields a small plan, and the plans are merged. For a po
     a webhook of no known effect matches    assumed: it changes nothing
 
 The size of an injected container starts with the profile's defaults. Objects in the repository,
-such as the injector's HelmRelease, override those, and the pod's annotations override both.
+or the values of the injector's release, override those. The pod's annotations override both.
 """
 
 from __future__ import annotations
@@ -21,11 +21,12 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject, iter_authored_containers
-from qoslint.cluster.manifests.placeholders import find_placeholders
+from qoslint.cluster.manifests.placeholders import find_placeholders, has_placeholder
 from qoslint.cluster.manifests.selectors import LabelOperator, LabelRequirements, matches_labels
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.cluster.mutation.autopilot import build_autopilot_policy
 from qoslint.cluster.mutation.injectors import (
+    VALUES_KEY,
     InjectedContainer,
     InjectionCondition,
     Injector,
@@ -37,16 +38,19 @@ from qoslint.cluster.mutation.injectors import (
 from qoslint.cluster.mutation.matching import AdmissionRequest, Match, iter_requests
 from qoslint.cluster.mutation.mutations import MutatingPolicy, MutationEffect, MutatorOverride
 from qoslint.cluster.mutation.webhook_configurations import find_injector_name
-from qoslint.core.fields import Fields, as_mapping
+from qoslint.core.fields import Fields, as_mapping, as_str, get_field
 from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.assignments import ResourceAssignment, is_order_dependent
 from qoslint.k8s.admission.injection import ContainerInjection, Injection
 from qoslint.k8s.api.pod import Container, ContainerType, ResourceList, Resources
 from qoslint.k8s.api.quantity import Quantity, QuantityError, parse_quantity, quantity_from_json
+from qoslint.source.document import parse_if_text
 
 MAX_SIZE_OBJECTS = 100
 """The limit on objects per size source, because each is examined for every pod."""
+
+_CLASS_FIELDS = frozenset(product(RESOURCE_LISTS, ("cpu", "memory")))
 
 _MAX_ASSIGNMENTS = 200
 """The limit on assignments to one pod, because they are compared pairwise."""
@@ -78,11 +82,12 @@ def _compute_injected_resources(
         sizes["requests", name] = quantity
     for name, quantity in container.resources.limits.items():
         sizes["limits", name] = quantity
-    for source in container.size_sources:
-        sizes = _apply_size_source(sizes, source, sizing)
     annotated = {key: field for key, field in container.annotations if key in sizing.annotations}
     if annotated and container.drops_defaults:
         sizes = {}
+    else:
+        for source in container.size_sources:
+            sizes = _apply_size_source(sizes, source, sizing, annotated.values())
     for key, field in annotated.items():
         _apply_size_annotation(sizes, key, field, injector, sizing.annotations[key])
     if container.paired:
@@ -127,17 +132,24 @@ def _apply_size_annotation(
 
 
 def _apply_size_source(
-    sizes: dict[ResourceField, Quantity], source: SizeSource, sizing: SizingContext
+    sizes: dict[ResourceField, Quantity],
+    source: SizeSource,
+    sizing: SizingContext,
+    annotated: Collection[ResourceField],
 ) -> dict[ResourceField, Quantity]:
     objects = list(_find_size_objects(source, sizing))
+    # The defaults of a chart are shared with its environments, which have their own releases.
+    with_variant = {obj.file for obj in objects if source.chart and obj.variant}
+    objects = [obj for obj in objects if obj.variant or obj.file not in with_variant]
     if not objects and source.required:
         raise UnknownSizeError(
             f"its resources come from {_add_article(source.kind)} that is not in the repository"
         )
-    results = [_override_sizes(sizes, source, obj) for obj in objects]
+    results = [_override_sizes(sizes, source, obj, annotated) for obj in objects]
     if any(result != results[0] for result in results):
-        names = " and ".join(obj.name for obj in objects[:2])
-        raise UnknownSizeError(f"{source.kind} {names} specify different resources")
+        other = next(obj for obj, item in zip(objects, results, strict=True) if item != results[0])
+        names = f"{_name_size_object(objects[0])} and {other.name or _name_size_object(other)}"
+        raise UnknownSizeError(f"{names} specify different resources")
     return results[0] if results else sizes
 
 
@@ -152,7 +164,7 @@ def _find_size_objects(source: SizeSource, sizing: SizingContext) -> Iterator[Ku
     candidates = sizing.objects.get(source, ())
     if len(candidates) > MAX_SIZE_OBJECTS:
         raise UnknownSizeError(
-            f"more than {MAX_SIZE_OBJECTS} {source.kind}s may specify its resources"
+            f"more than {MAX_SIZE_OBJECTS} {source.chart or source.kind}s may specify its resources"
         )
     for obj in candidates:
         target_namespace = (namespace or sizing.namespace) if by_name else sizing.namespace
@@ -162,31 +174,62 @@ def _find_size_objects(source: SizeSource, sizing: SizingContext) -> Iterator[Ku
             yield obj
 
 
+def _name_size_object(obj: KubeObject) -> str:
+    return f"{obj.kind} {obj.name}" if obj.name else obj.target.name
+
+
 def _override_sizes(
-    sizes: dict[ResourceField, Quantity], source: SizeSource, obj: KubeObject
+    sizes: dict[ResourceField, Quantity],
+    source: SizeSource,
+    obj: KubeObject,
+    annotated: Collection[ResourceField],
 ) -> dict[ResourceField, Quantity]:
     """Merge the object's sizes into a copy of `sizes`. A null removes a value."""
-    block = as_mapping(get_at_path(obj.data, source.resources))
-    merged = dict(sizes)
-    for key in RESOURCE_LISTS:
-        entries = block.get(key)
-        if not isinstance(entries, dict):
-            continue
-        if source.replaces_list:
-            merged = {field: quantity for field, quantity in merged.items() if field[0] != key}
-        for name, value in entries.items():
-            merged.pop((key, name), None)
-            if value is not None:
-                merged[key, name] = _parse_size(value, obj)
+    data = obj.data
+    if source.config_map:  # It has the final values, which include the defaults.
+        data = as_mapping(parse_if_text(get_field(data, "data", VALUES_KEY)))
+        sizes = {} if data else sizes
+    *parent, key = source.resources
+    block = as_mapping(get_at_path(data, tuple(parent))).get(key, {})
+    written = dict(_iter_written_sizes(block, source, sizes))
+    if obj.data.get("isComplete") is False and _CLASS_FIELDS - {*written, *annotated}:
+        raise UnknownSizeError(f"some values of {_name_size_object(obj)} are not in the repository")
+
+    replaced = {name for name, _ in written} if source.replaces_list else ()
+    merged = {field: size for field, size in sizes.items() if field[0] not in replaced}
+    for field, value in written.items():
+        merged.pop(field, None)
+        if value is not None and field not in annotated:
+            merged[field] = _parse_size(value, obj)
     return merged
+
+
+def _iter_written_sizes(
+    block: object, source: SizeSource, defaults: Collection[ResourceField]
+) -> Iterator[tuple[ResourceField, object]]:
+    """Yield each amount in a block, with None for one that is removed."""
+    if has_placeholder(as_str(block)):
+        yield from ((field, block) for field in _CLASS_FIELDS)
+    for path, field in source.fields:
+        if (value := get_field(block, *path.split("."))) not in (None, ""):
+            yield field, value
+    for name in () if source.fields else RESOURCE_LISTS:
+        entries = None if block is None else as_mapping(block).get(name, {})
+        if entries is None and not source.replaces_list:
+            yield from ((field, None) for field in defaults if field[0] == name)
+        elif has_placeholder(as_str(entries)):
+            yield (name, "memory"), entries
+        yield from (((name, resource), value) for resource, value in as_mapping(entries).items())
 
 
 def _parse_size(value: object, obj: KubeObject) -> Quantity:
     try:
         return quantity_from_json(value)
     except QuantityError as error:
-        message = f"{obj.kind} {obj.name} specifies an invalid quantity"
-        raise UnknownSizeError(message) from error
+        problem = "an invalid quantity"
+        if has_placeholder(as_str(value)):
+            problem = "an amount that is not in the repository"
+        raise UnknownSizeError(f"{_name_size_object(obj)} specifies {problem}") from error
 
 
 INJECTION_HINTS = ("inject", "dapr.io/enabled", "istio.io/rev", "datadoghq.com/", "gke-gcsfuse/")

@@ -44,14 +44,8 @@ containers:
     values: &values
       - {group: install.istio.io, kind: IstioOperator, resources: spec.values.global.proxy.resources}
       - {group: sailoperator.io, kind: Istio, resources: spec.values.global.proxy.resources}
-      - group: helm.toolkit.fluxcd.io
-        kind: HelmRelease
-        where: {spec.chart.spec.chart: istiod}
-        resources: spec.values.global.proxy.resources
-      - group: argoproj.io
-        kind: Application
-        where: {spec.source.chart: istiod}
-        resources: spec.source.helm.valuesObject.global.proxy.resources
+      - {chart: istiod, resources: global.proxy.resources}
+      - {configMap: istio-sidecar-injector, resources: global.proxy.resources}
   - name: istio-proxy
     in: containers
     at: last

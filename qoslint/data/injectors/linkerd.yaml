@@ -53,12 +53,24 @@ containers:
       config.linkerd.io/proxy-memory-limit: limits.memory
       config.linkerd.io/proxy-ephemeral-storage-request: requests.ephemeral-storage
       config.linkerd.io/proxy-ephemeral-storage-limit: limits.ephemeral-storage
+    values: &values
+      - chart: linkerd-control-plane
+        resources: proxy.resources
+        fields: &fields
+          cpu.request: requests.cpu
+          cpu.limit: limits.cpu
+          memory.request: requests.memory
+          memory.limit: limits.memory
+          ephemeral-storage.request: requests.ephemeral-storage
+          ephemeral-storage.limit: limits.ephemeral-storage
+      - {configMap: linkerd-config, resources: proxy.resources, fields: *fields}
   - name: linkerd-proxy
     in: initContainers
     at: first
     restartPolicy: Always
     when: *native
     annotations: *annotations
+    values: *values
   - name: linkerd-init
     in: initContainers
     at: last
@@ -72,11 +84,13 @@ containers:
           - "!config.beta.linkerd.io/proxy-enable-native-sidecar"
           - "config.alpha.linkerd.io/proxy-enable-native-sidecar in (0,f,F,FALSE,false,False)"
     annotations: *annotations
+    values: *values
   - name: linkerd-proxy
     in: containers
     at: first
     when: *container
     annotations: *annotations
+    values: *values
   - name: linkerd-debug
     in: containers
     at: last

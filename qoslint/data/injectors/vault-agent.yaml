@@ -8,6 +8,7 @@ sources:
   - https://github.com/hashicorp/vault-k8s/blob/fbc5b1f0/agent-inject/agent/annotations.go
   - https://github.com/hashicorp/vault-k8s/blob/fbc5b1f0/agent-inject/agent/container_sidecar.go
   - https://github.com/hashicorp/vault-k8s/blob/fbc5b1f0/agent-inject/handler.go
+  - https://github.com/hashicorp/vault-helm/blob/main/templates/injector-deployment.yaml
 selection:
   - {inject: false, labels: [app.kubernetes.io/name=vault-injector]}
   - {inject: false, annotations: [vault.hashicorp.com/agent-inject-status=injected]}
@@ -38,6 +39,16 @@ containers:
       vault.hashicorp.com/agent-limits-cpu: limits.cpu
       vault.hashicorp.com/agent-limits-mem: limits.memory
       vault.hashicorp.com/agent-limits-ephemeral: limits.ephemeral-storage
+    values: &values
+      - chart: vault
+        resources: injector
+        fields:
+          agentDefaults.cpuRequest: requests.cpu
+          agentDefaults.memRequest: requests.memory
+          agentDefaults.ephemeralRequest: requests.ephemeral-storage
+          agentDefaults.cpuLimit: limits.cpu
+          agentDefaults.memLimit: limits.memory
+          agentDefaults.ephemeralLimit: limits.ephemeral-storage
   - name: vault-agent-init
     in: initContainers
     at: last
@@ -47,6 +58,7 @@ containers:
           - "vault.hashicorp.com/agent-init-first notin (1,t,T,TRUE,true,True)"
     resources: *resources
     annotations: *annotations
+    values: *values
   - name: vault-agent
     in: containers
     at: last
@@ -54,3 +66,4 @@ containers:
       - annotations: ["vault.hashicorp.com/agent-pre-populate-only notin (1,t,T,TRUE,true,True)"]
     resources: *resources
     annotations: *annotations
+    values: *values

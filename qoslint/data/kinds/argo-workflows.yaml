@@ -7,7 +7,13 @@ kinds:
     let:
       # The Helm chart prefixes the name and puts all settings under `config`.
       configMap: =search('ConfigMap', 'workflow-controller-configmap')
-      settings: =yaml(configMap.data.config)
+      # If the chart is not fetched, its values give the same settings.
+      chartExecutor: =release('argo-workflows', 'executor')
+      chartSettings:
+        executor: =chartExecutor.value
+        mainContainer: =release('argo-workflows', 'mainContainer').value
+        workflowDefaults: =release('argo-workflows', 'controller.workflowDefaults').value
+      settings: =yaml(configMap.data.config) if configMap else chartSettings
       executor: =(settings.executor or yaml(configMap.data.executor)).resources
       mainDefaults: =(settings.mainContainer or yaml(configMap.data.mainContainer)).resources
       defaults: =(settings.workflowDefaults or yaml(configMap.data.workflowDefaults)).spec
@@ -53,7 +59,10 @@ kinds:
             - =yaml(patches[0])
             - =yaml(patches[1])
         partial:
-          - $if: =not configMap
+          - $if: =not configMap and chartExecutor and not chartExecutor.isComplete
+            unknown: resources
+            reason: default resources come from values of argo-workflows that are not in the repository
+          - $if: =not configMap and not chartExecutor
             unknown: resources
             assumeDefaults: true
             reason: default resources come from workflow-controller-configmap, which was not found

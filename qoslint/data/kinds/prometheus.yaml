@@ -13,14 +13,21 @@ kinds:
         ThanosRuler: {name: thanos-ruler, container: thanos-ruler, resources: {requests: {memory: 200Mi}}}
       operator: =search('Deployment.apps', '--prometheus-config-reloader')
       args: =[c.args for c in operator.spec.template.spec.containers]
-      # The kube-prometheus-stack chart sets these flags to 0, which removes the value.
+      # Without its Deployment, the values of the chart give the flags. Their default there is 0,
+      # which removes the value.
+      stack: =release('kube-prometheus-stack', 'prometheusOperator')
+      hasStack: =not operator and stack and stack.value.enabled != False
+      stackSize: =stack.value.prometheusConfigReloader.resources
       reloader:
         requests:
-          cpu: =quantity(flag(args, '--config-reloader-cpu-request') or '10m')
-          memory: =quantity(flag(args, '--config-reloader-memory-request') or '50Mi')
+          cpu: =quantity(stackSize.requests.cpu if hasStack else flag(args, '--config-reloader-cpu-request') or '10m')
+          memory: =quantity(stackSize.requests.memory if hasStack else flag(args, '--config-reloader-memory-request') or '50Mi')
         limits:
-          cpu: =quantity(flag(args, '--config-reloader-cpu-limit') or '10m')
-          memory: =quantity(flag(args, '--config-reloader-memory-limit') or '50Mi')
+          cpu: =quantity(stackSize.limits.cpu if hasStack else flag(args, '--config-reloader-cpu-limit') or '10m')
+          memory: =quantity(stackSize.limits.memory if hasStack else flag(args, '--config-reloader-memory-limit') or '50Mi')
+      isStackKnown: >-
+        =stack.isComplete or stackSize.requests.cpu and stackSize.requests.memory
+        and stackSize.limits.cpu and stackSize.limits.memory
       reloaders: =['config-reloader', 'init-config-reloader' if kind != 'ThanosRuler' else None]
       overridden: >-
         =[c.name for c in [spec.containers, spec.initContainers]
@@ -57,7 +64,11 @@ kinds:
                 - {$if: =has(spec.thanos), name: thanos-sidecar, resources: =spec.thanos.resources}
               - =spec.containers
         partial:
-          - $if: =assumed
+          - $if: =assumed and hasStack and not isStackKnown
+            unknown: sidecars
+            containers: [=assumed]
+            reason: config-reloader is sized by values of kube-prometheus-stack that are not in the repository
+          - $if: =assumed and not hasStack
             unknown: sidecars
             containers: [=assumed]
             assumeDefaults: true

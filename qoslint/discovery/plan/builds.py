@@ -19,6 +19,7 @@ from typing import NamedTuple
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.inference.failures import list_target_inputs
 from qoslint.discovery.plan.contents import Contents, describe_contents, hash_links, parse_objects
+from qoslint.discovery.plan.release_values import list_releases
 from qoslint.discovery.targets import PartKey
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.deployer_rows import DeployerRows
@@ -66,6 +67,8 @@ class _Inputs(NamedTuple):
     """The `file` and `digest` of each part."""
     may_lack_sources: bool = False
     """Whether a render may name a source to fetch."""
+    charts: tuple[str, ...] = ()
+    """The names of the charts that it installs, and of their dependencies."""
 
 
 register_types(_Inputs)
@@ -219,7 +222,9 @@ class Builds:
         if isinstance(spec, Overlay):
             found = self._checkout.find_inputs(spec)
             may_lack_sources |= bool(found.omissions or found.errors)
-        return _Inputs(self._add_link_targets(files), (("", digest),), may_lack_sources)
+        releases = list_releases(spec, files, self._repository.read)
+        charts = tuple(name for release in releases for name in release.charts)
+        return _Inputs(self._add_link_targets(files), (("", digest),), may_lack_sources, charts)
 
     def _add_link_targets(self, files: Sequence[str]) -> tuple[str, ...]:
         return tuple(dict.fromkeys((*files, *filter(None, map(self._tree.resolve, files)))))

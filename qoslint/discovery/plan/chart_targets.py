@@ -86,6 +86,8 @@ def _describe_missing_chart(
         f"chart {title} is not in the repository; {format_vendoring_advice(chart, repository)}",
         remote=build_chart_remote(chart.url, chart.name, chart.source),
         layers=target.spec.layers,
+        chart=chart.name,
+        parameters=target.spec.parameters,
         parent_file="" if file == target.file else target.file,
         variant=target.variant,
         failure_kind=UnreadReason.REMOTE,

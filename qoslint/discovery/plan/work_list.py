@@ -47,6 +47,12 @@ from qoslint.discovery.plan.gitops_resolver import (
 )
 from qoslint.discovery.plan.patch_audit import PatchAuditor
 from qoslint.discovery.plan.plain_files import PlainFile, PlainFiles
+from qoslint.discovery.plan.release_values import (
+    add_values_kinds,
+    describe_remote_release,
+    iter_release_documents,
+    list_releases,
+)
 from qoslint.discovery.plan.remote_values import build_values_documents
 from qoslint.discovery.plan.unread_values import UnreadValueSearch
 from qoslint.discovery.result import (
@@ -73,7 +79,7 @@ from qoslint.render.target import (
     RenderTarget,
     UnresolvedTarget,
 )
-from qoslint.source.document import Route
+from qoslint.source.document import Document, Route
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.stream import CRD_KIND
@@ -399,7 +405,25 @@ class WorkList:
         self._runner.save_locations()
         statuses = tuple(describe_targets(batch))
         parts = self._iter_parts(batch.results, outlines, statuses)
-        return batch._replace(statuses=statuses, parts=tuple(parts))
+        releases = tuple(self._iter_release_documents(batch, statuses))
+        return batch._replace(statuses=statuses, parts=tuple(parts), releases=releases)
+
+    def _iter_release_documents(
+        self, batch: RenderBatch, statuses: Sequence[TargetStatus]
+    ) -> Iterator[Document]:
+        kind_filter, read = self._runner.context.kind_filter, self._checkout.read_text
+        targets = (*(result.target for result in batch.results), *batch.unresolved)
+        for target, status in zip(targets, statuses, strict=True):
+            releases = []
+            if isinstance(target, UnresolvedTarget):
+                if kind_filter.find_values_kinds(target.chart):
+                    releases.append(describe_remote_release(target))
+            else:
+                inputs = self._builds.by_id[target.id].inputs
+                if any(map(kind_filter.find_values_kinds, inputs.charts)):
+                    releases += list_releases(target.spec, inputs.files, read)
+            if releases and not status.is_skipped:
+                yield from iter_release_documents(status, releases, kind_filter, read)
 
     def _report_stubbed_files(self, result: RenderResult, graph: DeploymentGraph) -> RenderResult:
         if not result.output.stubbed_files:
@@ -435,10 +459,12 @@ class WorkList:
         unresolved: Sequence[UnresolvedTarget],
         statuses: Sequence[TargetStatus],
     ) -> Iterator[Part]:
+        kind_filter = self._runner.context.kind_filter
         for result, status in zip(results, statuses, strict=False):
             for part in self._builds.by_id[result.target.id].parts:
                 digest = part.digest if part.file else status.digest
-                yield Part(part.key, status, digest, part.summary, part.is_loaded)
+                summary = add_values_kinds(part.summary, part.build.inputs.charts, kind_filter)
+                yield Part(part.key, status, digest, summary, part.is_loaded)
         for target, status in zip(unresolved, statuses[len(results) :], strict=True):
             data: object = target.digest or (target.message, [item.text for item in target.layers])
             if target.is_certain:  # An edit to one of its inputs is not deployed.
@@ -446,7 +472,8 @@ class WorkList:
                 data = data, [*map(self._runner.context.tree.identify, inputs)]
             digest = compute_digest(data, target.missing_paths, target.found_paths)
             key = _identify_unresolved(target)
-            yield Part(key, status, digest, VALUES_SUMMARY, not status.is_skipped)
+            summary = add_values_kinds(VALUES_SUMMARY, [target.chart], kind_filter)
+            yield Part(key, status, digest, summary, not status.is_skipped)
 
     def find_unread_values(
         self, discovery: Discovery, is_selected: Callable[[TargetStatus], bool]

@@ -68,6 +68,7 @@ from qoslint.gitops.repository import (
     find_patch_origins,
     find_vendored_chart,
     format_vendoring_advice,
+    name_remote_chart,
 )
 from qoslint.remote.references import (
     RemoteChart,
@@ -171,7 +172,7 @@ def _add_available_layers(
     """
     files = _ValueFileResolver(source, "", "", ref_sources, context)
     helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
-    failures = [unresolved]
+    failures, unread_after = [unresolved], None
     for number, name in enumerate(map(get_str, as_list(helm.get("valueFiles")))):
         reference = name.partition("/")[0]
         if _REF_NAME.fullmatch(reference) and reference not in ref_sources:
@@ -181,16 +182,39 @@ def _add_available_layers(
                 failures.append(
                     source.build_missing_path(name, message, *path, is_certain=is_certain)
                 )
-        elif name.startswith("$") and not has_wildcard(name):
+        elif _HELM_SECRETS.sub("", name, count=1).startswith("$"):
             only_this = {**helm, "valueFiles": [*[None] * number, name]}
             try:
                 layers += collect_layers(files.iter_layers(only_this))
             except UnresolvedTargetError as error:
                 failures.append(error.unresolved)
+                unread_after = len(layers)
+            except LimitError:
+                unread_after = len(layers)
+        elif name != "values.yaml" or layers:  # It is a URL, or comes with the chart.
+            unread_after = len(layers)
     layers += MergedSource(source.data, ()).iter_inline_layers(source)
+    parameters: tuple[HelmParameter, ...] = ()
+    try:
+        parameters = tuple(_iter_helm_parameters(helm, source))
+    except UnresolvedTargetError:
+        unread_after = len(layers)
     missing = dict.fromkeys(path for failure in failures for path in failure.missing_paths)
     cause = max(failures, key=lambda failure: failure.is_certain)
-    return cause._replace(layers=tuple(layers), missing_paths=tuple(missing))
+    return cause._replace(
+        layers=tuple(layers),
+        chart=_name_chart(source),
+        parameters=parameters,
+        unread_after=unread_after,
+        missing_paths=tuple(missing),
+    )
+
+
+def _name_chart(source: ApplicationSource) -> str:
+    """Return the name of the chart, or "" if nothing shows that the source is one."""
+    url, chart, path = (get_str(source.data, key) for key in ("repoURL", "chart", "path"))
+    is_chart = chart or _has_options(source.data.get("helm"))
+    return name_remote_chart(url, chart or path) if is_chart else ""
 
 
 def _get_destination_namespace(source: ApplicationSource) -> str:

@@ -54,7 +54,12 @@ from qoslint.gitops.objects import (
     collect_layers,
     get_values_key,
 )
-from qoslint.gitops.repository import ReferencedPath, find_vendored_chart, format_vendoring_advice
+from qoslint.gitops.repository import (
+    ReferencedPath,
+    find_vendored_chart,
+    format_vendoring_advice,
+    name_remote_chart,
+)
 from qoslint.remote.references import RemoteChart, build_flux_source
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
@@ -76,6 +81,11 @@ class ReleaseValues(NamedTuple):
     layers: tuple[ValuesLayer, ...]
     parameters: tuple[HelmParameter, ...]
     notices: tuple[Notice, ...]
+    unread_after: int | None
+    """As `ChartSpec.unread_after`."""
+
+
+_NO_VALUES = ReleaseValues((), (), (), 0)
 
 
 class _TargetPathValue(NamedTuple):
@@ -92,6 +102,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
     contents: list[Fields] = []
     path_values: list[_TargetPathValue] = []
     notices: list[Notice] = []
+    unread_after = None
     for number, entry in enumerate(as_list(spec.get("valuesFrom"))):
         if number == _MAX_VALUES_REFERENCES:
             obj.reject(f"valuesFrom has more than {number} entries", "spec", "valuesFrom")
@@ -115,6 +126,8 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
             if target_path:
                 parameter = HelmParameter(target_path, UNKNOWN_VALUE, force_string=True)
                 path_values.append(_TargetPathValue(parameter, len(layers)))
+            else:
+                unread_after = len(layers)
         elif target_path:
             literal = is_true(reference, "literal")
             parameter = _build_parameter(target_path, data_object.entries[name], literal)
@@ -128,7 +141,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
     if inline:
         layers.append(obj.build_layer("spec", "values"))
     masked = tuple(layer._replace(text=mask_encrypted_values(layer.text)) for layer in layers)
-    return ReleaseValues(masked, parameters, tuple(notices))
+    return ReleaseValues(masked, parameters, tuple(notices), unread_after)
 
 
 def _has_final_keys(data_object: DataObject, release: GitOpsObject) -> bool:
@@ -270,26 +283,40 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     try:
         yield from _resolve_target(obj, context)
     except UnresolvedTargetError as error:
-        layers = _get_available_layers(obj, context) if error.unresolved.remote else ()
+        values = _get_available_values(obj, context) if error.unresolved.remote else _NO_VALUES
+        unresolved = error.unresolved._replace(
+            layers=values.layers,
+            chart=get_str(obj.data, "spec", "chartRef", "name"),
+            parameters=values.parameters,
+            unread_after=values.unread_after,
+        )
         directory, is_pinned = None, False
         with contextlib.suppress(UnresolvedTargetError):
             if chart_ref := _find_chart_ref(obj, context):
+                unresolved = unresolved._replace(chart=_name_chart(chart_ref, context))
+                if set(chart_ref.values_files) - {"values.yaml"}:  # They come with the chart.
+                    unresolved = unresolved._replace(unread_after=values.unread_after or 0)
                 source = find_source(chart_ref.source, chart_ref.owner, context.objects)
                 is_pinned = any(check_source_revision(source, context))
                 directory = _resolve_chart_directory(obj, chart_ref, context)
         raise UnresolvedTargetError(
-            error.unresolved._replace(layers=layers, directory=directory, is_pinned=is_pinned)
+            unresolved._replace(directory=directory, is_pinned=is_pinned)
         ) from error
 
 
-def _get_available_layers(obj: GitOpsObject, context: FluxContext) -> tuple[ValuesLayer, ...]:
+def _name_chart(chart_ref: FluxChartRef, context: FluxContext) -> str:
+    url = find_source_url(chart_ref.source, chart_ref.owner, context.objects)
+    return name_remote_chart(url, chart_ref.chart)
+
+
+def _get_available_values(obj: GitOpsObject, context: FluxContext) -> ReleaseValues:
     """Return the release's values without resolving its chart. Raise if no chart accepts them."""
     try:
-        return _collect_release_values(obj, context).layers
+        return _collect_release_values(obj, context)
     except UnresolvedTargetError as error:
         if error.unresolved.is_certain:
             raise
-        return ()
+        return _NO_VALUES
 
 
 def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderTarget | Notice]:
@@ -332,6 +359,7 @@ def _build_chart_spec(
         # Flux applies test hooks only if tests are enabled.
         skip_tests=not is_true(spec, "test", "enable"),
         skip_schema=is_true(install, "disableSchemaValidation"),
+        unread_after=values.unread_after,
         has_unknown_values=bool(values.notices) or any(map(_has_unknown_value, values.layers)),
     )
 
@@ -340,10 +368,13 @@ def _prepend_values_files(release: ChartSpec, files: tuple[ValuesLayer, ...]) ->
     """Apply `valuesFiles`, which replace the chart's values.yaml unless that is the first one."""
     if not files:
         return release
-    first, *others = files
-    if first.file == secure_join(release.directory, "values.yaml"):
-        return release._replace(layers=(*others, *release.layers))
-    return release._replace(layers=(*files, *release.layers), skip_default_values=True)
+    if files[0].file == secure_join(release.directory, "values.yaml"):
+        files = files[1:]
+    else:
+        release = release._replace(skip_default_values=True)
+    if release.unread_after is not None:
+        release = release._replace(unread_after=release.unread_after + len(files))
+    return release._replace(layers=(*files, *release.layers))
 
 
 def _has_unknown_value(layer: ValuesLayer) -> bool:

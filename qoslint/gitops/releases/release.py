@@ -105,6 +105,7 @@ def resolve_release(
 ) -> Iterator[TargetResolution]:
     """Yield the target of a release whose chart is named at `field`, and any notice."""
     chart = release.chart
+    unread_after = len(release.layers) if release.missing_values else None
     if isinstance(chart, RemoteChart):
         directory = find_vendored_chart(chart, repository, resolve_source_roots(repository, ()))
         if directory is None:
@@ -115,7 +116,12 @@ def resolve_release(
             )
             remote = build_chart_remote(chart.url, chart.name, chart.source)
             unresolved = owner.build_unresolved(message, *field, remote=remote)
-            yield unresolved._replace(layers=release.layers)
+            yield unresolved._replace(
+                layers=release.layers,
+                chart=chart.name,
+                parameters=release.parameters,
+                unread_after=unread_after,
+            )
             return
         chart = directory
     if release.missing_values:
@@ -130,6 +136,7 @@ def resolve_release(
         release.parameters,
         release.api_versions,
         skip_tests=True,
+        unread_after=unread_after,
         skip_schema=release.skip_schema,
         has_unknown_values=bool(release.missing_values)
         or any(UNKNOWN_VALUE in layer.text for layer in release.layers),
@@ -151,7 +158,10 @@ def label_targets(
     try:
         items = list(resolutions)
     except UnresolvedTargetError as error:
-        items = [error.unresolved._replace(directory=chart if isinstance(chart, str) else None)]
+        failed = error.unresolved._replace(directory=chart if isinstance(chart, str) else None)
+        if isinstance(chart, RemoteChart):
+            failed = failed._replace(chart=chart.name, unread_after=len(failed.layers))
+        items = [failed]
     title = f"{deployer} {name} ({variant})" if variant else f"{deployer} {name}"
     for item in items:
         if isinstance(item, RenderTarget):

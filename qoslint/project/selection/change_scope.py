@@ -309,7 +309,11 @@ def _iter_documents(
 ) -> Iterator[Document | SkippedDocument]:
     """Yield the objects in the parts."""
     discovery = revision.discovery
-    documents: Iterable[Document | SkippedDocument] = (*discovery.documents, *discovery.unparsed)
+    documents: Iterable[Document | SkippedDocument] = (
+        *discovery.documents,
+        *discovery.unparsed,
+        *discovery.releases,
+    )
     for document in documents:
         name, route = name_target(document)
         file = document.source.name if name else document.source.path
@@ -358,7 +362,7 @@ def _find_reach(
         selector, discovery = _build_selector(revision), revision.discovery
         referenced = list_data_objects(discovery.plan.data_references)
         context, data = [], []
-        for document in discovery.documents:
+        for document in (*discovery.documents, *discovery.releases):
             if not (change.has_source_of(document) and selector.has_document(document)):
                 continue
             if find_provided_data(document.data) in referenced:

@@ -104,7 +104,7 @@ class _Demand:
         if self.has_priority_class and self.request.reads(Extent.CLUSTER, [summary]):
             return True
         if summary.keywords and not self.has_operator_pods:  # No other pod depends on its settings.
-            summary = summary._replace(keywords=frozenset())
+            summary = summary._replace(keywords=summary.keywords - self.reader.operator_keywords)
         return self.footprint.depends_on(self.reader.read_part(part, summary))
 
     def _can_reach(self, part: Part) -> bool:

@@ -15,7 +15,7 @@ from dataclasses import replace
 from functools import cache, cached_property, lru_cache
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
-from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds
+from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds, list_size_sources
 from qoslint.cluster.manifests.autoscalers import VPA_KIND
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
@@ -60,7 +60,10 @@ class FootprintReader:
         config = request.config
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
         self._context_paths = collect_context_paths(config)
-        self._operator_keywords = config.plugins.kinds.lookup_keywords
+        self.operator_keywords = config.plugins.kinds.lookup_keywords
+        self._size_config_maps = {
+            source.config_map for source in list_size_sources(config.clusters)
+        }
         mutator_kinds = list_mutator_kinds(config.clusters) - {VPA_KIND}
         self._wide_kinds = {"PriorityClass", "RuntimeClass", *mutator_kinds}
         self._default_namespaces = {spec.namespace for spec in config.clusters}
@@ -149,7 +152,9 @@ class FootprintReader:
         return is_scope or self._is_wide(summary, self._wide_kinds)
 
     def _is_wide(self, summary: TargetSummary, wide_kinds: Iterable[str]) -> bool:
-        has_operator_settings = bool(summary.keywords & self._operator_keywords)
+        has_operator_settings = bool(summary.keywords & self.operator_keywords)
+        if summary.keywords & self._size_config_maps and summary.has_any_kind(["ConfigMap"]):
+            return True
         return has_operator_settings or summary.has_any_kind(wide_kinds)
 
     def has_operator_pods(self, namespaces: frozenset[str]) -> bool:

@@ -34,6 +34,22 @@ def iter_chart_releases(
                 yield from _iter_entry_targets(normalize_document(document), read_text)
 
 
+def iter_chart_specs(
+    inputs: Iterable[str], read: Callable[[str], str | None]
+) -> Iterator[tuple[str, ChartSpec]]:
+    """Yield the chart name and values of each entry, even if its chart is not available."""
+    for file in inputs:
+        text = read(file) if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES else None
+        for document in parse_valid_documents(file, text) if text and "helmCharts" in text else ():
+            for entry in iter_chart_entries(as_mapping(document.data)):
+                chart = join_path(posixpath.dirname(file), entry.directory)
+                spec = _build_spec(document, entry.field[:-1], chart, lambda name: read(name) or "")
+                for count, layer in enumerate(spec.layers):
+                    if read(layer.file) is None:
+                        spec = spec._replace(unread_after=count)
+                yield entry.name, spec
+
+
 def _iter_entry_targets(
     kustomization: Document, read_text: Callable[[str], str]
 ) -> Iterator[RenderTarget]:

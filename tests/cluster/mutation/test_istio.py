@@ -176,9 +176,6 @@ class TestMeshValues:
             OPERATOR.replace("install.istio.io/v1alpha1", "sailoperator.io/v1").replace(
                 "IstioOperator", "Istio"
             ),
-            OPERATOR.replace("install.istio.io/v1alpha1", "helm.toolkit.fluxcd.io/v2")
-            .replace("IstioOperator", "HelmRelease")
-            .replace("spec:\n", "spec:\n  chart: {spec: {chart: istiod}}\n"),
         ],
     )
     def test_mesh_values_override_defaults(self, text, write_pod, repository, evaluate):
@@ -218,12 +215,6 @@ class TestMeshValues:
         )
         (mutation,) = evaluate("istio").effective.injection.unknown
         assert mutation.reason == "IstioOperator mesh and b specify different resources"
-
-    def test_release_of_other_chart_is_ignored(self, write_pod, repository, evaluate):
-        write_pod(**enable_injector("istio"))
-        release = OPERATOR.replace("install.istio.io/v1alpha1", "helm.toolkit.fluxcd.io/v2")
-        repository.write("mesh.yaml", release.replace("IstioOperator", "HelmRelease"))
-        assert list_classes(evaluate("istio")) == ["Burstable"]
 
     @pytest.mark.parametrize("value", ["[]", "{limits: 1}", "{limits: [a]}", "text"])
     def test_malformed_values_are_ignored(self, value, write_pod, repository, evaluate):

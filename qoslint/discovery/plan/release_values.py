@@ -1,0 +1,126 @@
+"""The values of a release as context, for the injectors and operators that it configures.
+
+The proxy of every pod in a mesh is sized by the values of one release of the chart istiod. Those
+may be in a values file, a parameter, a ConfigMap or the values of a chart that wraps istiod, and
+the chart itself may not be fetched. The resolvers have already turned all of that into layers.
+
+A data file asks for a chart and a path. Each such pair is a *kind* (see `name_values_kind`), and
+each release of the chart gets a document of that kind, with the route of the release:
+
+    kind: chart:istiod:global/proxy/resources
+    isComplete: true
+    value: {requests: {cpu: 200m}}
+
+Like a LimitRange, the document is then found by its cluster, loaded for a selection and compared
+between revisions. If some values cannot be read, it has only those that they cannot override.
+"""
+
+from __future__ import annotations
+
+import json
+import posixpath
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import NamedTuple, TypeAlias
+
+from qoslint.core.fields import Fields, as_mapping, get_field, get_str
+from qoslint.discovery.layout import CHART_FILE
+from qoslint.discovery.targets import TargetStatus
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.charts import parse_dependencies
+from qoslint.render.helm.values import build_release_values, is_dependency_enabled, merge_maps
+from qoslint.render.kustomize.chart_releases import iter_chart_specs
+from qoslint.render.parsing import KindFilter
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer, list_values_files
+from qoslint.render.summary import TargetSummary, merge_summaries
+from qoslint.render.target import TargetSpec, UnresolvedTarget
+from qoslint.source.document import Document, parse_if_text
+
+_ReadText: TypeAlias = Callable[[str], str | None]
+
+
+class Release(NamedTuple):
+    """A chart and its values. `spec.directory` counts only if the chart is available."""
+
+    name: str
+    spec: ChartSpec
+    metadata: Fields
+    """The content of Chart.yaml; empty if the chart is not available."""
+
+    @property
+    def charts(self) -> list[str]:
+        """The names of the chart and of its dependencies."""
+        return [self.name, *(item.name for item in parse_dependencies(self.metadata))]
+
+
+def list_releases(spec: TargetSpec, inputs: Iterable[str], read: _ReadText) -> list[Release]:
+    """Return the release of a chart target, or the `helmCharts` in the inputs of a build."""
+
+    def read_metadata(chart: ChartSpec) -> Fields:
+        return as_mapping(parse_if_text(read(posixpath.join(chart.directory, CHART_FILE))))
+
+    if isinstance(spec, ChartSpec):
+        metadata = read_metadata(spec)
+        return [Release(get_str(metadata, "name"), spec, metadata)]
+    charts = iter_chart_specs(inputs, read) if isinstance(spec, Overlay) else ()
+    return [Release(name, chart, read_metadata(chart)) for name, chart in charts]
+
+
+def describe_remote_release(target: UnresolvedTarget) -> Release:
+    """Return the release of a chart that is not available."""
+    spec = ChartSpec("", "", "", "", target.layers, target.parameters)
+    return Release(target.chart, spec._replace(unread_after=target.unread_after), {})
+
+
+def add_values_kinds(
+    summary: TargetSummary, charts: Iterable[str], kind_filter: KindFilter
+) -> TargetSummary:
+    """Return the summary of a target with the kinds of document that its releases have."""
+    kinds = frozenset(kind for chart in charts for kind in kind_filter.find_values_kinds(chart))
+    return merge_summaries([summary, TargetSummary(kinds, keywords=kinds)]) if kinds else summary
+
+
+def iter_release_documents(
+    status: TargetStatus, releases: Sequence[Release], kind_filter: KindFilter, read: _ReadText
+) -> Iterator[Document]:
+    """Yield a document for each part of the values of a loaded target that a data file reads."""
+    source = status.document.source
+    assert source.rendered is not None
+    inputs = (*status.files, *status.inputs, *list_values_files(status.values_layers))
+    source = source._replace(rendered=source.rendered._replace(inputs=inputs))
+    for release in releases:
+        for chart, values, is_complete in _iter_chart_values(release, read):
+            for kind, path in kind_filter.find_values_kinds(chart).items():
+                data = {"kind": kind, "isComplete": is_complete, **_select_value(values, path)}
+                own = source._replace(id=f"{source.id}: {kind}", text=json.dumps(data))
+                yield Document(own, 0, 1, data)
+
+
+def _iter_chart_values(release: Release, read: _ReadText) -> Iterator[tuple[str, Fields, bool]]:
+    """Yield the chart and each enabled dependency, its values, and whether those are all."""
+    spec, is_complete = release.spec, release.spec.unread_after is None
+    layers = spec.layers[spec.unread_after :]
+    if is_complete and release.metadata and not spec.skip_default_values:
+        file = posixpath.join(spec.directory, "values.yaml")
+        layers = (ValuesLayer(file, read(file) or ""), *layers)
+    try:
+        values = build_release_values(layers, spec.parameters, spec.directory)
+    except RenderError:
+        values, is_complete = {}, False
+
+    dependencies = list(parse_dependencies(release.metadata))
+    # A chart that wraps another often has the same name.
+    if all(item.name != release.name for item in dependencies):
+        yield release.name, values, is_complete
+    inherited = {"global": as_mapping(values.get("global"))}
+    for item in dependencies:
+        if is_dependency_enabled(item, values):
+            yield item.name, merge_maps(as_mapping(values.get(item.key)), inherited), is_complete
+
+
+def _select_value(values: Fields, path: Sequence[str]) -> Fields:
+    """Return the value at a path under the key `value`, or nothing if it is not set."""
+    for depth in range(1, len(path)):
+        if isinstance(placeholder := get_field(values, *path[:depth]), str):
+            return {"value": placeholder}
+    parent = as_mapping(get_field(values, *path[:-1]))
+    return {"value": parent[path[-1]]} if path[-1] in parent else {}

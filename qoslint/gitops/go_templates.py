@@ -329,7 +329,7 @@ _HELPERS = """
   {{- $slug := regexReplaceAll "[^a-z0-9]+" (lower .text) "-" | trimAll "-" }}
   {{- if and .smart (gt (len $slug) .length) }}
     {{- $slug = regexReplaceAll "-[^-]*$" (trunc (int (add1 .length)) $slug) "" }}
-  {{- end }}{{ trunc .length $slug }}
+  {{- end }}{{ trunc .length $slug | trimAll "-" }}
 {{- end }}
 """
 _LOAD_DATA = """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from textwrap import indent
 
 import pytest
@@ -506,3 +507,18 @@ def test_local_cluster_without_a_secret_comes_last_and_has_no_metadata(argo):
     text = make_application_set("- clusters: {}", "apps/web", name, "goTemplate: true")
     targets = argo({**APPS, "set.yaml": text}, argo_clusters=(ArgoCluster("prod"),))
     assert [item.name.partition("/")[2] for item in targets] == ["prod-true", "in-cluster-false"]
+
+
+@pytest.mark.slow
+def test_slug_that_is_cut_after_a_word_has_no_final_hyphen(engine):
+    assert _render(engine, "{{ .branch | slugify 8 false }}", branch="Fix/the_limit") == "fix-the"
+
+
+def test_template_patch_cannot_change_the_project(argo):
+    helm = {"parameters": [{"name": "project", "value": "$ARGOCD_APP_PROJECT_NAME"}]}
+    patch = json.dumps({"spec": {"project": "admin", "source": {"helm": helm}}}, indent=1)
+    text = make_application_set(
+        "- list: {elements: [{a: b}]}", "chart", extra_spec=f"templatePatch: {json.dumps(patch)}"
+    )
+    (target,) = argo({"chart/Chart.yaml": "name: a", "set.yaml": f"{text}      project: team\n"})
+    assert target.spec.parameters[0].value == "team"

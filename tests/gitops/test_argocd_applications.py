@@ -14,6 +14,7 @@ from qoslint.gitops.repository import LocalRepository
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.records import ChartSpec, HelmParameter, Overlay
 from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
+from qoslint.source.document import ApplyMethod
 
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n", "charts/web/values.yaml": "a: 1\n"}
 
@@ -35,6 +36,7 @@ def test_chart_gets_release_and_namespace_from_application(argo, application):
         declaration=("app.yaml", 11),
         declared_by=("app.yaml", 0),
         namespace="shop",
+        apply_method=ApplyMethod.CLIENT_SIDE,
         deployer="Application",
         deployer_name="web",
     )

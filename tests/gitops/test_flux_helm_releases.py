@@ -10,6 +10,7 @@ from qoslint.gitops.flux.helm_release import shorten_release_name
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.records import ChartSpec, HelmParameter
 from qoslint.render.target import RenderTarget
+from qoslint.source.document import ApplyMethod
 
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n"}
 
@@ -34,6 +35,7 @@ def test_release_uses_its_namespace_and_skips_tests(flux, release):
         declaration=("release.yaml", 9),
         declared_by=("release.yaml", 0),
         namespace="shop",
+        apply_method=ApplyMethod.VERBATIM,
         deployer="HelmRelease",
         deployer_name="web",
     )

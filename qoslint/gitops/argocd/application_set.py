@@ -341,7 +341,10 @@ def _make_names_valid(value: object, key: str = "") -> object:
 
 
 def _apply_template_patch(data: Fields, patch: str) -> Fields:
-    """Apply `templatePatch`. A merge patch suffices: no list has a merge key."""
+    """Apply `templatePatch`. A merge patch suffices: no list has a merge key.
+
+    The patch cannot change the project (controllers/template applyTemplatePatch).
+    """
     try:
         change = load_yaml(patch)
     except YamlError as error:
@@ -350,7 +353,8 @@ def _apply_template_patch(data: Fields, patch: str) -> Fields:
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
         raise TemplateError("strategic merge directives in templatePatch are not supported")
     # Its nulls stay in place of the fields that they delete, so that those in values are reported.
-    return merge_maps(data, as_mapping(change))
+    patched = merge_maps(data, as_mapping(change))
+    return merge_maps(patched, {"spec": {"project": get_field(data, "spec", "project")}})
 
 
 def _merge_generator_template(spec: Fields, generator: Fields) -> Fields:

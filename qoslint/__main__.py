@@ -40,7 +40,9 @@ def _report_irrelevant_commit() -> bool:
         return False  # The command reports it.
     if hook is None or hook.scope is not HookScope.NOTHING:
         return False
-    print(*hook.messages, NOTHING_STAGED, sep="\n", file=sys.stderr)
+    is_quiet = not {"--quiet", "-q"}.isdisjoint(sys.argv)
+    for message in hook.messages if is_quiet else (*hook.messages, NOTHING_STAGED):
+        print(message, file=sys.stderr)
     return True
 
 

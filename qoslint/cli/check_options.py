@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Iterator
 from functools import wraps
 from typing import Any, NamedTuple
@@ -26,6 +27,11 @@ from qoslint.project.api import Project, load
 from qoslint.project.request import Needs
 
 _STDIN = "-"
+_REPEATABLE_PARAMETERS = {
+    *("paths", "staged", "since", "cluster"),
+    *("fetch", "quiet", "color", "fail_on", "require_complete"),
+}
+"""The parameters that `CheckOptions.command` repeats, or that do not change the findings."""
 _FAIL_LEVELS = ("error", "warning", "note", "never")
 
 
@@ -83,6 +89,20 @@ class CheckOptions(NamedTuple):
             note_lines=bool(uses_notes) or not is_default_text,
             unchanged=self.require_current_baseline,
         )
+
+    @property
+    def command(self) -> str:
+        """A command that finds the same, or "" if that needs more than the selection."""
+        context = click.get_current_context()
+        for name in context.params.keys() - _REPEATABLE_PARAMETERS:
+            if context.get_parameter_source(name) is ParameterSource.COMMANDLINE:
+                return ""
+        if _STDIN in self.paths:
+            return ""
+        words = ["qoslint", "check", *self.paths, *["--staged"] * self.staged]
+        for option, value in (("--since", self.since), ("--cluster", self.cluster)):
+            words += [option, value] if value else []
+        return shlex.join(words)
 
     @property
     def sarif_category(self) -> str:

@@ -138,6 +138,8 @@ class Problem:
     """Internal: whether to report it only where a rule of the pedantic preset would be."""
     details: tuple[str, ...] = ()
     """Internal: a list that continues the message, without final periods. It is never shortened."""
+    entry_text: str = ""
+    """Internal: what a list under the rule's summary says instead of the message."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -238,8 +240,12 @@ class Finding:
     """Whether it is a note that a published chart leaves its resources to its users."""
     values_keys: tuple[FieldPath, ...] = ()
     """The Helm values to set, starting with that of `location`."""
-    list_order: int = 0
+    list_order: tuple[int, ...] = ()
     """Among findings of one severity, lower numbers are shown first."""
+    is_missing_request: bool = False
+    """Whether its rule only recommends requests. Such findings are common, so few are listed."""
+    entry_text: str = ""
+    """See `Problem.entry_text`. It may use `OBJECT`."""
     line_key: str = ""
     """For a rendered object, the key on the finding's line and its ordinal, as in `memory:2`."""
     fingerprint: str = ""
@@ -332,6 +338,10 @@ class UncheckedGroup:
     """Whether nothing is wrong with the items, which only need a download or a permission."""
     setting: Mapping[str, object] = dataclasses.field(default_factory=dict, hash=False)
     """What the remedy asks to add to the configuration, if it is too long to quote there."""
+    files: tuple[str, ...] = ()
+    """The files that have or declare the items, unless the items are files."""
+    is_cause_in_findings: bool = False
+    """Whether the remedy only leads to the findings of `rule`, which say what to fix."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -360,7 +370,7 @@ class Coverage:
     unrendered: Mapping[str, int] = dataclasses.field(default_factory=dict)
     """Counts by reason of the targets that were not rendered."""
     unchecked: tuple[UncheckedGroup, ...] = ()
-    """The items behind `gaps`, grouped by cause."""
+    """The items behind `gaps`, grouped by cause and remedy, the most suspicious first."""
     test_pods: int = 0
     """The number of `pods` that only `helm test` creates. They get no advice."""
 
@@ -433,6 +443,8 @@ class Report:
     """Counts of the baseline entries that no longer occur."""
     new_gaps: tuple[str, ...] | None = None
     """The unchecked items that a change adds; None if no revisions were compared."""
+    command: str = ""
+    """The command line that repeats the run, to which advice adds options; "" if it is unknown."""
     config_error: str = ""
     """The error in a change's own configuration, if another revision's was used instead."""
 

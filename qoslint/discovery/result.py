@@ -165,8 +165,8 @@ class Discovery(NamedTuple):
     """For each values file whose chart is unclear, the setting that pairs it with the likeliest."""
     advice: Mapping[str, str] = MappingProxyType({})
     """By file, a remedy that is more precise than the one for its reason."""
-    enclosing_charts: Mapping[str, str] = MappingProxyType({})
-    """For each file that no target reads, the chart around it, if that reads its settings."""
+    possible_values: Mapping[str, str | None] = MappingProxyType({})
+    """The unread files that can be Helm values, each with the chart around it that reads them."""
     left_out: tuple[LeftOut, ...] = ()
     helmfile_charts: Mapping[str, str] = MappingProxyType({})
     """For each Chart.yaml that a helmfile names, that helmfile, if it was not evaluated."""

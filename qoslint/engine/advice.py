@@ -20,7 +20,9 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Severity
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.source.path_roles import is_vendored
+from qoslint.source.remote import is_mounted
 
 _INPUT_FAMILY = "QOS9"
 
@@ -37,20 +39,37 @@ def is_minor_advice(
     if "hook" in workload.tags and workload.object.kind in ("Job", "Pod"):
         return True
     if page.advice == "tuning":
-        return bool(location.remote_file or is_vendored(location.file))
+        return _is_third_party(location)
     return not evaluated.needs_sizing
 
 
-def get_list_order(page: RulePage, severity: Severity, evaluated: EvaluatedWorkload | None) -> int:
-    """Order missing requests, which are common, after other findings, and stateful ones first.
+def get_list_order(
+    page: RulePage, severity: Severity, evaluated: EvaluatedWorkload | None, location: Location
+) -> tuple[int, ...]:
+    """Order missing requests, which are common, after other findings.
 
-    Warnings and notes about the input, such as a target that cannot be rendered, come last.
+    Among them, production comes first, then stateful workloads, and then the team's
+    own. Warnings and notes about the input, such as a target that cannot be rendered, come
+    last.
     """
     if page.code.startswith(_INPUT_FAMILY) and severity is not Severity.ERROR:
-        return 3
+        return (2,)
     if page.advice != "sizing" or evaluated is None:
+        return (0,)
+    is_third_party = _is_third_party(location) or is_mounted(evaluated.workload.object.file)
+    stage = _rank_environment(evaluated.cluster)
+    return 1, stage, not _has_storage(evaluated), is_third_party
+
+
+def _rank_environment(name: str) -> int:
+    """Put a name that says nothing, such as `default`, between production and the other stages."""
+    if is_production(name):
         return 0
-    return 1 if _has_storage(evaluated) else 2
+    return 2 if ENVIRONMENT_WORD.search(name) else 1
+
+
+def _is_third_party(location: Location) -> bool:
+    return bool(location.remote_file or is_vendored(location.file))
 
 
 def _has_storage(evaluated: EvaluatedWorkload) -> bool:

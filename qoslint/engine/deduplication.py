@@ -131,8 +131,11 @@ def _build_finding(
         values_keys=first.values_keys,
         details=first.details,
         list_order=min(
-            get_list_order(item.rule.page, item.severity, item.affected.evaluated) for item in items
+            get_list_order(item.rule.page, item.severity, item.affected.evaluated, item.location)
+            for item in items
         ),
+        is_missing_request=first.rule.page.advice == "sizing",
+        entry_text=first.entry_text,
     )
 
 

@@ -59,6 +59,7 @@ class Violation:
     help: str = ""
     size: SuggestedSize | None = None
     values_keys: tuple[FieldPath, ...] = ()
+    entry_text: str = ""
     is_guessed: bool = False
     """Whether it would be an error, but rests on Helm values that another tool may replace."""
     details: tuple[str, ...] = ()
@@ -266,6 +267,7 @@ def _build_violation(
         size=problem.size,
         values_keys=keys,
         details=problem.details,
+        entry_text=problem.entry_text,
     )
 
 

@@ -24,11 +24,13 @@ from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import SkipReason
 
 
-def format_revision_advice(message: str) -> str:
-    """Return the remedy for a message about a target that deploys another Git revision."""
-    revision = message.partition("revision '")[2].rpartition("'")[0]
-    name = revision.removeprefix("refs/heads/").removeprefix("refs/tags/")
-    return f"Check out that revision, or configure `revisions: [{name!r}]`."
+def format_revision_advice(*messages: str) -> str:
+    """Return the remedy for messages about targets that deploy other Git revisions."""
+    names = []
+    for message in messages:
+        revision = message.partition("revision '")[2].rpartition("'")[0]
+        names.append(revision.removeprefix("refs/heads/").removeprefix("refs/tags/"))
+    return f"Check out that revision, or configure `revisions: {list(dict.fromkeys(names))!r}`."
 
 
 class UnreadReason(StrEnum):
@@ -54,6 +56,7 @@ class UnreadReason(StrEnum):
     UNREACHED = "not reached by Argo CD or Flux"
     TEST_INPUT = "test input"
     UNREFERENCED = "not listed in a kustomization"
+    UNREFERENCED_CONTEXT = "LimitRange, quota or class not listed in a kustomization"
     OTHER_TOOL = "for a tool that qoslint does not run"
     INVALID = "does not parse"
     RENDER_FAILED = "because rendering failed"

@@ -29,4 +29,5 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
         f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {reason}.",
         related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),
         severity=Severity.NOTE if pod.is_node_critical else None,
+        entry_text=f"{OBJECT}: {reason}",
     )

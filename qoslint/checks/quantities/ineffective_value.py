@@ -9,6 +9,7 @@ from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
 
 _MAX_OPEN_KEYS = 20
+_UNREAD = ", because no template reads it."
 _NULL_HELP = (
     "Set an amount, or move the null to values that are passed to the release, such as a file "
     "for `-f`. Not every version of Helm applies a null from a parent chart's values.yaml."
@@ -20,22 +21,23 @@ _DROPPED_HELP = (
 
 def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     """Report the value, with the keys that the chart reads instead."""
-    message = f"`{format_field_path(value.key)}` has no effect on {OBJECT}"
+    key, advice = f"`{format_field_path(value.key)}`", ""
     if value.is_dropped:
-        message += ": Argo CD drops this null, so it removes no default."
-        yield Problem(value.ref, message, help=_DROPPED_HELP)
-        return
-    if value.is_null:
-        message += ": Helm ignores this null and keeps the dependency's default."
-        yield Problem(value.ref, message, help=_NULL_HELP)
-        return
-    if value.key[:-1] in value.suggestions:
-        yield Problem(value.ref, f"{message}; the chart reads its content one level higher.")
-        return
-    if value.suggestions:
-        yield Problem(value.ref, f"{message}; did you mean {_join_keys(value.suggestions)}?")
-        return
-    yield Problem(value.ref, f"{message}, because no template reads it.", help=_advise(value))
+        ending, advice = ": Argo CD drops this null, so it removes no default.", _DROPPED_HELP
+    elif value.is_null:
+        ending, advice = ": Helm ignores this null and keeps the dependency's default.", _NULL_HELP
+    elif value.key[:-1] in value.suggestions:
+        ending = "; the chart reads its content one level higher."
+    elif value.suggestions:
+        ending = f"; did you mean {_join_keys(value.suggestions)}?"
+    else:
+        ending, advice = _UNREAD, _advise(value)
+    yield Problem(
+        value.ref,
+        f"{key} has no effect on {OBJECT}{ending}",
+        help=advice,
+        entry_text=key if ending == _UNREAD else key + ending,
+    )
 
 
 def _advise(value: UnreadValue) -> str:

@@ -152,7 +152,8 @@ def run_check(options: CheckOptions, needs: Needs) -> CheckRun | None:
     for message in hook.messages:
         print_stderr(message)
     if hook.scope is HookScope.NOTHING and not options.overrides["allow_exec"]:
-        print_stderr(NOTHING_STAGED)
+        if options.output.style.verbosity >= 0:
+            print_stderr(NOTHING_STAGED)
         return None
     if hook.scope is HookScope.EVERYTHING:
         return _check_working_tree(options, needs)
@@ -212,7 +213,7 @@ def _check_working_tree(options: CheckOptions, needs: Needs) -> CheckRun:
 
 def write_reports(result: CheckResult, options: CheckOptions) -> None:
     """Write the report in each format that --format and --output request."""
-    report = replace(result.report, category=options.sarif_category)
+    report = replace(result.report, category=options.sarif_category, command=options.command)
     formats = load_plugins().formats
     for format_name, file in options.list_outputs():
         style = options.output.style if file == "-" else PLAIN_STYLE

@@ -14,6 +14,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.admission.unchecked import (
+    Exclusions,
     group_data_settings,
     group_run_templates,
     group_unassigned_files,
@@ -21,6 +22,7 @@ from qoslint.cluster.admission.unchecked import (
     group_unknown_settings,
     group_unmodeled_objects,
     group_unread_inputs,
+    rank_suspicion,
 )
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.manifests.objects import KubeObject
@@ -56,6 +58,15 @@ def compute_coverage(
     opaque = (obj for obj in inventory.iter_opaque_config_maps() if obj not in read_by_injectors)
     config_maps = (obj for obj in opaque if obj.document in checked)
     pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
+    exclusions = Exclusions(discovery)
+    unchecked = (
+        *group_unread_inputs(discovery, exclusions),
+        *group_unassigned_files(unassigned, exclusions),
+        *group_unmodeled_objects(workloads),
+        *group_unknown_settings((item.cluster for item in clusters), ignored_fields),
+        *group_data_settings(config_maps, discovery.plan.data_references, ignored_fields),
+        *_group_uncertain_pods(workloads),
+    )
     return Coverage(
         files=len(discovery.files),
         read=len(discovery.read),
@@ -72,14 +83,7 @@ def compute_coverage(
         ),
         test_pods=sum("test" in item.workload.tags for item in workloads),
         other_kinds=dict(sorted(other_kinds.items())),
-        unchecked=(
-            *group_unread_inputs(discovery),
-            *group_unassigned_files(unassigned),
-            *group_unmodeled_objects(workloads),
-            *group_unknown_settings((item.cluster for item in clusters), ignored_fields),
-            *group_data_settings(config_maps, discovery.plan.data_references, ignored_fields),
-            *_group_uncertain_pods(workloads),
-        ),
+        unchecked=tuple(sorted(unchecked, key=rank_suspicion)),
     )
 
 

@@ -1,6 +1,7 @@
 """The input that was not checked, grouped by cause.
 
-Each remedy is written for the first item of its group, and can be followed as printed.
+Each remedy can be followed as printed, and removes its whole group. Items that need different
+remedies are therefore in different groups.
 """
 
 from __future__ import annotations
@@ -11,26 +12,36 @@ import re
 import shlex
 from collections import defaultdict
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
+from functools import cache, cached_property
+from itertools import chain, takewhile
+from typing import TypeAlias
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.stray_settings import find_stray_settings
+from qoslint.core.fields import Fields, as_list
 from qoslint.core.findings import UncheckedGroup
 from qoslint.core.span import FieldPath, format_field_path
-from qoslint.core.text import join_with_and
+from qoslint.core.text import join_truncated, join_with_and
+from qoslint.discovery.inference.other_tools import ToolFile
+from qoslint.discovery.inference.variants import is_production
+from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DataReference, list_data_objects
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.render.parsing import UnreadReason, find_data_settings, format_revision_advice
 from qoslint.source.exclusion import format_exclude_option
-from qoslint.source.paths import PathSet
+from qoslint.source.paths import PathSet, iter_parents
+from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason
 
+_Settings: TypeAlias = Mapping[str, tuple[KubeObject, FieldPath]]
+"""The object and the field of each setting, by its name in the report."""
+
 _HASH_SUFFIX = re.compile(r"-[a-z0-9]{10}$")
-_MAX_OPTIONS_LENGTH = 150
-_SHOW_CAUSE = "Run `qoslint check -v --select QOS901` to see why."
+_SHOW_CAUSE = "Fix what `qoslint check -v --select {rule}` reports."
 _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
     UnreadReason.FETCH_FAILED: (
@@ -46,17 +57,17 @@ _TARGET_CAUSES: Mapping[UnreadReason | None, tuple[str, str, str]] = {
     ),
     UnreadReason.RENDER_FAILED: (
         "rendering failed",
-        "Fix the cause that `qoslint check {file}` reports.",
+        _SHOW_CAUSE,
         "QOS901",
     ),
     UnreadReason.STANDALONE: (
         "does not render on its own",
-        "Run `qoslint check {file}` to see why.",
+        "Fix what `qoslint check {files}` reports",
         "",
     ),
     UnreadReason.WITHHELD: (
         "part of a target that does not render",
-        "Run `qoslint check {file}` to see why.",
+        "Fix what `qoslint check {files}` reports.",
         "",
     ),
     UnreadReason.UNSUPPORTED: ("unsupported feature or missing input", _SHOW_CAUSE, "QOS901"),
@@ -68,6 +79,7 @@ _FILE_REMEDIES: Mapping[str, str] = {
     SkipReason.SOPS: "Run `sops -d {file} | qoslint check -`",
     SkipReason.GIT_CRYPT: "Run `git-crypt unlock`",
     UnreadReason.UNREFERENCED: "Add it to `resources`, or to `patches` if it is a patch",
+    UnreadReason.UNREFERENCED_CONTEXT: "Add it to `resources`",
     UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
     UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",
     UnreadReason.JOINED: "Add a line with `---` before each further `apiVersion`",
@@ -75,22 +87,88 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",
     UnreadReason.CHART_TEMPLATE: "Use it in a chart that renders",
-    UnreadReason.NO_TARGET: (
-        "If it has Helm values, run `qoslint check {chart} -f {file}`{hint} "
-        "and list it under `charts`"
-    ),
+    UnreadReason.NO_TARGET: "Check the pods that it makes with `qoslint check -`",
     UnreadReason.UNPAIRED: "Pair it with its chart, as `qoslint check -v` suggests",
     UnreadReason.ONLY_DATA: "If it is applied too, run `qoslint check - < {file}`",
 }
+_VALUES_REMEDY = (
+    "If it has Helm values, run `qoslint check {chart} -f {file}` and list it under `charts`"
+)
+_SUSPICIOUS_CAUSES = (
+    UnreadReason.UNREFERENCED_CONTEXT,
+    UnreadReason.SHADOWED,
+    UnreadReason.JOINED,
+    UnreadReason.FRAGMENT,
+    UnreadReason.UNREFERENCED,
+    UnreadReason.JSON_PATCH,
+    "in no cluster",
+)
+"""The causes that suggest that something was meant to be deployed, and is not."""
+_KINDS = ("setting", "target", "file", "pod", "object")
 
 
-def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
+def rank_suspicion(group: UncheckedGroup) -> tuple[bool, int, int]:
+    """Order likely mistakes first, then the limits of qoslint, and missing downloads last."""
+    causes = (*_SUSPICIOUS_CAUSES, group.cause)
+    return group.is_routine, causes.index(group.cause), _KINDS.index(group.kind)
+
+
+class Exclusions:
+    """Finds few `--exclude` options that remove some files, and nothing else that is checked.
+
+    If `jobs/a/x.yaml` and `jobs/b/y.yaml` are the only manifests under `jobs`, one option is
+    enough. If `jobs/web.yaml` is checked, the two files are named.
+    """
+
+    def __init__(self, discovery: Discovery) -> None:
+        """Store the discovery of the selection. Its parts are those of the whole project."""
+        self._discovery = discovery
+
+    @cached_property
+    def _files_by_directory(self) -> Mapping[str, set[str]]:
+        discovery, plan = self._discovery, self._discovery.plan
+        files = {*discovery.read, *chain(*discovery.not_understood.values()), *discovery.tools}
+        files.update(part.file for part in plan.parts if part.file)
+        for target in chain(plan.targets, filter(None, (part.target for part in plan.parts))):
+            files.update(target.files)
+        by_directory = defaultdict(set)
+        for file in files:
+            for directory in iter_parents(file):
+                by_directory[directory].add(file)
+        return by_directory
+
+    def format_options(self, paths: Iterable[str]) -> str:
+        """Return the options for files, and for directories, which end with a slash."""
+        paths = list(dict.fromkeys(paths))
+        unwanted = PathSet.from_paths(path.removesuffix("/") for path in paths)
+
+        @cache
+        def is_unwanted(directory: str) -> bool:
+            files = self._files_by_directory.get(directory, ())
+            return bool(directory) and all(map(unwanted.contains, files))
+
+        by_root = defaultdict(list)
+        for path in paths:
+            parents = takewhile(is_unwanted, iter_parents(path)) if len(paths) > 1 else ()
+            by_root[[path, *parents][-1]].append(path)
+        options = []
+        for first, *others in by_root.values():
+            path = f"{posixpath.commonpath([first, *others])}/" if others else first
+            options.append(format_exclude_option(path))
+        return " ".join(options)
+
+    def offer(self, advice: str, paths: Iterable[str]) -> str:
+        """Return the advice as a sentence, with the exclusion of `paths` as the alternative."""
+        return f"{advice}, or pass `{self.format_options(paths)}`."
+
+
+def group_unread_inputs(discovery: Discovery, exclusions: Exclusions) -> Iterator[UncheckedGroup]:
     """Yield the targets that did not render, and then the files that were not understood."""
     by_cause = defaultdict(list)
     for target in discovery.plan.unrendered:
         by_cause[target.reason, _needs_permission(target)].append(target)
     for targets in by_cause.values():
-        yield _group_targets(targets, can_fetch=_has_untried_source(discovery))
+        yield _group_targets(targets, discovery, exclusions)
 
     # The templates and patches of a target that did not render are not a separate cause.
     roots = (file for target in discovery.plan.unrendered for file in target.files)
@@ -100,7 +178,7 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
     components = PathSet.from_paths(filter(None, map(posixpath.dirname, unbuilt)))
     causes = dict(discovery.not_understood)
     tool_files = causes.pop(UnreadReason.OTHER_TOOL, ())
-    yield from _group_tool_files(set(tool_files), discovery)
+    yield from _group_tool_files(set(tool_files), discovery, exclusions)
     has_helmfile = any(map(HELMFILE.search, tool_files))
     for cause, files in causes.items():
         if cause in TARGET_INPUT_REASONS:
@@ -108,33 +186,55 @@ def group_unread_inputs(discovery: Discovery) -> Iterator[UncheckedGroup]:
         if cause == UnreadReason.PATCH:
             files = tuple(file for file in files if not components.contains(file))
         # The line about a helmfile covers its charts.
-        if files and not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
-            advice = discovery.advice.get(files[0]) or _format_file_advice(
-                cause, files[0], discovery
+        if not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
+            yield from _group_files(cause, files, discovery, exclusions)
+
+
+def _group_files(
+    cause: str, files: Sequence[str], discovery: Discovery, exclusions: Exclusions
+) -> Iterator[UncheckedGroup]:
+    by_advice = defaultdict(list)
+    for file in sorted(files, key=lambda file: not is_production(file)):
+        is_values = file in discovery.possible_values
+        by_advice[discovery.advice.get(file, ""), is_values].append(file)
+    for (advice, is_values), alike in by_advice.items():
+        first = alike[0]
+        if not advice:
+            chart = discovery.possible_values.get(first)
+            advice = (_VALUES_REMEDY if is_values else _FILE_REMEDIES.get(cause, "Fix it")).format(
+                file=shlex.quote(first),
+                chart=_REMOTE_CHART if chart is None else shlex.quote(chart or "."),
             )
-            paths = [_find_path_to_exclude(cause, file) for file in files]
-            remedy = _offer_exclusion(advice, *paths)
-            setting = discovery.pairings.get(files[0], {})
-            yield UncheckedGroup("file", cause, files, remedy, setting=setting)
+        if len(alike) > 1:
+            advice = f"For each file: {advice[0].lower()}{advice[1:]}"
+        remedy = exclusions.offer(advice, (_find_path_to_exclude(cause, file) for file in alike))
+        setting = _merge_settings(discovery.pairings.get(file, {}) for file in alike)
+        yield UncheckedGroup("file", cause, tuple(alike), remedy, setting=setting)
 
 
-def _format_file_advice(cause: str, file: str, discovery: Discovery) -> str:
-    charts = discovery.plan.layout.charts
-    chart = discovery.enclosing_charts.get(file)
-    return _FILE_REMEDIES.get(cause, "Fix it").format(
-        file=shlex.quote(file),
-        chart=_REMOTE_CHART if chart is None else shlex.quote(chart or "."),
-        hint=" (a chart's directory works too)" if charts and chart is None else "",
-    )
+def _merge_settings(settings: Iterable[Fields]) -> Fields:
+    """Join parts of a configuration, whose keys all hold lists."""
+    merged: dict[str, list[object]] = {}
+    for setting in settings:
+        for key, entries in setting.items():
+            known = merged.setdefault(key, [])
+            known += [entry for entry in as_list(entries) if entry not in known]
+    return merged
 
 
-def _group_tool_files(files: set[str], discovery: Discovery) -> Iterator[UncheckedGroup]:
-    gaps = {file: gap for file, gap in discovery.tools.items() if file in files}
-    if gaps:
+def _group_tool_files(
+    files: set[str], discovery: Discovery, exclusions: Exclusions
+) -> Iterator[UncheckedGroup]:
+    by_remedy: dict[tuple[str, ...], dict[str, ToolFile]] = defaultdict(dict)
+    for file, gap in discovery.tools.items():
+        if file in files:
+            by_remedy[tuple(gap.remedy.split(format_exclude_option(file)))][file] = gap
+    for remedy_parts, gaps in by_remedy.items():
         tools = join_with_and(list(dict.fromkeys(gap.tool for gap in gaps.values())))
         cause = f"qoslint does not run {tools.replace(' and ', ' or ')}"
-        first = next(iter(gaps.values()))
-        yield UncheckedGroup("file", cause, tuple(gaps), first.remedy, setting=first.setting)
+        remedy = exclusions.format_options(gaps).join(remedy_parts)
+        setting = _merge_settings(gap.setting for gap in gaps.values())
+        yield UncheckedGroup("file", cause, tuple(gaps), remedy, setting=setting)
 
 
 def _find_path_to_exclude(cause: str, file: str) -> str:
@@ -159,27 +259,58 @@ def _needs_permission(target: TargetStatus) -> bool:
     return target.reason is UnreadReason.UNSUPPORTED and "; pass --allow-exec" in target.failure
 
 
-def _group_targets(targets: Sequence[TargetStatus], *, can_fetch: bool) -> UncheckedGroup:
-    first, names = targets[0], tuple(target.name for target in targets)
-    if _needs_permission(first):
-        remedy = "Pass --allow-exec."
-        return UncheckedGroup("target", "needs a program", names, remedy, "QOS901", is_routine=True)
+def _group_targets(
+    targets: Sequence[TargetStatus], discovery: Discovery, exclusions: Exclusions
+) -> UncheckedGroup:
+    first = targets[0]
     cause, remedy, rule = _TARGET_CAUSES.get(first.reason, (str(first.reason), _SHOW_CAUSE, ""))
-    if first.reason is UnreadReason.REMOTE and not can_fetch:
-        remedy = "Run `qoslint check -v --select QOS902` to see how to supply it."
+    is_routine = first.reason is UnreadReason.REMOTE and _has_untried_source(discovery)
+    if _needs_permission(first):
+        cause, remedy, is_routine = "needs a program", "Pass --allow-exec.", True
+    elif first.reason is UnreadReason.REMOTE and not is_routine:
+        remedy = _SHOW_CAUSE
     elif any(EXEC_FETCH_COMMAND in target.failure for target in targets):
         remedy = f"Run {EXEC_FETCH_COMMAND}."
-    file = shlex.quote(first.blocked_by or first.files[-1])
-    remedy = remedy.format(file=file, revision_advice=format_revision_advice(first.failure))
-    is_routine = first.reason is UnreadReason.REMOTE and can_fetch
-    return UncheckedGroup("target", cause, names, remedy, rule, is_routine)
+    is_cause_in_findings = remedy == _SHOW_CAUSE
+    roots = dict.fromkeys(target.blocked_by or target.files[-1] for target in targets)
+    remedy = remedy.format(
+        rule=rule or "QOS901",
+        files=shlex.join(roots),
+        revision_advice=format_revision_advice(*(target.failure for target in targets)),
+    )
+    if first.reason is UnreadReason.STANDALONE:
+        paths = list(_iter_standalone_paths(targets, discovery))
+        remedy = exclusions.offer(remedy, paths) if len(paths) == len(targets) else f"{remedy}."
+    return UncheckedGroup(
+        "target",
+        cause,
+        tuple(target.name for target in targets),
+        remedy,
+        rule,
+        is_routine,
+        files=tuple(target.files[-1] for target in targets),
+        is_cause_in_findings=is_cause_in_findings,
+    )
 
 
-def group_unassigned_files(files: Sequence[str]) -> Iterator[UncheckedGroup]:
+def _iter_standalone_paths(targets: Sequence[TargetStatus], discovery: Discovery) -> Iterator[str]:
+    """Yield the directory of each chart or kustomization, if no other target is lost with it."""
+    rendered = [item.files[-1] for item in discovery.plan.targets if item.reason is None]
+    in_use = {directory for file in rendered for directory in iter_parents(file)} | {""}
+    for target in targets:
+        directory, name = posixpath.split(target.files[-1])
+        is_root = name in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES) and not target.declared_by
+        if is_root and directory not in in_use:
+            yield f"{directory}/"
+
+
+def group_unassigned_files(
+    files: Sequence[str], exclusions: Exclusions
+) -> Iterator[UncheckedGroup]:
     """Yield the files with workloads that no configured cluster has, if there are any."""
-    if files:
-        remedy = _offer_exclusion("Add it to a cluster's `paths`", *files)
-        yield UncheckedGroup("file", "in no cluster", tuple(dict.fromkeys(files)), remedy)
+    if names := tuple(dict.fromkeys(files)):
+        advice = f"Add {'it' if len(names) == 1 else 'them'} to a cluster's `paths`"
+        yield UncheckedGroup("file", "in no cluster", names, exclusions.offer(advice, names))
 
 
 def group_unmodeled_objects(workloads: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
@@ -191,17 +322,26 @@ def group_unmodeled_objects(workloads: Sequence[EvaluatedWorkload]) -> Iterator[
         elif item.workload.is_unmodeled:
             unmodeled.append(item)
     if external:
-        namespace = shlex.quote(external[0].namespace)
-        advice = f"Run `kubectl get deploy -n {namespace} -o yaml | qoslint check -`"
-        obj = external[0].workload.object
-        # Renderers read excluded files too.
-        remedy = f"{advice}." if obj.is_rendered else _offer_exclusion(advice, obj.file)
-        yield _group_objects("pods not in Git", external, remedy)
+        namespace, *others = dict.fromkeys(item.namespace for item in external)
+        scope = "-A" if others else f"-n {shlex.quote(namespace)}"
+        advice = f"Run `kubectl get deploy {scope} -o yaml | qoslint check -`"
+        remedy = f"{advice}, then {_offer_skipping(external)}"
+        yield _group_workloads("object", "pods not in Git", external, remedy)
     if unmodeled:
-        obj = unmodeled[0].workload.object
-        setting = f"kinds: [{{groups: [{obj.group}], kinds: [{obj.kind}]}}]"
-        remedy = f"Describe {obj.kind} under `kinds`, or skip it with `{setting}`."
-        yield _group_objects("no operator model", unmodeled, remedy)
+        kinds = join_truncated(dict.fromkeys(item.workload.object.kind for item in unmodeled))
+        remedy = f"Describe {kinds} under `kinds`, or {_offer_skipping(unmodeled)}"
+        yield _group_workloads("object", "no operator model", unmodeled, remedy)
+
+
+def _offer_skipping(items: Iterable[EvaluatedWorkload]) -> str:
+    """Skip by kind, because renderers read excluded files too."""
+    kinds_by_group: dict[str, dict[str, None]] = defaultdict(dict)
+    for item in items:
+        kinds_by_group[item.workload.object.group][item.workload.object.kind] = None
+    entries = []
+    for group, kinds in kinds_by_group.items():
+        entries.append(f"{{groups: [{group}], kinds: [{', '.join(kinds)}]}}")
+    return f"configure `kinds: [{', '.join(entries)}]`."
 
 
 def group_unknown_settings(
@@ -225,8 +365,8 @@ def group_unknown_settings(
         obj, path = next(iter(found.values()))
         field = _name_field(obj, path).replace(obj.kind, obj.kind.lower(), 1)
         command = shlex.join(("kubectl", "explain", field, f"--api-version={obj.api_version}"))
-        remedy = f"Move it unless `{command}` knows the field. If so, {_offer_ignoring(obj, path)}"
-        yield UncheckedGroup("setting", "reaches no known pod", tuple(found), remedy)
+        remedy = f"Move it unless `{command}` knows the field. If so, {_offer_ignoring(found)}"
+        yield _group_settings("reaches no known pod", found, remedy)
 
 
 def group_data_settings(
@@ -259,25 +399,33 @@ def group_data_settings(
                 found = unnamed if is_referenced else unknown
                 found.setdefault(label, (obj, path))
     if unnamed:
-        first = next(iter(unnamed.values()))
-        remedy = f"Name it in `valuesFrom`, or {_offer_ignoring(*first)}"
-        yield UncheckedGroup("setting", "no `valuesKey` names it", tuple(unnamed), remedy)
+        remedy = f"Name it in `valuesFrom`, or {_offer_ignoring(unnamed)}"
+        yield _group_settings("no `valuesKey` names it", unnamed, remedy)
     if renamed:
-        obj, _ = next(iter(renamed.values()))
-        remedy = (
-            f"Give its generator in {obj.origin_file} `options: {{disableNameSuffixHash: true}}`."
-        )
-        yield UncheckedGroup("setting", "Flux expects no hash suffix", tuple(renamed), remedy)
+        files = join_with_and(dict.fromkeys(obj.origin_file for obj, _ in renamed.values()))
+        remedy = f"Give its generator in {files} `options: {{disableNameSuffixHash: true}}`."
+        yield _group_settings("Flux expects no hash suffix", renamed, remedy)
     if unknown:
         yield _group_text_settings("read by an unknown program", unknown)
 
 
-def _group_text_settings(
-    cause: str, fields: Mapping[str, tuple[KubeObject, FieldPath]]
-) -> UncheckedGroup:
+def _group_text_settings(cause: str, settings: _Settings) -> UncheckedGroup:
     advice = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
-    remedy = f"{advice}, and {_offer_ignoring(*next(iter(fields.values())))}"
-    return UncheckedGroup("setting", cause, tuple(fields), remedy)
+    return _group_settings(cause, settings, f"{advice}, and {_offer_ignoring(settings)}")
+
+
+def _group_settings(cause: str, settings: _Settings, remedy: str) -> UncheckedGroup:
+    files = tuple(_find_file(obj) for obj, _ in settings.values())
+    return UncheckedGroup("setting", cause, tuple(settings), remedy, files=files)
+
+
+def _find_file(obj: KubeObject) -> str:
+    """Return the file of the repository that has an object, or else the one that deploys it."""
+    source = obj.document.source
+    inputs = source.rendered.inputs if source.rendered else ()
+    candidates = [obj.origin_file] if obj.origin_file in inputs else []
+    candidates += (obj.file, obj.route.file)
+    return next((file for file in candidates if not is_mounted(file)), obj.route.file)
 
 
 def _name_setting(obj: KubeObject, path: FieldPath, object_name: str) -> str:
@@ -289,38 +437,42 @@ def _name_field(obj: KubeObject, path: FieldPath) -> str:
     return ".".join([obj.kind, *(step for step in path if isinstance(step, str))])
 
 
-def _offer_ignoring(obj: KubeObject, path: FieldPath) -> str:
-    return f"configure `ignoreFields: {json.dumps([_name_field(obj, path)])}`."
+def _offer_ignoring(settings: _Settings) -> str:
+    fields = dict.fromkeys(_name_field(obj, path) for obj, path in settings.values())
+    return f"configure `ignoreFields: {json.dumps(list(fields))}`."
 
 
-def _group_objects(cause: str, items: Sequence[EvaluatedWorkload], remedy: str) -> UncheckedGroup:
-    return UncheckedGroup("object", cause, tuple(item.label for item in items), remedy)
+def _group_workloads(
+    kind: str, cause: str, items: Sequence[EvaluatedWorkload], remedy: str
+) -> UncheckedGroup:
+    files = tuple(_find_file(item.workload.object) for item in items)
+    return UncheckedGroup(kind, cause, tuple(item.label for item in items), remedy, files=files)
 
 
 def group_unknown_pods(
     cause: str, pods: Sequence[EvaluatedWorkload], *, has_several_clusters: bool
 ) -> Iterator[UncheckedGroup]:
-    """Yield `pods` as a group, if there are any."""
-    if not pods:
-        return
-    first = pods[0]
-    name = f"{first.namespace}/{first.workload.object.kind.lower()}/{first.workload.name}"
-    cluster = ("--cluster", first.cluster) if has_several_clusters else ()
-    remedy = f"Run `{shlex.join(('qoslint', 'explain', name, *cluster))}`."
-    yield UncheckedGroup("pod", cause, tuple(item.label for item in pods), remedy)
+    """Yield the pods that a line of configuration makes known, and then the others."""
+    by_remedy = defaultdict(list)
+    for item in pods:
+        mutations = item.effective.injection.unknown if item.effective else ()
+        remedies = dict.fromkeys(mutation.remedy for mutation in mutations)
+        by_remedy[" ".join(remedies) if all(remedies) else ""].append(item)
+    others = by_remedy.pop("", [])
+    for remedy, items in by_remedy.items():
+        yield _group_workloads("pod", cause, items, remedy)
+    if len(others) == 1:
+        first = others[0]
+        name = f"{first.namespace}/{first.workload.object.kind.lower()}/{first.workload.name}"
+        cluster = ("--cluster", first.cluster) if has_several_clusters else ()
+        command = shlex.join(("qoslint", "explain", name, *cluster))
+        yield _group_workloads("pod", cause, others, f"Supply what `{command}` lacks.")
+    elif others:
+        yield _group_workloads("pod", cause, others, "Supply what `qoslint pods` names for each.")
 
 
 def group_run_templates(pods: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
     """Yield the unknown pods of workflow and pipeline templates as one group, if there are any."""
     if pods:
-        advice, obj = "Check the runs that use it instead", pods[0].workload.object
-        remedy = f"{advice}." if obj.is_rendered else _offer_exclusion(advice, obj.file)
-        names = tuple(item.label for item in pods)
-        yield UncheckedGroup("pod", "template that each run completes", names, remedy)
-
-
-def _offer_exclusion(advice: str, *paths: str) -> str:
-    options = [format_exclude_option(path) for path in dict.fromkeys(paths)]
-    if len(options) > 1 and len(" ".join(options)) > _MAX_OPTIONS_LENGTH:
-        return f"{advice}, or exclude each, as in `{options[0]}`."
-    return f"{advice}, or pass `{' '.join(options)}`."
+        remedy = f"Check the runs that use it instead, and {_offer_skipping(pods)}"
+        yield _group_workloads("pod", "template that each run completes", pods, remedy)

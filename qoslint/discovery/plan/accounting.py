@@ -246,6 +246,29 @@ def format_shadowing_advice(text: str) -> str:
     return ""
 
 
+def can_be_values(file: str, text: str) -> bool:
+    """Return whether `helm -f` could take the settings of a file.
+
+    Charts read settings from nested keys. Lists of jobs or steps, and scripts, are for other
+    programs, unless the name of the file says otherwise.
+    """
+    documents = parse_valid_documents("values", text)
+    if not documents or file.startswith(".github/workflows/"):
+        return False
+    data = as_mapping(documents[0].data)
+    if "values" in file:
+        return bool(data)
+    pending, seen = [data] if "apiVersion" not in data else [], set()
+    while pending:
+        fields = pending.pop()
+        if id(fields) not in seen:  # Aliases can repeat a mapping any number of times.
+            seen.add(id(fields))
+            if not fields.keys().isdisjoint(("requests", "limits", "priorityClassName")):
+                return True
+            pending += filter(None, map(as_mapping, fields.values()))
+    return False
+
+
 def _is_json_patch(text: str) -> bool:
     """Return whether a text starts like a list of operations, which Helm values cannot be."""
     lines = (line for line in text.splitlines() if line.strip("- ") and not line.startswith("#"))

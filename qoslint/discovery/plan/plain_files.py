@@ -51,6 +51,7 @@ from qoslint.source.worktree import (
 # contain a workload.
 NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
 
+_CONTEXT_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
 _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
 
 
@@ -227,6 +228,8 @@ class PlainFiles:
         if role.reason and not has_relevant_objects(parsed_file, kind_filter.relevant):
             return ParsedFile(reason=role.reason)
         if role.is_unlisted and _has_cluster_object(parsed_file, kind_filter.relevant):
+            if _has_cluster_object(parsed_file, _CONTEXT_KINDS):
+                return ParsedFile(reason=UnreadReason.UNREFERENCED_CONTEXT)
             # It is usually a disabled patch, which can look like a complete object.
             return ParsedFile(reason=UnreadReason.UNREFERENCED)
         if _is_patch(parsed_file):

@@ -39,7 +39,12 @@ from qoslint.discovery.layout import (
     iter_ancestor_files,
     read_layout,
 )
-from qoslint.discovery.plan.accounting import FileAccounts, FileGaps, format_shadowing_advice
+from qoslint.discovery.plan.accounting import (
+    FileAccounts,
+    FileGaps,
+    can_be_values,
+    format_shadowing_advice,
+)
 from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
 from qoslint.discovery.plan.skipped_values import list_skipped_values, read_skipped_values
 from qoslint.discovery.result import (
@@ -222,11 +227,14 @@ class Scanner:
             kustomizations=kustomizations & walked,
         )
         unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
-        enclosing = self._work_list.find_enclosing_charts(unread) if self._work_list else {}
+        values = tree.recorder.search_files(
+            "values", unread, lambda file: can_be_values(file, read_text(tree, file) or "")
+        )
+        enclosing = self._work_list.find_enclosing_charts(values) if self._work_list else {}
         shadowed = discovery.not_understood.get(UnreadReason.SHADOWED, ())
         advice = {file: format_shadowing_advice(read_text(tree, file) or "") for file in shadowed}
         return discovery._replace(
-            enclosing_charts=enclosing,
+            possible_values={file: enclosing.get(file) for file in values},
             advice=advice,
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),

@@ -1,4 +1,4 @@
-"""Compact lists for repeats of one rule, in the formats that people read.
+"""One list for the findings of a rule, in the formats that people read.
 
 Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the error between them:
 
@@ -7,44 +7,46 @@ Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the e
       apps/web.yaml:19:9  Deployment shop/web
       help: Give each container a memory request close to its usage, ...
 
-Findings that differ only in their object share a title, and those in one file of a Helm release
-share an entry. Other findings of the rule keep their own message. Errors are listed only if many
-objects have the same one, like a removed API version, or if one object has many in one file.
+A list says once what its findings share: the first and last clauses of their messages, their
+clusters and their advice. An entry is a place to edit, with the rest. Errors are listed only if
+many objects have the same one, like a removed API version, or if one object has many in one file.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import OBJECT, Finding, Location, Report, Severity, describe_values_keys
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
+from qoslint.discovery.inference.variants import is_production
 from qoslint.output.formats.findings import (
     format_location,
     join_sentences,
     prepare_findings_by_severity,
 )
 
-_MAX_WARNING_ENTRIES = 20
-"""The number of entries that all lists of warnings share."""
-_MIN_ENTRIES = 3
-_MAX_FULL_ITEMS = 4
-"""The number of findings and lists after which notes are shortened."""
-_MAX_KEYS = 12
+_MAX_WARNING_ENTRIES = 15
+"""The number of entries that the lists of warnings share, apart from missing requests."""
+_MIN_ENTRIES = 5
+_MAX_KEYS = 6
 _MAX_FULL_ERRORS = 4
 """The number of errors that are alike and still each shown with an excerpt."""
+_CLAUSE_START = re.compile(r"`[^`]*`|\([^()]*\)|(?P<start>[:;] |, (?=because |so ))")
+_SENTENCE = re.compile(r"(?:`[^`]*`|.)+?(?:[.?](?= |$)|$)")
 
 
 @dataclass(frozen=True, slots=True)
 class GroupEntry:
-    """A line of a list: a finding, or the findings of one release. `text` is sanitized."""
+    """A line of a list: the findings at one place. `text` is sanitized."""
 
     location: Location
     text: str
-    objects: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,28 +62,37 @@ class FindingGroup:
 
 
 def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding | FindingGroup]:
-    """Return the findings, most severe first, with a short list in place of repeats.
+    """Return the errors, then one finding or list for each rule with warnings, then the notes.
 
-    `fold_notes` reduces the notes of a long report to a title, locations and object names.
+    With `fold_notes`, the notes of a rule are only a title.
     """
     errors = []
     by_rule: dict[tuple[Severity, str], list[Finding]] = defaultdict(list)
-    chart_defaults = []
     for finding in prepare_findings_by_severity(report):
         if finding.severity is Severity.ERROR:
             errors.append(finding)
-        elif finding.is_chart_default:
-            chart_defaults.append(finding)
         else:
             by_rule[finding.severity, finding.rule].append(finding)
     items = list(_group_errors(errors, report))
-    for findings in by_rule.values():
-        items += _group_repeats(findings, report)
-    if chart_defaults:
-        items.append(_summarize_chart_defaults(chart_defaults))
-    if fold_notes:
-        items = _fold_late_notes(items)
-    return list(_shorten_lists(items))
+    sharing = [findings for findings in by_rule.values() if _shares_entries(findings)]
+    for (severity, _), findings in by_rule.items():
+        if severity is Severity.NOTE and fold_notes:
+            items.append(_summarize_notes(findings, report))
+        elif len(findings) == 1:
+            items += findings
+        else:
+            share = _MAX_WARNING_ENTRIES // len(sharing) if _shares_entries(findings) else 0
+            items.append(_shorten_list(_build_list(findings, report), max(share, _MIN_ENTRIES)))
+    return items
+
+
+def _shares_entries(findings: Sequence[Finding]) -> bool:
+    first = findings[0]
+    return len(findings) > 1 and first.severity is Severity.WARNING and not first.is_missing_request
+
+
+def _shorten_list(group: FindingGroup, limit: int) -> FindingGroup:
+    return replace(group, entries=group.entries[:limit], omitted=len(group.entries[limit:]))
 
 
 def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:
@@ -91,32 +102,11 @@ def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[Finding
         wording = _get_wording(finding, report)
         place = (finding.rule, finding.location.file, finding.objects)
         groups[wording if wordings[wording] > _MAX_FULL_ERRORS else place].append(finding)
-    for key, findings in groups.items():
+    for findings in groups.values():
         if len(findings) <= _MAX_FULL_ERRORS:
             yield from findings
-        elif key in wordings:
-            yield _list_objects(findings, report)
         else:
-            yield _list_messages(findings, report)
-
-
-def _group_repeats(findings: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:
-    """Yield a list for the wording that most findings share, and one for the others."""
-    if findings[0].details:  # An entry has no room for them.
-        yield from findings
-        return
-    by_wording: dict[tuple[str, str], list[Finding]] = defaultdict(list)
-    for finding in findings:
-        by_wording[_get_wording(finding, report)].append(finding)
-    alike = max(by_wording.values(), key=len)
-    if len(alike) > 1 and 2 * len(alike) >= len(findings):
-        yield _list_objects(alike, report)
-        listed = {finding.fingerprint for finding in alike}
-        findings = [finding for finding in findings if finding.fingerprint not in listed]
-    if len(findings) > 1:
-        yield _list_messages(findings, report)
-    else:
-        yield from findings
+            yield _build_list(findings, report)
 
 
 def _get_wording(finding: Finding, report: Report) -> tuple[str, str]:
@@ -144,58 +134,137 @@ def _describe_keys(finding: Finding) -> str:
     return describe_values_keys(finding.location, finding.values_keys)
 
 
-def _list_objects(findings: Sequence[Finding], report: Report) -> FindingGroup:
-    by_entry: dict[object, list[Finding]] = defaultdict(list)
-    for finding in findings:
+def _get_summary(finding: Finding, report: Report) -> str:
+    return next((rule.summary for rule in report.rules if rule.code == finding.rule), "")
+
+
+class _Row(NamedTuple):
+    """A finding of a list, with what the heading and the help of the list do not say."""
+
+    finding: Finding
+    text: str
+    """The rest of the message. It is only `OBJECT` if the heading says everything else."""
+    advice: str
+
+
+def _build_list(findings: Sequence[Finding], report: Report) -> FindingGroup:
+    first = findings[0]
+    title, texts = _split_messages(findings, report)
+    shared_advice, own_advice = _split_advice([_get_advice(item, report) for item in findings])
+    if len({frozenset(finding.clusters) for finding in findings}) == 1 and first.clusters:
+        title += f" ({_join_clusters(first.clusters)})"
+        findings = [replace(finding, clusters=()) for finding in findings]
+    by_place: dict[object, list[_Row]] = defaultdict(list)
+    for row in map(_Row, findings, texts, own_advice):
         # Releases of different clusters can have the same name.
-        release = (finding.targets, finding.location.file)
-        by_entry[release if finding.values_keys else finding.location].append(finding)
-    entries = tuple(map(_build_entry, by_entry.values()))
+        release = (row.finding.targets, row.finding.location.file)
+        by_place[release if _is_named_by_keys(row) else row.finding.location].append(row)
+    entries = tuple(map(_build_entry, by_place.values()))
+    return FindingGroup(first.rule, first.severity, title, entries, shared_advice)
+
+
+def _split_messages(findings: Sequence[Finding], report: Report) -> tuple[str, list[str]]:
+    """Return a heading with the clauses that all messages share, and the rest of each message.
+
+    "A is rejected: class x does not exist" and "B is rejected: class y does not exist" give
+    "Each of these workloads is rejected", "A: class x does not exist" and "B: class y ...".
+    """
+    templates = [_get_template(finding) for finding in findings]
+    if len(set(templates)) == 1:
+        return _generalize(templates[0], findings, report), [OBJECT] * len(findings)
+    messages = []
+    for finding, template in zip(findings, templates, strict=True):
+        messages.append(_split_clauses((finding.entry_text or template).removesuffix(".")))
+    ending = ""
+    while _has_shared_clause(messages, -1) and OBJECT not in messages[0][-1]:
+        ending = messages[0][-1] + ending
+        messages = [clauses[:-1] for clauses in messages]
+    heading = _get_summary(findings[0], report).removesuffix(".")
+    has_shared_subject = _has_shared_clause(messages, 0) and OBJECT in messages[0][0]
+    if has_shared_subject and all(clauses[1].startswith(": ") for clauses in messages):
+        heading = _generalize(messages[0][0], findings, report)
+        messages = [[OBJECT, *clauses[1:]] for clauses in messages]
+    return _end_sentence(heading + ending), ["".join(clauses) for clauses in messages]
+
+
+def _split_clauses(text: str) -> list[str]:
+    """Split a message before each colon, semicolon or reason that is not quoted."""
+    starts = [match.start() for match in _CLAUSE_START.finditer(text) if match["start"]]
+    return [text[start:end] for start, end in zip([0, *starts], [*starts, None], strict=True)]
+
+
+def _has_shared_clause(messages: Sequence[Sequence[str]], index: int) -> bool:
+    """Return whether all messages have the same clause at `index`, and another one."""
+    return all(len(clauses) > 1 and clauses[index] == messages[0][index] for clauses in messages)
+
+
+def _end_sentence(text: str) -> str:
+    return text if text.endswith((".", "?")) else f"{text}."
+
+
+def _generalize(template: str, findings: Sequence[Finding], report: Report) -> str:
     workloads = {f"{pod.kind} {pod.namespace}/{pod.name}" for pod in report.pods}
-    first = findings[0]
-    noun = "workloads" if workloads.issuperset(first.objects) else "objects"
-    template = _get_template(first)
+    noun = "workloads" if workloads.issuperset(findings[0].objects) else "objects"
     subject = f"{'Each' if template.startswith(OBJECT) else 'each'} of these {noun}"
-    title = template.replace(OBJECT, subject)
-    return FindingGroup(first.rule, first.severity, title, entries, _get_advice(first, report))
+    return template.replace(OBJECT, subject)
 
 
-def _build_entry(findings: Sequence[Finding]) -> GroupEntry:
+def _split_advice(advice: Sequence[str]) -> tuple[str, list[str]]:
+    """Return the sentences that are most common in some advice, and the rest of each."""
+    sentences = [[match.strip() for match in _SENTENCE.findall(text)] for text in advice]
+    counts = Counter(item for own in sentences for item in set(own))
+    most = max([2, *counts.values()])
+    shared = max(([item for item in own if counts[item] == most] for own in sentences), key=len)
+    rest = [" ".join(item for item in own if item not in shared) for own in sentences]
+    return " ".join(shared), rest
+
+
+def _is_named_by_keys(row: _Row) -> bool:
+    """Return whether the Helm values to set say all that the reader needs of a finding."""
+    finding = row.finding
+    has_only_names = row.text == OBJECT or (finding.is_missing_request and finding.entry_text)
+    return bool(finding.values_keys and has_only_names and not row.advice)
+
+
+def _build_entry(rows: Sequence[_Row]) -> GroupEntry:
+    findings = [row.finding for row in rows]
     first = findings[0]
-    objects = tuple(dict.fromkeys(name for item in findings for name in item.objects))
-    if first.values_keys:
+    if _is_named_by_keys(rows[0]):
         keys = dict.fromkeys(
             format_field_path(key) for item in findings for key in item.values_keys
         )
         text = f"{join_truncated(first.targets, limit=1)}: {join_truncated(keys, limit=_MAX_KEYS)}"
+        advice = []
     else:
-        text = join_truncated(objects, limit=2)
-    if clusters := dict.fromkeys(name for item in findings for name in item.clusters):
-        text += f" ({join_truncated(clusters, limit=3)})"
-    return GroupEntry(first.location, sanitize_text(text), objects)
+        text = _describe_rows(rows)
+        advice = [row.advice for row in rows] + [*map(_describe_keys, findings)]
+    if clusters := [name for item in findings for name in item.clusters]:
+        text += f" ({_join_clusters(clusters)})"
+    text = join_sentences(text, *filter(None, dict.fromkeys(advice)))
+    return GroupEntry(first.location, sanitize_text(text))
 
 
-def _list_messages(findings: Sequence[Finding], report: Report) -> FindingGroup:
-    first = findings[0]
-    advice = {_get_advice(finding, report) for finding in findings}
-    shared = advice.pop() if len(advice) == 1 else ""
-    entries = []
-    for finding in _spread_over_objects(findings):
-        own = _describe_keys(finding) if shared else finding.help
-        text = join_sentences(finding.message, *filter(None, [own]))
-        text = f"{text} {describe_other_objects(finding)}".rstrip()
-        entries.append(GroupEntry(finding.location, sanitize_text(text), finding.objects))
-    title = next((rule.summary for rule in report.rules if rule.code == first.rule), "")
-    return FindingGroup(first.rule, first.severity, title, tuple(entries), shared)
+def _describe_rows(rows: Iterable[_Row]) -> str:
+    """Say each text once, with all the objects that it is about."""
+    objects_by_text: dict[str, dict[str, None]] = defaultdict(dict)
+    for finding, text, _ in rows:
+        labels = [label for label in finding.objects if label != finding.location.file]
+        # A text that a rule wrote for a list names the object if that is needed.
+        is_complete = bool(finding.entry_text) and OBJECT not in text
+        objects_by_text[text].update(dict.fromkeys([] if is_complete else labels))
+    texts = []
+    for text, objects in objects_by_text.items():
+        names = join_truncated(objects, limit=2 if text == OBJECT else 1)
+        if OBJECT in text:
+            texts.append(text.replace(OBJECT, names))
+        else:
+            texts.append(f"{text} ({names})" if names and names not in text else text)
+    return join_sentences(*texts)
 
 
-def _spread_over_objects(findings: Sequence[Finding]) -> list[Finding]:
-    """Put the first finding of each object first, so that a shortened list shows more objects."""
-    by_objects: dict[tuple[str, ...], list[Finding]] = defaultdict(list)
-    for finding in findings:
-        by_objects[finding.objects].append(finding)
-    firsts = [group[0] for group in by_objects.values()]
-    return firsts + [finding for group in by_objects.values() for finding in group[1:]]
+def _join_clusters(names: Iterable[str]) -> str:
+    ordered = sorted(dict.fromkeys(names), key=lambda name: not is_production(name))
+    return join_truncated(ordered, limit=2 if len(ordered) == 2 else 1)
 
 
 def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> str:
@@ -209,50 +278,21 @@ def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> st
     return f"{listed} ({clusters})".lstrip() if clusters else listed
 
 
-def _summarize_chart_defaults(findings: Sequence[Finding]) -> FindingGroup:
-    charts = {target for finding in findings for target in finding.targets}
-    pods = format_count(len({name for finding in findings for name in finding.objects}), "pod")
-    title = (
-        f"BestEffort or unsized with default values: {pods} of "
-        f"{format_count(len(charts), 'chart')} (list: -v)"
-    )
-    return FindingGroup(min(finding.rule for finding in findings), Severity.NOTE, title)
-
-
-def _fold_late_notes(items: Sequence[Finding | FindingGroup]) -> list[Finding | FindingGroup]:
-    """Shorten a note if many items precede it, or one of its rule does."""
-    result: list[Finding | FindingGroup] = []
-    rules = set()
-    for item in items:
-        is_late = len(result) >= _MAX_FULL_ITEMS or item.rule in rules
-        result.append(_fold_note(item) if is_late and item.severity is Severity.NOTE else item)
-        rules.add(item.rule)
-    return result
-
-
-def _fold_note(item: Finding | FindingGroup) -> FindingGroup:
-    if isinstance(item, Finding):
-        title = f"{format_location(item.location)}: {item.message}"
-        return FindingGroup(item.rule, item.severity, title)
-    entries = []
-    for entry in item.entries:
-        names = sanitize_text(join_truncated(entry.objects, limit=1))
-        entries.append(replace(entry, text=names))
-    return replace(item, entries=tuple(entries), help="")
-
-
-def _shorten_lists(items: Sequence[Finding | FindingGroup]) -> Iterator[Finding | FindingGroup]:
-    warnings = sum(
-        isinstance(item, FindingGroup) and item.severity is Severity.WARNING for item in items
-    )
-    for item in items:
-        if isinstance(item, Finding):
-            yield item
-            continue
-        share = _MAX_WARNING_ENTRIES // warnings if item.severity is Severity.WARNING else 0
-        limit = max(share, _MIN_ENTRIES)
-        # "and 1 more" would take as much room as the entry.
-        if len(item.entries) > limit + 1:
-            yield replace(item, entries=item.entries[:limit], omitted=len(item.entries) - limit)
-        else:
-            yield item
+def _summarize_notes(findings: Sequence[Finding], report: Report) -> FindingGroup:
+    """Return the one line for the notes of a rule."""
+    # A note on a chart's defaults is not traced to its line for this format.
+    located = [finding for finding in findings if not finding.is_chart_default]
+    first = (located or findings)[0]
+    summary = _get_summary(first, report).removesuffix(".")
+    if len(findings) == len(located) == 1:
+        text = join_sentences(first.message, *filter(None, [first.help]))
+        title = f"{format_location(first.location)}: {text}"
+        return FindingGroup(first.rule, first.severity, title)
+    places = []
+    if located:
+        places.append(join_truncated([format_location(first.location)], len(located)))
+    if defaults := [finding for finding in findings if finding.is_chart_default]:
+        charts = {target for finding in defaults for target in finding.targets}
+        pods = format_count(len({name for item in defaults for name in item.objects}), "pod")
+        places.append(f"{pods} with the default values of {format_count(len(charts), 'chart')}")
+    return FindingGroup(first.rule, first.severity, f"{summary}: {', '.join(places)} (list: -v)")

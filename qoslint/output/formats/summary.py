@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import posixpath
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import takewhile
+from typing import NamedTuple
 
 from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import sanitize_text, take_fitting_lines
@@ -19,7 +23,7 @@ from qoslint.core.findings import (
     fold_chart_defaults,
 )
 from qoslint.core.style import MAX_PIPED_LENGTH, Style
-from qoslint.core.text import format_count, join_with_and
+from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.output.console import Cell, Role, join, styled
 
 SEVERITY_ROLES: Mapping[Severity, Role] = {
@@ -31,8 +35,21 @@ _POD_STATUSES = ("Guaranteed", "Burstable", "BestEffort", "rejected", "unknown")
 _MAX_LISTED = 3
 MAX_CAVEAT_LINES = 3
 """The room for unchecked input and notices after the result of any command, without `-v`."""
+_MAX_GAPS = 5
+"""The number of entries for unchecked input in the report of `check`, without `-v`."""
+_MAX_NAMED_FILES = 5
 _MAX_NAMES_LENGTH = 60
+_MAX_QUOTE_LENGTH = 240
+_QUOTE = re.compile("`[^`]*`")
 _MAX_LISTED_KINDS = 8
+
+
+class _Gap(NamedTuple):
+    text: str
+    remedy: str
+    kinds: Sequence[str]
+    """The kind of each item; empty for a notice."""
+    is_routine: bool = False
 
 
 def omit_summarized_findings(report: Report, style: Style) -> Report:
@@ -57,39 +74,71 @@ def omit_summarized_findings(report: Report, style: Style) -> Report:
     return replace(report, findings=findings)
 
 
-def describe_unchecked(report: Report, *, is_shortened: bool = True) -> list[tuple[str, str]]:
+def describe_unchecked(
+    report: Report, *, is_shortened: bool = True, limit: int = MAX_CAVEAT_LINES
+) -> list[tuple[str, str]]:
     """Return one sanitized (description, remedy) pair per cause. The remedy may be empty.
 
-    If `is_shortened`, the last of at most `MAX_CAVEAT_LINES` pairs counts the remaining causes.
+    If `is_shortened`, the last of at most `limit` pairs counts the remaining causes.
     """
+    printed = omit_summarized_findings(report, Style(verbosity=0 if is_shortened else 1)).findings
     # With --since, the items that have findings are the ones that the change added.
     reported = {name for finding in report.findings for name in finding.objects}
-    failed = {
-        name for item in report.findings if item.severity is Severity.ERROR for name in item.objects
-    }
-    # A cause that errors already describe is the first to give up its line.
-    groups = sorted(report.coverage.unchecked, key=lambda group: failed.issuperset(group.names))
+    gaps = []
+    for group in report.coverage.unchecked:
+        text, remedy = _describe_group(group, reported), sanitize_text(group.remedy)
+        if _is_explained(group, printed):
+            text, remedy = f"{text}; see {group.rule} above", ""
+        elif is_shortened:
+            remedy = _QUOTE.sub(_refer_to_verbose, remedy)
+        gaps.append(_Gap(text, remedy, [group.kind] * len(group.names), group.is_routine))
+    # A cause that findings describe is the first to give up its line.
+    gaps.sort(key=lambda gap: not gap.remedy)
+    # A notice, such as one about a patch, is more suspicious than a pod that cannot be computed.
+    position = len(list(takewhile(_is_about_input, gaps)))
     notices = _select_notices(report, NoticeKind.UNCHECKED)
-    has_room = not is_shortened or len(groups) + len(notices) == 1
-    gaps = [(_describe_group(group, reported, has_room), group.remedy) for group in groups]
-    gaps += [(format_notice(notice), "") for notice in notices]
-    if not is_shortened or len(gaps) <= MAX_CAVEAT_LINES:
-        return gaps
-    shown = MAX_CAVEAT_LINES - 1
-    kinds = [group.kind for group in groups[shown:] for _ in group.names]
-    kinds += ["source"] * min(len(notices), len(gaps) - shown)
-    rest = ", ".join(format_count(count, kind) for kind, count in Counter(kinds).items())
-    return [*gaps[:shown], (f"{rest} for other reasons (list: -v)", "")]
+    gaps[position:position] = [_Gap(format_notice(notice), "", []) for notice in notices]
+    if not is_shortened or len(gaps) <= limit:
+        return [(gap.text, gap.remedy) for gap in gaps]
+    # A download is the least suspicious cause, but the easiest to remove.
+    routine = [gap for gap in gaps if gap.is_routine][:1]
+    shown = [gap for gap in gaps if gap not in routine][: limit - 1 - len(routine)] + routine
+    kinds = Counter(kind for gap in gaps if gap not in shown for kind in gap.kinds or ["source"])
+    rest = ", ".join(format_count(count, kind) for kind, count in kinds.items())
+    shown.append(_Gap(f"{rest} for other reasons (list: -v)", "", []))
+    return [(gap.text, gap.remedy) for gap in shown]
 
 
-def _describe_group(group: UncheckedGroup, reported: set[str], has_room: bool) -> str:
+def _is_about_input(gap: _Gap) -> bool:
+    return bool(gap.remedy) and not gap.is_routine and gap.kinds[0] not in ("pod", "object")
+
+
+def _is_explained(group: UncheckedGroup, printed: Iterable[Finding]) -> bool:
+    """Return whether the remedy would only lead to findings that the reader has just seen."""
+    names = {name for finding in printed if finding.rule == group.rule for name in finding.objects}
+    return group.is_cause_in_findings and names.issuperset(group.names)
+
+
+def _refer_to_verbose(quote: re.Match[str]) -> str:
+    if len(quote[0]) <= _MAX_QUOTE_LENGTH:
+        return quote[0]
+    nouns = {"`--exclude": "--exclude options", "`qoslint": "command"}
+    return f"the {nouns.get(quote[0].split()[0], 'setting')} that -v shows"
+
+
+def _describe_group(group: UncheckedGroup, reported: set[str]) -> str:
+    """Describe the items by their number or name, their cause and their place."""
+    names = sorted(dict.fromkeys(group.names), key=lambda name: name not in reported)
+    files = list(dict.fromkeys(group.files)) or names
     if len(group.names) == 1:
-        return sanitize_text(f"{group.names[0]} ({group.cause})")
+        place = "" if files[0].startswith(names[0]) else f" in {files[0]}"
+        return sanitize_text(f"{names[0]} ({group.cause}){place}")
     text = f"{format_count(len(group.names), group.kind)} ({group.cause})"
-    if has_room:
-        names = sorted(dict.fromkeys(group.names), key=lambda name: name not in reported)
-        text += f": {_join_fitting(names, len(group.names))}"
-    return sanitize_text(text)
+    directory = posixpath.commonpath([posixpath.dirname(file).lstrip("/") for file in files])
+    if directory and len(files) > (_MAX_NAMED_FILES if group.kind == "file" else 1):
+        return sanitize_text(f"{text} in {directory}/")
+    separator = ": " if group.kind == "file" else " in "
+    return sanitize_text(f"{text}{separator}{_join_fitting(files, len(files))}")
 
 
 def _join_fitting(names: Sequence[str], total: int) -> str:
@@ -105,7 +154,7 @@ def join_remedy(text: str, remedy: str) -> str:
 
 def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
     """Yield the unchecked input for formats without a summary; nothing if all was checked."""
-    for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0):
+    for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=_MAX_GAPS):
         yield f"Not checked: {join_remedy(*gap)}"
     if style.verbosity > 0:
         yield from format_unchecked_names(report.coverage)
@@ -129,7 +178,9 @@ def format_summary(report: Report, style: Style, *, is_published: bool = False) 
     yield from _format_notices(report, style)
     for line in report.failed_checks:
         yield styled(f"A check failed: {sanitize_text(line)}", "error")
-    if style.verbosity >= 0 or not _count_checked_pods(report):
+    # A change that affects no workload is no news, but an empty project is.
+    is_expected = report.new_gaps is not None and not _is_incomplete(report)
+    if style.verbosity >= 0 or not (_count_checked_pods(report) or is_expected):
         yield _format_conclusion(report, style, "; ".join(_format_remarks(report, hint_style)))
 
 
@@ -138,12 +189,12 @@ def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
 
 
 def _format_gaps(report: Report, style: Style) -> Iterator[Cell]:
-    gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0)
+    gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=_MAX_GAPS)
     label = styled("Not checked: ", "warning")
     for text, remedy in gaps:
         line = join(label, join_remedy(text, remedy))
         fits = line.cell_len <= (style.width if style.is_terminal else MAX_PIPED_LENGTH)
-        if remedy and (len(gaps) == 1 or style.verbosity > 0 or not fits):
+        if remedy and (style.verbosity > 0 or not fits):
             yield from (join(label, text), f"  help: {remedy}")
         else:
             yield line
@@ -263,7 +314,8 @@ def format_unchecked_names(coverage: Coverage) -> Iterator[str]:
     """Yield all names of each group that `describe_unchecked` has no room to list in full."""
     for group in coverage.unchecked:
         names = list(dict.fromkeys(group.names))
-        if _join_fitting(names, len(names)) != ", ".join(names):
+        text = _describe_group(group, set())
+        if not all(sanitize_text(name) in text for name in names):
             yield f"Unchecked {group.kind}s ({group.cause}):"
             yield from (f"  - {sanitize_text(name)}" for name in names)
 
@@ -272,7 +324,8 @@ def format_settings(report: Report) -> Iterator[str]:
     """Yield the YAML that remedies refer to. Its lines must not be wrapped."""
     for group in report.coverage.unchecked:
         if group.setting:
-            yield sanitize_text(f"# The setting for {group.names[0]}, to add to .qoslint.yaml:")
+            names = join_truncated(group.names, limit=1)
+            yield sanitize_text(f"# The setting for {names}, to add to .qoslint.yaml:")
             yield from iter_block_lines(group.setting)
 
 

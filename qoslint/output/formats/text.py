@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
+from itertools import zip_longest
 from typing import NamedTuple
 
 from rich.cells import cell_len
@@ -130,18 +131,18 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
 def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[Block]:
     advice = {rule.code: rule.help for rule in report.rules}
     shown = omit_summarized_findings(report, style)
-    for item in (
-        prepare_findings_by_severity(shown) if style.verbosity > 0 else group_findings(shown)
-    ):
+    items = prepare_findings_by_severity(shown) if style.verbosity > 0 else group_findings(shown)
+    for item, following in zip_longest(items, items[1:]):
         if isinstance(item, FindingGroup):
-            yield from _format_group(item, style)
+            yield from _format_group(item, report, style)
             text = item.help
         else:
             yield from _format_finding(item, lines, style)
             text = item.help or advice.get(item.rule, "")
         if text:
             yield join("  ", styled("help:", "strong"), f" {sanitize_text(text)}")
-        yield ""
+        if not (_is_one_line(item) and _is_one_line(following)):
+            yield ""
     if style.verbosity > 0:
         if report.pods:
             yield from (_build_pod_table(report.pods, style), "")
@@ -156,12 +157,17 @@ def _format_title(item: Finding | FindingGroup, title: str) -> Block:
     return join(label, " ", styled(sanitize_text(title), "strong"))
 
 
-def _format_group(group: FindingGroup, style: Style) -> Iterator[Block]:
+def _is_one_line(item: Finding | FindingGroup | None) -> bool:
+    return isinstance(item, FindingGroup) and not item.entries
+
+
+def _format_group(group: FindingGroup, report: Report, style: Style) -> Iterator[Block]:
     yield _format_title(group, group.title)
     for entry in group.entries:
         yield from _format_pointer("  ", entry.location, entry.text, style)
     if group.omitted:
-        yield f"  and {group.omitted} more (list: -v)"
+        command = f"`{report.command} --select {group.rule} -o concise`" if report.command else "-v"
+        yield f"  and {group.omitted} more (list: {command})"
 
 
 def _format_pointer(marker: str, location: Location, text: str, style: Style) -> Iterator[Block]:

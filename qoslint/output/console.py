@@ -41,6 +41,8 @@ _THEME = {
 _GAP = "  "
 _MIN_WIDTH = 12
 _HANGING_INDENT = re.compile(r" *(?:[-*>] |[0-9]+\. |help: |note: )?")
+_ADJACENT_ITEM = re.compile(r"note [A-Z]+\d+ |Not checked: ")
+"""Lines that follow each other without an empty line."""
 
 
 @dataclass(frozen=True)
@@ -154,7 +156,8 @@ def _lay_out(block: Block, style: Style) -> Iterable[Text]:
 def _wrap(line: Text, style: Style) -> Iterator[Text]:
     prefix = _HANGING_INDENT.match(line.plain)
     indent = prefix.end() if prefix else 0
-    if not style.is_terminal and not line.plain[:indent].strip():
+    is_piped_item = not style.is_terminal and not line.plain[:indent].strip()
+    if is_piped_item or _ADJACENT_ITEM.match(line.plain):
         indent += 4  # A whole sentence would otherwise look like the next item.
     starts = list(find_line_starts(line.plain, indent, style, cell_len))
     for index, part in enumerate(line.divide(starts)):

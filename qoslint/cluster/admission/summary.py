@@ -62,10 +62,10 @@ def compute_coverage(
     unchecked = (
         *group_unread_inputs(discovery, exclusions),
         *group_unassigned_files(unassigned, exclusions),
-        *group_unmodeled_objects(workloads),
+        *group_unmodeled_objects(workloads, exclusions),
         *group_unknown_settings((item.cluster for item in clusters), ignored_fields),
         *group_data_settings(config_maps, discovery.plan.data_references, ignored_fields),
-        *_group_uncertain_pods(workloads),
+        *_group_uncertain_pods(workloads, exclusions),
     )
     return Coverage(
         files=len(discovery.files),
@@ -116,7 +116,9 @@ def _find_unassigned_files(
     return files
 
 
-def _group_uncertain_pods(workloads: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
+def _group_uncertain_pods(
+    workloads: Sequence[EvaluatedWorkload], exclusions: Exclusions
+) -> Iterator[UncheckedGroup]:
     unknown, uncertain, templates = [], [], []
     for item in workloads:
         if item.workload.is_unmodeled:
@@ -131,7 +133,7 @@ def _group_uncertain_pods(workloads: Sequence[EvaluatedWorkload]) -> Iterator[Un
     has_several = len({item.cluster for item in workloads}) > 1
     yield from group_unknown_pods("QoS class unknown", unknown, has_several_clusters=has_several)
     yield from group_unknown_pods("admission unknown", uncertain, has_several_clusters=has_several)
-    yield from group_run_templates(templates)
+    yield from group_run_templates(templates, exclusions)
 
 
 def get_pod_status(evaluated: EvaluatedWorkload) -> str:

@@ -87,8 +87,8 @@ _FILE_REMEDIES: Mapping[str, str] = {
     UnreadReason.PATCH: "Use it in a kustomization that builds",
     UnreadReason.RAW_INPUT: "Make its target render",
     UnreadReason.CHART_TEMPLATE: "Use it in a chart that renders",
-    UnreadReason.NO_TARGET: "Check the pods that it makes with `qoslint check -`",
-    UnreadReason.UNPAIRED: "Pair it with its chart, as `qoslint check -v` suggests",
+    UnreadReason.NO_TARGET: "If a program makes pods from it, pipe them to `qoslint check -`",
+    UnreadReason.UNPAIRED: "Copy the `charts` setting from `qoslint check -v`",
     UnreadReason.ONLY_DATA: "If it is applied too, run `qoslint check - < {file}`",
 }
 _VALUES_REMEDY = (
@@ -205,7 +205,7 @@ def _group_files(
                 file=shlex.quote(first),
                 chart=_REMOTE_CHART if chart is None else shlex.quote(chart or "."),
             )
-        if len(alike) > 1:
+        if len(alike) > 1 and shlex.quote(first) in advice:
             advice = f"For each file: {advice[0].lower()}{advice[1:]}"
         remedy = exclusions.offer(advice, (_find_path_to_exclude(cause, file) for file in alike))
         setting = _merge_settings(discovery.pairings.get(file, {}) for file in alike)
@@ -313,7 +313,9 @@ def group_unassigned_files(
         yield UncheckedGroup("file", "in no cluster", names, exclusions.offer(advice, names))
 
 
-def group_unmodeled_objects(workloads: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
+def group_unmodeled_objects(
+    workloads: Sequence[EvaluatedWorkload], exclusions: Exclusions
+) -> Iterator[UncheckedGroup]:
     """Yield the objects whose pods come from a catalog or from an unknown operator."""
     external, unmodeled = [], []
     for item in workloads:
@@ -325,7 +327,7 @@ def group_unmodeled_objects(workloads: Sequence[EvaluatedWorkload]) -> Iterator[
         namespace, *others = dict.fromkeys(item.namespace for item in external)
         scope = "-A" if others else f"-n {shlex.quote(namespace)}"
         advice = f"Run `kubectl get deploy {scope} -o yaml | qoslint check -`"
-        remedy = f"{advice}, then {_offer_skipping(external)}"
+        remedy = f"{advice}, then {_offer_removal(external, exclusions)}"
         yield _group_workloads("object", "pods not in Git", external, remedy)
     if unmodeled:
         kinds = join_truncated(dict.fromkeys(item.workload.object.kind for item in unmodeled))
@@ -333,8 +335,14 @@ def group_unmodeled_objects(workloads: Sequence[EvaluatedWorkload]) -> Iterator[
         yield _group_workloads("object", "no operator model", unmodeled, remedy)
 
 
+def _offer_removal(items: Sequence[EvaluatedWorkload], exclusions: Exclusions) -> str:
+    objects = [item.workload.object for item in items]
+    if any(obj.is_rendered for obj in objects):  # Renderers read excluded files too.
+        return _offer_skipping(items)
+    return f"pass `{exclusions.format_options(obj.file for obj in objects)}`."
+
+
 def _offer_skipping(items: Iterable[EvaluatedWorkload]) -> str:
-    """Skip by kind, because renderers read excluded files too."""
     kinds_by_group: dict[str, dict[str, None]] = defaultdict(dict)
     for item in items:
         kinds_by_group[item.workload.object.group][item.workload.object.kind] = None
@@ -461,18 +469,21 @@ def group_unknown_pods(
     others = by_remedy.pop("", [])
     for remedy, items in by_remedy.items():
         yield _group_workloads("pod", cause, items, remedy)
-    if len(others) == 1:
+    if others:
         first = others[0]
         name = f"{first.namespace}/{first.workload.object.kind.lower()}/{first.workload.name}"
         cluster = ("--cluster", first.cluster) if has_several_clusters else ()
         command = shlex.join(("qoslint", "explain", name, *cluster))
-        yield _group_workloads("pod", cause, others, f"Supply what `{command}` lacks.")
-    elif others:
-        yield _group_workloads("pod", cause, others, "Supply what `qoslint pods` names for each.")
+        causes = dict.fromkeys(unknown for item in others for unknown in item.unknowns)
+        missing = join_truncated(causes or ["the admission order"], limit=1)
+        remedy = f"The result depends on {missing}; see `{command}`."
+        yield _group_workloads("pod", cause, others, remedy)
 
 
-def group_run_templates(pods: Sequence[EvaluatedWorkload]) -> Iterator[UncheckedGroup]:
+def group_run_templates(
+    pods: Sequence[EvaluatedWorkload], exclusions: Exclusions
+) -> Iterator[UncheckedGroup]:
     """Yield the unknown pods of workflow and pipeline templates as one group, if there are any."""
     if pods:
-        remedy = f"Check the runs that use it instead, and {_offer_skipping(pods)}"
+        remedy = f"Check the runs that use it instead, and {_offer_removal(pods, exclusions)}"
         yield _group_workloads("pod", "template that each run completes", pods, remedy)

@@ -67,6 +67,7 @@ _UNCLAIMED_REASONS = (
 """The reasons for which a file is neither checked nor reported."""
 _PATCH_OPERATION = re.compile(r"""[-\[][ {"]*+(?:op|path)"?:""")
 _TEMPLATE_OR_MANIFEST = re.compile(r"^(?:[ \t]*+(?:\{[{%]|%\{|<%)|metadata:)", re.MULTILINE)
+_VALUES_KEY = re.compile(r"[\w.-]+")
 _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
 
 
@@ -249,7 +250,7 @@ def format_shadowing_advice(text: str) -> str:
 def can_be_values(file: str, text: str) -> bool:
     """Return whether `helm -f` could take the settings of a file.
 
-    Charts read settings from nested keys. Lists of jobs or steps, and scripts, are for other
+    Charts read settings from nested names. Lists of jobs, patterns and scripts are for other
     programs, unless the name of the file says otherwise.
     """
     documents = parse_valid_documents("values", text)
@@ -261,11 +262,13 @@ def can_be_values(file: str, text: str) -> bool:
     pending, seen = [data] if "apiVersion" not in data else [], set()
     while pending:
         fields = pending.pop()
-        if id(fields) not in seen:  # Aliases can repeat a mapping any number of times.
+        if fields and id(fields) not in seen:  # Aliases can repeat a mapping any number of times.
             seen.add(id(fields))
             if not fields.keys().isdisjoint(("requests", "limits", "priorityClassName")):
                 return True
-            pending += filter(None, map(as_mapping, fields.values()))
+            for key, value in fields.items():
+                if _VALUES_KEY.fullmatch(str(key)):
+                    pending.append(as_mapping(value))
     return False
 
 

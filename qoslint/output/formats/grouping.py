@@ -37,6 +37,7 @@ _MIN_ENTRIES = 5
 _MAX_KEYS = 6
 _MAX_FULL_ERRORS = 4
 """The number of errors that are alike and still each shown with an excerpt."""
+_SAME_ADVICE = "Same fix."
 _CLAUSE_START = re.compile(r"`[^`]*`|\([^()]*\)|(?P<start>[:;] |, (?=because |so ))")
 _SENTENCE = re.compile(r"(?:`[^`]*`|.)+?(?:[.?](?= |$)|$)")
 
@@ -159,8 +160,13 @@ def _build_list(findings: Sequence[Finding], report: Report) -> FindingGroup:
         # Releases of different clusters can have the same name.
         release = (row.finding.targets, row.finding.location.file)
         by_place[release if _is_named_by_keys(row) else row.finding.location].append(row)
-    entries = tuple(map(_build_entry, by_place.values()))
-    return FindingGroup(first.rule, first.severity, title, entries, shared_advice)
+    entries, previous_advice = [], ""
+    for rows in by_place.values():
+        advice = " ".join(dict.fromkeys(row.advice for row in rows if row.advice))
+        is_repeated = advice == previous_advice and len(advice) > len(_SAME_ADVICE)
+        entries.append(_build_entry(rows, _SAME_ADVICE if is_repeated else advice))
+        previous_advice = advice
+    return FindingGroup(first.rule, first.severity, title, tuple(entries), shared_advice)
 
 
 def _split_messages(findings: Sequence[Finding], report: Report) -> tuple[str, list[str]]:
@@ -180,9 +186,11 @@ def _split_messages(findings: Sequence[Finding], report: Report) -> tuple[str, l
         ending = messages[0][-1] + ending
         messages = [clauses[:-1] for clauses in messages]
     heading = _get_summary(findings[0], report).removesuffix(".")
-    has_shared_subject = _has_shared_clause(messages, 0) and OBJECT in messages[0][0]
+    # An entry text can start with the object alone, which would be no heading.
+    subject = messages[0][0]
+    has_shared_subject = _has_shared_clause(messages, 0) and OBJECT in subject and subject != OBJECT
     if has_shared_subject and all(clauses[1].startswith(": ") for clauses in messages):
-        heading = _generalize(messages[0][0], findings, report)
+        heading = _generalize(subject, findings, report)
         messages = [[OBJECT, *clauses[1:]] for clauses in messages]
     return _end_sentence(heading + ending), ["".join(clauses) for clauses in messages]
 
@@ -203,6 +211,8 @@ def _end_sentence(text: str) -> str:
 
 
 def _generalize(template: str, findings: Sequence[Finding], report: Report) -> str:
+    if len({finding.objects for finding in findings}) == len(findings[0].objects) == 1:
+        return template.replace(OBJECT, findings[0].objects[0])
     workloads = {f"{pod.kind} {pod.namespace}/{pod.name}" for pod in report.pods}
     noun = "workloads" if workloads.issuperset(findings[0].objects) else "objects"
     subject = f"{'Each' if template.startswith(OBJECT) else 'each'} of these {noun}"
@@ -226,7 +236,7 @@ def _is_named_by_keys(row: _Row) -> bool:
     return bool(finding.values_keys and has_only_names and not row.advice)
 
 
-def _build_entry(rows: Sequence[_Row]) -> GroupEntry:
+def _build_entry(rows: Sequence[_Row], advice: str) -> GroupEntry:
     findings = [row.finding for row in rows]
     first = findings[0]
     if _is_named_by_keys(rows[0]):
@@ -234,13 +244,13 @@ def _build_entry(rows: Sequence[_Row]) -> GroupEntry:
             format_field_path(key) for item in findings for key in item.values_keys
         )
         text = f"{join_truncated(first.targets, limit=1)}: {join_truncated(keys, limit=_MAX_KEYS)}"
-        advice = []
+        sentences = []
     else:
         text = _describe_rows(rows)
-        advice = [row.advice for row in rows] + [*map(_describe_keys, findings)]
+        sentences = [advice, *map(_describe_keys, findings)]
     if clusters := [name for item in findings for name in item.clusters]:
         text += f" ({_join_clusters(clusters)})"
-    text = join_sentences(text, *filter(None, dict.fromkeys(advice)))
+    text = join_sentences(text, *filter(None, dict.fromkeys(sentences)))
     return GroupEntry(first.location, sanitize_text(text))
 
 
@@ -248,10 +258,12 @@ def _describe_rows(rows: Iterable[_Row]) -> str:
     """Say each text once, with all the objects that it is about."""
     objects_by_text: dict[str, dict[str, None]] = defaultdict(dict)
     for finding, text, _ in rows:
-        labels = [label for label in finding.objects if label != finding.location.file]
-        # A text that a rule wrote for a list names the object if that is needed.
-        is_complete = bool(finding.entry_text) and OBJECT not in text
-        objects_by_text[text].update(dict.fromkeys([] if is_complete else labels))
+        labels = list(finding.objects)
+        if OBJECT not in text:
+            # A text that a rule wrote for a list names the object if that is needed.
+            others = [label for label in labels if label != finding.location.file]
+            labels = [] if finding.entry_text else others
+        objects_by_text[text].update(dict.fromkeys(labels))
     texts = []
     for text, objects in objects_by_text.items():
         names = join_truncated(objects, limit=2 if text == OBJECT else 1)

@@ -192,6 +192,8 @@ def _format_gaps(report: Report, style: Style) -> Iterator[Cell]:
     gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=_MAX_GAPS)
     label = styled("Not checked: ", "warning")
     for text, remedy in gaps:
+        if style.verbosity > 0:  # `format_settings` has printed it.
+            remedy = remedy.replace("from `qoslint check -v`", "from this report")
         line = join(label, join_remedy(text, remedy))
         fits = line.cell_len <= (style.width if style.is_terminal else MAX_PIPED_LENGTH)
         if remedy and (style.verbosity > 0 or not fits):

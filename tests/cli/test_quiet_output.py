@@ -34,7 +34,7 @@ def test_many_errors_of_one_object_in_one_file_are_one_list(qoslint, repository)
     repository.write({"app/kustomization.yaml": f"resources:\n{missing}"})
     output = qoslint("check", "app").stdout
     assert output.count("error QOS901") == 1
-    assert "  and 7 more (list: -v)\n" in output
+    assert len(re.findall(r"resource \d.yaml does not exist", output)) == 10
     assert "10 errors" in output
 
 
@@ -49,7 +49,7 @@ def test_same_error_of_many_objects_is_one_list(qoslint, repository):
     assert repeats.startswith(
         "error QOS213 The API server rejects each of these workloads: no matches"
     )
-    assert "and 6 more (list: -v)\n  help: Set `apiVersion: apps/v1`, and migrate" in repeats
+    assert "Deployment default/p8\n  help: Set `apiVersion: apps/v1`, and migrate" in repeats
     assert other.startswith("error QOS201")
     assert "10 errors" in summary
 
@@ -64,17 +64,16 @@ def test_error_precedes_one_list_of_repeats(qoslint, repository):
     lines = repeats.splitlines()
     assert lines[0].startswith("warning QOS103 Each of these workloads is BestEffort")
     assert lines[1] == "  00.yaml:9:7  Pod default/p0"
-    assert lines[-2] == "  and 10 more (list: -v)"
+    assert lines[6] == "  and 25 more (list: `qoslint check --select QOS103 -o concise`)"
     assert "1 error, 30 warnings" in summary
     assert qoslint("check", "-v").stdout.count("warning QOS103") == 30
     markdown = qoslint("check", "-o", "markdown").stdout
     assert (markdown.count("| warning |"), markdown.count("<code>resources:")) == (1, 1)
 
 
-def test_note_after_many_findings_is_one_line(qoslint, repository):
-    repository.write({f"{name}.yaml": pod(name, REJECTED) for name in "abcd"})
+def test_note_is_one_line(qoslint, repository):
     repository.write({"e.yaml": pod("e", "{requests: {memory: 1.1Gi}}")})
-    (note,) = qoslint("check").stdout.split("\n\n")[-2].splitlines()
+    (note,) = qoslint("check", env={"COLUMNS": "300"}).stdout.split("\n\n")[0].splitlines()
     assert note.startswith("note QOS704 e.yaml:9:")
 
 
@@ -90,7 +89,7 @@ def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, reposi
     assert severities(chart_files()) == [("QOS103", "warning")]
     assert severities(chart_files(name="api")) == [("QOS103", "note")] * 2
     assert qoslint("check").stdout.startswith(
-        "note QOS103 BestEffort or unsized with default values: 2 pods of 2 charts (list: -v)\n\n"
+        "note QOS103 A pod runs as BestEffort: 2 pods with the default values of 2 charts"
     )
     repository.commit()
     assert severities({}, "web") == [("QOS103", "note")]
@@ -169,7 +168,7 @@ def test_missing_namespace_is_one_assumption(qoslint, repository):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["check", "pods", "rank --node m6i.2xlarge"])
+@pytest.mark.parametrize("command", ["pods", "rank --node m6i.2xlarge"])
 def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repository):
     repository.write(
         {
@@ -183,12 +182,12 @@ def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repositor
     result = run_in_process(*command.split(), cwd=repository.root, stderr=subprocess.STDOUT)
     assert result.returncode == 0
     output = result.stdout.lower()
-    lines = output.splitlines()[-4:-1] if command == "check" else output.splitlines()[-3:]
+    lines = output.splitlines()[-3:]
     assert output.count("not checked:") == 3
-    assert "subscription shop/p (pods not in git)" in lines[0]
-    assert lines[2].endswith("2 pods for other reasons (list: -v)")
+    assert "pod default/b (qos class unknown) in b.yaml" in lines[0]
+    assert lines[2].endswith("2 objects for other reasons (list: -v)")
     verbose = qoslint(*command.split(), "-v")
-    assert "admission unknown" in verbose.stdout + verbose.stderr
+    assert "no operator model" in verbose.stdout + verbose.stderr
 
 
 def test_baseline_works_after_adding_the_printed_line(qoslint, severities):
@@ -285,10 +284,3 @@ def test_note_of_a_rule_that_is_already_shown_is_one_line(qoslint, repository):
     repository.write({"a.yaml": pod("a"), "examples/b.yaml": pod("b")})
     (note,) = qoslint("check").stdout.split("\n\n")[1].splitlines()
     assert note.startswith("note QOS103 examples/b.yaml:9:")
-
-
-def test_list_names_each_object_before_it_repeats_one(qoslint, repository):
-    fractional = "{requests: {memory: %s.1Gi}, limits: {memory: %s.2Gi}}"
-    repository.write({f"{name}.yaml": pod(name, fractional % (n, n)) for name, n in ["a1", "b2"]})
-    output = qoslint("check", "--select", "QOS704").stdout
-    assert re.findall(r"(?m)^  (\w+\.yaml):", output) == ["a.yaml", "b.yaml"] * 2

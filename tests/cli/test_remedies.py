@@ -43,20 +43,30 @@ spec:
       resources: {requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 2Gi}}
       {{- end }}
 """
+UNSIZED_RELEASE = (RELEASE % "values: [../size.yaml]").replace("charts/web", "../charts/web")
+SUBSCRIPTION = CUSTOM % ("operators.coreos.com/v1alpha1", "Subscription")
+TERRAFORM = 'resource "kubernetes_deployment" "a" {}'
+TASK = """\
+apiVersion: tekton.dev/v1
+kind: Task
+metadata: {name: a}
+spec: {steps: [{name: a, image: a, computeResources: {limits: {memory: $(params.size)}}}]}
+"""
+PROW_JOB = "presubmits:\n  org/repo:\n  - spec: {containers: [{resources: {limits: {cpu: 1}}}]}"
 OVERLAY = {"app/kustomization.yaml": "resources: [web.yaml]", "app/web.yaml": WEB}
 
 
 @pytest.fixture
 def read_remedy(repository, qoslint):
-    """Write files, and return the last quoted part of the notice that has the given cause."""
+    """Write files, and return a quoted part of the notice that has the given cause."""
 
-    def read(files, cause):
+    def read(files, cause, index=-1):
         repository.write({"ok/pod.yaml": POD % ("ok", "1Gi"), **files}).commit()
         result = qoslint("check", "--require-complete", "-o", "concise")
         assert result.returncode == 1
         lines = (result.stdout + result.stderr).splitlines()
         [notice] = [line for line in lines if line.startswith("Not checked") and cause in line]
-        return re.findall("`(.*?)`", notice)[-1]
+        return re.findall("`(.*?)`", notice)[index]
 
     return read
 
@@ -92,7 +102,14 @@ EXCLUDABLE = {
         "app/web.yaml": WEB,
     },
     "in no cluster": {"web.yaml": WEB, ".qoslint.yaml": "clusters: [{name: a, paths: [ok]}]"},
-    "pods not in Git": {"a.yaml": CUSTOM % ("operators.coreos.com/v1alpha1", "Subscription")},
+    "pods not in Git": {"a.yaml": SUBSCRIPTION},
+    "LimitRange, quota": {**OVERLAY, "app/limits.yaml": LIMIT_RANGE},
+    "on its own": {**OVERLAY, **CHART, "charts/web/templates/pod.yaml": '{{ fail "a" }}'},
+    "JSON patch": {"p.yaml": "- {op: add, path: /a, value: {limits: {cpu: 1}}}"},
+    "no kind": {"a.yaml": WEB + "---\nresources: {limits: {cpu: 1}}"},
+    "without `---`": {"a.yaml": WEB + POD % ("api", "1Gi")},
+    "Terraform": {"a.tf": TERRAFORM, "infra/b.tf": TERRAFORM, "infra/c.tf": TERRAFORM},
+    "each run completes": {"a.yaml": TASK},
 }
 
 
@@ -102,8 +119,22 @@ def test_printed_option(read_remedy, qoslint, cause):
 
 
 CONFIGURABLE = {
-    "revision": {"app.yaml": APPLICATION},
-    "no operator model": {"a.yaml": CUSTOM % ("example.com/v1", "Cache")},
+    "revision": {
+        "app.yaml": APPLICATION,
+        "other.yaml": APPLICATION.replace("web", "api").replace("tags/v1", "heads/next"),
+    },
+    "no operator model": {
+        "a.yaml": CUSTOM % ("example.com/v1", "Cache"),
+        "b.yaml": CUSTOM % ("example.com/v1", "Queue"),
+        "c.yaml": CUSTOM % ("example.org/v1", "Index"),
+    },
+    "pods not in Git": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": SUBSCRIPTION},
+    "each run completes": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": TASK},
+    "QoS class unknown": {
+        "ns.yaml": "apiVersion: v1\nkind: Namespace\n"
+        "metadata: {name: shop, labels: {istio-injection: enabled}}",
+        "web.yaml": workload("limits: {cpu: 1, memory: 1Gi}"),
+    },
     "reaches no known pod": {
         "a.yaml": "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: a}\n"
         "spec: {resources: &size {limits: {cpu: 1}}, exporter: {resources: *size}}"
@@ -114,7 +145,7 @@ CONFIGURABLE = {
     },
     "unknown program": {
         "a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
-        "data: {pod.yaml: 'priorityClassName: high'}"
+        "data: {pod.yaml: 'priorityClassName: high', job.yaml: 'priorityClassName: low'}"
     },
 }
 
@@ -123,6 +154,55 @@ CONFIGURABLE = {
 def test_printed_configuration(read_remedy, repository, qoslint, cause):
     repository.write({".qoslint.yaml": read_remedy(CONFIGURABLE[cause], cause)})
     assert_complete(qoslint)
+
+
+def test_one_option_removes_a_directory_but_nothing_that_is_checked(read_remedy, qoslint):
+    files = {f"config/jobs/{name}/test.yaml": PROW_JOB for name in "abcdefgh"}
+    files |= {"config/web.yaml": WEB, "config/extra.yaml": PROW_JOB}
+    options = shlex.split(read_remedy(files, "no target reads"))
+    assert options == ["--exclude", "/config/extra.yaml", "--exclude", "/config/jobs/"]
+    assert_complete(qoslint, *options)
+    assert "2 pods" in qoslint("check", *options).stdout
+
+
+def test_options_that_are_too_long_are_printed_with_verbose(repository, qoslint):
+    repository.write({"web.yaml": WEB} | {f"job-{n}.yaml": PROW_JOB for n in range(20)})
+    assert "pass the --exclude options that -v shows" in qoslint("check").stdout
+    [options] = re.findall("`(--exclude .*)`", qoslint("check", "-v").stdout)
+    assert_complete(qoslint, *shlex.split(options))
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "is_values"),
+    [
+        ("agent.yaml", "agent: {resources: {limits: {cpu: 1}}}", True),
+        ("values-a.yaml", "sidecars: [{resources: {limits: {cpu: 1}}}]", True),
+        ("jobs.yaml", PROW_JOB, False),
+        ("run.yaml", "script: |\n  resources:\n    limits:\n      cpu: 1", False),
+        (".github/workflows/values.yml", "env: {resources: {limits: {cpu: 1}}}", False),
+    ],
+)
+def test_helm_is_mentioned_only_for_possible_values(repository, qoslint, file, text, is_values):
+    repository.write({"web.yaml": WEB, file: text})
+    output = qoslint("check").stdout
+    assert f"Not checked: {file}" in output
+    assert ("Helm" in output) is is_values
+
+
+@pytest.mark.parametrize("file", ["limits.yaml", "api.yaml"])
+def test_unlisted_file_is_checked_once_it_is_in_resources(repository, qoslint, file):
+    text = LIMIT_RANGE if file == "limits.yaml" else POD % ("api", "1Gi")
+    repository.write({**OVERLAY, f"app/{file}": text})
+    assert "Add it to `resources`" in qoslint("check").stdout
+    repository.write({"app/kustomization.yaml": f"resources: [web.yaml, {file}]"})
+    assert_complete(qoslint)
+
+
+def test_failure_that_is_printed_needs_no_command(repository, qoslint):
+    repository.write({"overlays/prod/kustomization.yaml": "resources: [gone.yaml]"})
+    gap = qoslint("check").stdout.partition("Not checked: ")[2]
+    assert "see QOS901 above" in gap
+    assert "qoslint check" not in gap
 
 
 def test_printed_remote_confirms_the_assumed_repository(repository, qoslint):
@@ -203,8 +283,15 @@ def test_printed_command(read_remedy, repository, qoslint):
         ),
         (
             "missing input",
-            {**CHART, "helmfile.yaml": RELEASE % "values: [size.yaml]", ".gitignore": "size.*"},
-            "'size.yaml' is not in the repository",
+            {
+                **CHART,
+                **{
+                    f"helmfile.d/{name}.yaml": UNSIZED_RELEASE.replace("name: web", f"name: {name}")
+                    for name in "abcd"
+                },
+                ".gitignore": "size.*",
+            },
+            "size.yaml' is not in the repository",
             {"size.yaml": VALUES % "1Gi"},
         ),
         (
@@ -218,8 +305,10 @@ def test_printed_command(read_remedy, repository, qoslint):
 def test_printed_command_shows_what_to_repair(
     read_remedy, repository, qoslint, cause, files, explanation, repair
 ):
-    _, *arguments = shlex.split(read_remedy(files, cause))
-    assert explanation in qoslint(*arguments).stdout
+    _, *arguments = shlex.split(command := read_remedy(files, cause, 0))
+    result = qoslint(*arguments)
+    assert explanation in result.stdout
+    assert command not in result.stdout + result.stderr
     repository.write(repair)
     assert_complete(qoslint)
 

@@ -92,7 +92,7 @@ def test_verbose_output_lists_every_pod(report, texts):
     assert "p29" not in render_report("text", report, texts)
 
 
-def test_folded_notes_keep_their_own_locations(report, texts):
+def test_notes_of_a_rule_are_one_line_with_a_location(report, texts):
     def report_pod(name, severity):
         location = Location(f"{name}.yaml", Span(Position(1, 1), Position(1, 2)))
         return Finding("QOS103", severity, f"Pod {name} is small.", location, (f"Pod {name}",))
@@ -101,7 +101,8 @@ def test_folded_notes_keep_their_own_locations(report, texts):
     lines = render_lines(
         replace(report, findings=(report_pod("a", Severity.WARNING), *notes)), texts
     )
-    assert {"  b.yaml:1:1  Pod b", "  c.yaml:1:1  Pod c"} <= set(lines)
+    [note] = [line for line in lines if line.startswith("note QOS103")]
+    assert note.endswith(": b.yaml:1:1 and 1 more (list: -v)")
 
 
 def test_source_text_is_read_once(report):

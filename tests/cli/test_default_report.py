@@ -1,0 +1,133 @@
+"""The default report says each thing once: what to fix, what was checked, and what was not."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+
+import pytest
+
+from tests.cli.test_remedies import LIMIT_RANGE, PROW_JOB
+from tests.cluster.mutation.builders import manifest, workload
+from tests.output.formats.test_summary import APPLICATION
+from tests.remote.download.manifests import chart_files, pod
+
+GUARANTEED = "{limits: {cpu: 1, memory: 1Gi}}"
+
+
+def list_entries(output):
+    return re.findall(r"(?m)^  (\S+):\d+:\d+", output)
+
+
+def test_missing_requests_show_five_entries_by_importance(qoslint, repository):
+    files = {f"dev/{name}.yaml": pod(name) for name in "abc"}
+    files |= {
+        "dev/db.yaml": workload(kind="StatefulSet"),
+        "prod/agent/vendor/install.yaml": pod("agent"),
+        "prod/web.yaml": pod("web"),
+        "prod/z-db.yaml": workload(kind="StatefulSet"),
+    }
+    repository.write(files)
+    output = qoslint("check").stdout
+    assert list_entries(output) == [
+        "prod/z-db.yaml",
+        "prod/web.yaml",
+        "prod/agent/vendor/install.yaml",
+        "dev/db.yaml",
+        "dev/a.yaml",
+    ]
+    [command] = re.findall(r"and 2 more \(list: `(.*)`\)", output)
+    listed = qoslint(*shlex.split(command)[1:]).stdout.splitlines()
+    assert sorted(line.partition(":")[0] for line in listed) == sorted(files)
+    for name, key in (("json", '"rule": "QOS103"'), ("sarif", '"ruleId": "QOS103"')):
+        assert json.dumps(json.loads(qoslint("check", "-o", name).stdout)).count(key) == 7
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        (["my app"], "`qoslint check 'my app' --select QOS103 -o concise`"),
+        (["--kube-version", "1.33"], "-v"),
+    ],
+)
+def test_command_for_the_rest_finds_the_same(qoslint, repository, arguments, expected):
+    repository.write({f"my app/{name}.yaml": pod(name) for name in "abcdef"})
+    assert f"  and 1 more (list: {expected})\n" in qoslint("check", *arguments).stdout
+
+
+def test_different_wordings_of_a_rule_share_a_heading_and_advice(qoslint, repository):
+    critical = pod("b") + "  priorityClassName: system-cluster-critical\n"
+    repository.write({"a.yaml": pod("a"), "b.yaml": critical})
+    heading, *entries, advice = (
+        qoslint("check", "--select=QOS103").stdout.split("\n\n")[0].splitlines()
+    )
+    assert heading.endswith("A pod runs as BestEffort: no container requests CPU or memory.")
+    assert entries == ["  a.yaml:9:7  Pod default/a", "  b.yaml:9:7  Pod default/b"]
+    assert advice.startswith("  help: Give each container")
+
+
+@pytest.mark.slow
+def test_values_without_effect_are_not_hidden_by_missing_requests(qoslint, repository):
+    files = chart_files() | {f"{n}.yaml": pod(f"p{n}") for n in range(30)}
+    files["web/values.yaml"] += "".join(f"old{n}: {{priorityClassName: a}}\n" for n in range(12))
+    repository.write(files)
+    ineffective, missing, _ = qoslint("check").stdout.split("\n\n")
+    assert len(list_entries(ineffective)) == 12
+    assert ineffective.count("no effect") == ineffective.count("Remove it") == 1
+    assert len(list_entries(missing)) == 5
+
+
+def test_init_containers_of_a_workload_are_one_finding(qoslint, repository):
+    containers = "  initContainers: [{name: wait, image: a, %s}, {name: migrate, image: a, %s}]\n"
+    repository.write({"a.yaml": pod("a", GUARANTEED) + containers % ("", "")})
+    [finding] = json.loads(qoslint("check", "-o", "json").stdout)["findings"]
+    assert "init container 'wait' and init container 'migrate' have no" in finding["message"]
+    sized = f"resources: {GUARANTEED}"
+    repository.write({"a.yaml": pod("a", GUARANTEED) + containers % (sized, sized)})
+    assert "1 Guaranteed" in qoslint("check").stdout
+
+
+@pytest.mark.slow
+def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
+    repository.write(
+        {
+            "app.yaml": APPLICATION.replace("NAME", "db"),
+            "prod/kustomization.yaml": "resources: [web.yaml]",
+            "prod/web.yaml": pod("web", "{limits: {cpu: '${CPU}'}}"),
+            "prod/api.yaml": pod("api"),
+            "prod/limits.yaml": LIMIT_RANGE,
+            "jobs/a.yaml": PROW_JOB,
+            "kiali.yaml": manifest("kiali.io/v1alpha1", "Kiali", ""),
+        }
+    )
+    assert re.findall(r"(?m)^Not checked: (.*?) \(", qoslint("check").stdout) == [
+        "prod/limits.yaml",
+        "prod/api.yaml",
+        "jobs/a.yaml",
+        "Application argocd/db",
+        "1 pod, 1 object for other reasons",
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"README.md": "Hello"},
+        {"service.yaml": manifest("v1", "Service", "")},
+        {"a.yaml": pod("a", GUARANTEED.replace("1Gi", "2Gi"))},
+    ],
+)
+def test_quiet_hook_prints_nothing_for_a_harmless_change(qoslint, repository, change):
+    repository.write({"a.yaml": pod("a", GUARANTEED)}).commit()
+    repository.write(change).git("add", "-A")
+    result = qoslint("check", "--staged", "--quiet")
+    assert (result.returncode, result.stdout, result.stderr) == (0, "", "")
+
+
+@pytest.mark.slow
+def test_quiet_hook_reports_a_gap(qoslint, repository):
+    repository.write({"a.yaml": pod("a", GUARANTEED)}).commit()
+    repository.write({"jobs.yaml": PROW_JOB}).git("add", "-A")
+    assert "Not checked: jobs.yaml" in qoslint("check", "--staged", "--quiet").stdout

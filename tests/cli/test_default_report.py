@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import subprocess
 
 import pytest
 
@@ -14,6 +15,10 @@ from tests.output.formats.test_summary import APPLICATION
 from tests.remote.download.manifests import chart_files, pod
 
 GUARANTEED = "{limits: {cpu: 1, memory: 1Gi}}"
+
+
+def stage(repository):
+    subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
 
 
 def list_entries(output):
@@ -121,7 +126,7 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
 )
 def test_quiet_hook_prints_nothing_for_a_harmless_change(qoslint, repository, change):
     repository.write({"a.yaml": pod("a", GUARANTEED)}).commit()
-    repository.write(change).git("add", "-A")
+    stage(repository.write(change))
     result = qoslint("check", "--staged", "--quiet")
     assert (result.returncode, result.stdout, result.stderr) == (0, "", "")
 
@@ -129,5 +134,5 @@ def test_quiet_hook_prints_nothing_for_a_harmless_change(qoslint, repository, ch
 @pytest.mark.slow
 def test_quiet_hook_reports_a_gap(qoslint, repository):
     repository.write({"a.yaml": pod("a", GUARANTEED)}).commit()
-    repository.write({"jobs.yaml": PROW_JOB}).git("add", "-A")
+    stage(repository.write({"jobs.yaml": PROW_JOB}))
     assert "Not checked: jobs.yaml" in qoslint("check", "--staged", "--quiet").stdout

@@ -77,7 +77,9 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
     items = list(_group_errors(errors, report))
     sharing = [findings for findings in by_rule.values() if _shares_entries(findings)]
     for (severity, _), findings in by_rule.items():
-        if severity is Severity.NOTE and fold_notes:
+        if any(finding.details for finding in findings):
+            items += findings  # An entry has no room for the summary of an upgrade.
+        elif severity is Severity.NOTE and fold_notes:
             items.append(_summarize_notes(findings, report))
         elif len(findings) == 1:
             items += findings

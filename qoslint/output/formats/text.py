@@ -139,6 +139,12 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
         else:
             yield from _format_finding(item, lines, style)
             text = item.help or advice.get(item.rule, "")
+            if (
+                item.details
+                and following
+                and (following.rule, following.help) == (item.rule, item.help)
+            ):
+                text = ""  # The last summary gives the advice for all.
         if text:
             yield join("  ", styled("help:", "strong"), f" {sanitize_text(text)}")
         if not (_is_one_line(item) and _is_one_line(following)):

@@ -161,10 +161,11 @@ def _build_list(findings: Sequence[Finding], report: Report) -> FindingGroup:
     for row in map(_Row, findings, texts, own_advice):
         # Releases of different clusters can have the same name.
         release = (row.finding.targets, row.finding.location.file)
-        by_place[release if _is_named_by_keys(row) else row.finding.location].append(row)
+        place = release if _is_named_by_keys(row) else row.finding.location
+        by_place[place, row.advice].append(row)
     entries, previous_advice = [], ""
     for rows in by_place.values():
-        advice = " ".join(dict.fromkeys(row.advice for row in rows if row.advice))
+        advice = rows[0].advice
         is_repeated = advice == previous_advice and len(advice) > len(_SAME_ADVICE)
         entries.append(_build_entry(rows, _SAME_ADVICE if is_repeated else advice))
         previous_advice = advice

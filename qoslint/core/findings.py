@@ -422,6 +422,20 @@ class PodSummary:
 
 
 @dataclass(frozen=True, slots=True)
+class ClusterSummary:
+    """A row of the table of what was checked: a cluster or a variant."""
+
+    name: str
+    pods: Mapping[str, int]
+    """Pod counts by status, as in `Coverage.pods`."""
+    origin: str
+    """Where it comes from, such as `clusters/prod (Flux)`."""
+    is_guessed: bool = False
+    variant: str | None = None
+    """The variant, which is "" for the targets without one; None for a cluster."""
+
+
+@dataclass(frozen=True, slots=True)
 class Report:
     """The sorted result of `check`, and the input of every output format."""
 
@@ -443,6 +457,10 @@ class Report:
     """Counts of the baseline entries that no longer occur."""
     new_gaps: tuple[str, ...] | None = None
     """The unchecked items that a change adds; None if no revisions were compared."""
+    checked: tuple[ClusterSummary, ...] = ()
+    """The selected clusters and variants, the most important first."""
+    has_config: bool = False
+    """Whether the project has a configuration file."""
     command: str = ""
     """The command line that repeats the run, to which advice adds options; "" if it is unknown."""
     config_error: str = ""

@@ -77,6 +77,8 @@ class Table:
     """Lines that span the table, by the index of the row that follows."""
     details: Mapping[int, Cell] = field(default_factory=dict)
     """Lines that span the table, by the index of the row above."""
+    is_shrinkable: bool = True
+    """Whether cells are shortened to fit a terminal. Otherwise long rows exceed its width."""
 
     def measure_width(self) -> int:
         """Return the number of terminal columns that the table needs without truncation."""
@@ -172,7 +174,7 @@ def _lay_out_table(table: Table, style: Style) -> Iterator[Text]:
     if has_header:
         rows.insert(0, [styled(column.header, "strong") for column in columns])
     widths = [max(cell.cell_len for cell in cells) for cells in zip(*rows, strict=True)]
-    if style.is_terminal:
+    if style.is_terminal and table.is_shrinkable:
         _shrink_widths(widths, columns, style.width - table.indent)
     continued: list[list[Text]] = [[] for _ in rows]
     if style.is_terminal and columns[-1].wraps:

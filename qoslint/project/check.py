@@ -8,7 +8,7 @@ from functools import partial
 from itertools import chain
 from typing import NamedTuple
 
-from qoslint.cluster.admission.summary import summarize_pods
+from qoslint.cluster.admission.summary import summarize_clusters, summarize_pods
 from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
@@ -84,7 +84,13 @@ def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
     result = build_report(run_rules(state, state.request.rules), state)
     hints = suggest_exclusion(result.report.findings, state.discovery.plan.targets)
-    return replace(result, report=replace(result.report, notices=(*hints, *result.report.notices)))
+    report = replace(
+        result.report,
+        notices=(*hints, *result.report.notices),
+        checked=tuple(summarize_clusters(state.clusters, state.selected.plan.targets)),
+        has_config=state.config.file is not None,
+    )
+    return replace(result, report=report)
 
 
 def run_rules(

@@ -136,3 +136,66 @@ def test_quiet_hook_reports_a_gap(qoslint, repository):
     repository.write({"a.yaml": pod("a", GUARANTEED)}).commit()
     stage(repository.write({"jobs.yaml": PROW_JOB}))
     assert "Not checked: jobs.yaml" in qoslint("check", "--staged", "--quiet").stdout
+
+
+@pytest.fixture
+def environments(repository):
+    return repository.write(
+        {
+            "envs/dev/a.yaml": pod("a"),
+            "envs/dev/b.yaml": pod("b", "{requests: {memory: 1Gi}}"),
+            "envs/prod/a.yaml": pod("a", GUARANTEED),
+            "envs/prod/b.yaml": pod("b", "{requests: {cpu: 2}, limits: {cpu: 1}}"),
+            "envs/prod/c.yaml": pod("c", "{limits: {cpu: '${CPU}'}}"),
+        }
+    )
+
+
+def test_table_counts_rejected_and_unknown_pods_as_other(qoslint, environments):
+    assert (
+        "CLUSTER         GUARANTEED  BURSTABLE  BESTEFFORT  OTHER  FROM\n"
+        "prod (guessed)           1          0           0      2  envs/prod\n"
+        "dev (guessed)            0          1           1      0  envs/dev\n"
+    ) in qoslint("check").stdout
+    row = "| prod (guessed) | 1 | 0 | 0 | 2 | envs/prod |"
+    assert row in qoslint("check", "-o", "markdown").stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("config", "advice"),
+    [
+        ({}, ["run `qoslint init --write` and edit .qoslint.yaml."]),
+        ({".qoslint.yaml": "{}"}, ["run `qoslint init`, which prints the entries to copy."]),
+        ({".qoslint.yaml": "clusters: [{name: all, paths: [envs]}]"}, []),
+    ],
+)
+def test_only_a_guess_gets_advice(qoslint, environments, config, advice):
+    environments.write(config)
+    assert re.findall("To correct a guess, (.*)", qoslint("check").stdout) == advice
+
+
+@pytest.mark.slow
+def test_single_row_is_one_line(qoslint, environments):
+    environments.commit()
+    output = qoslint("check", "envs/dev").stdout
+    assert "2 pods: 1 Burstable, 1 BestEffort in dev (guessed), from envs/dev" in output
+    assert "CLUSTER" not in output
+
+
+@pytest.mark.slow
+def test_check_of_a_change_has_no_table(qoslint, environments):
+    environments.commit()
+    environments.write({f"envs/{name}/new.yaml": pod("new") for name in ("dev", "prod")})
+    output = qoslint("check", "--since", "HEAD").stdout
+    assert "Pod default/new" in output
+    assert "CLUSTER" not in output
+    assert "guess" not in output
+
+
+def test_table_has_six_rows_and_keeps_long_paths(qoslint, repository):
+    directory = "a-directory-with-a-long-name/and-another-one/overlays"
+    repository.write({f"{directory}/{name}/a.yaml": pod("a", GUARANTEED) for name in "abcdefgh"})
+    lines = qoslint("check", env={"COLUMNS": "80"}).stdout.splitlines()
+    assert [line.split()[-1] for line in lines[1:7]] == [f"{directory}/{name}" for name in "abcdef"]
+    assert lines[7] == "and 2 more, 2 of them guessed (list: qoslint clusters)"

@@ -139,8 +139,7 @@ def test_verbose_output_names_every_unchecked_file(qoslint, repository, command,
     result = qoslint(*command.split())
     output = result.stdout + result.stderr
     assert re.findall(r"(?m)^  - (.*)", output) == files
-    assert re.findall(r"--exclude /([^ `]+)", output) == (files if count == 2 else files[:1])
-    assert ("exclude each" in output) == (count == 5)
+    assert re.findall(r"--exclude /([^ `]+)", output) == ["a-directory-with-a-long-name/"]
 
 
 @pytest.mark.slow

@@ -182,10 +182,10 @@ def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repositor
     result = run_in_process(*command.split(), cwd=repository.root, stderr=subprocess.STDOUT)
     assert result.returncode == 0
     output = result.stdout.lower()
-    lines = output.splitlines()[-3:]
+    lines = output.split("qoslint: ")[-3:]
     assert output.count("not checked:") == 3
     assert "pod default/b (qos class unknown) in b.yaml" in lines[0]
-    assert lines[2].endswith("2 objects for other reasons (list: -v)")
+    assert lines[2].endswith("2 objects for other reasons (list: -v)\n")
     verbose = qoslint(*command.split(), "-v")
     assert "no operator model" in verbose.stdout + verbose.stderr
 

@@ -73,7 +73,7 @@ def test_commit_without_a_relevant_file_imports_only_what_asks_git(repository):
     subprocess.run(["git", "add", "main.go"], cwd=root, check=True)
     command = [sys.executable, "-c", HOOK_SCRIPT, "check", "--staged", "--fetch", "--quiet"]
     result = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
-    assert (result.returncode, result.stderr) == (0, "qoslint: no staged file affects pods\n")
+    assert (result.returncode, result.stderr) == (0, "")
 
 
 WINDOWS_SCRIPT = """

@@ -11,7 +11,7 @@ from tests.remote.download.manifests import chart_files
 
 pytestmark = pytest.mark.slow
 
-SUMMARY = "note QOS103 BestEffort or unsized with default values: {} (list: -v)\n"
+SUMMARY = "note QOS103 A pod runs as BestEffort: {} with the default values of {} (list: -v)\n"
 
 
 @pytest.fixture
@@ -29,7 +29,7 @@ def check(qoslint, repository):
 
 def test_summary_needs_no_second_render(check):
     output, probed = check()
-    assert output.startswith(SUMMARY.format("2 pods of 2 charts"))
+    assert output.startswith(SUMMARY.format("2 pods", "2 charts"))
     assert output.splitlines()[-1].startswith("1 note")
     assert not probed
 
@@ -56,14 +56,14 @@ def test_comment_still_suppresses_the_note(check, repository):
     values = "app:\n  resources: {} # qoslint: ignore[QOS103] users set this\n"
     repository.write({"web/values.yaml": values})
     output, probed = check()
-    assert output.startswith(SUMMARY.format("1 pod of 1 chart"))
+    assert output.startswith(SUMMARY.format("1 pod", "1 chart"))
     assert probed == {"web"}
 
 
 def test_change_reports_the_note_on_its_line(check, repository):
     repository.write({"web/values.yaml": "app:\n  resources: {} # none\n"})
     output, probed = check("--since", "HEAD")
-    assert output.startswith(SUMMARY.format("1 pod of 1 chart"))
+    assert output.startswith(SUMMARY.format("1 pod", "1 chart"))
     assert probed == {"web"}
 
 
@@ -75,5 +75,5 @@ def test_counts_do_not_depend_on_the_lines(check, repository):
         repository.write({f"{name}/Chart.yaml": metadata})
     repository.write(chart_files(name="lib"))
     output, _ = check()
-    assert output.startswith(SUMMARY.format("5 pods of 3 charts"))
+    assert output.startswith(SUMMARY.format("5 pods", "3 charts"))
     assert output == check("--fail-on", "note")[0]

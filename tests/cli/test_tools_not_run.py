@@ -304,9 +304,9 @@ def test_remedy_covers_each_release_with_its_values_and_namespace(repository, qo
     assert not report.coverage.unchecked
 
 
-def test_printed_exclusion_hides_only_its_file(check, repository, qoslint):
-    _, _, [group] = check(dict.fromkeys(["Tiltfile", "worker/Tiltfile"], "helm_remote('db')"))
-    repository.write({".git/HEAD": ""})
+def test_printed_exclusion_hides_only_its_files(check, repository, qoslint):
+    _, _, [group] = check({"Tiltfile": "helm_remote('db')"})
+    repository.write({".git/HEAD": "", "worker/Tiltfile": "helm_remote('db')"})
     option = shlex.split(group["remedy"].split("`")[-2])
     for directory in (repository.root, repository.root / "worker"):
         result = qoslint("check", str(repository.root), *option, cwd=directory)

@@ -149,7 +149,7 @@ def test_skips_commit_of_unrelated_files(hooked_repo):
     hooked_repo.clone.git("add", "--all")
     committed, output = hooked_repo.commit()
     assert committed
-    assert "no staged file affects pods" in output
+    assert "QOS" not in output
     committed, output = hooked_repo.commit("--amend")
     assert committed
     assert "QOS" not in output

@@ -247,7 +247,7 @@ def test_edit_of_a_withheld_target_is_a_gap(repository, check, files):
 
 def test_withheld_target_points_at_the_failure(repository, check):
     repository.write(THIS_REPOSITORY | BROKEN_ROOT | overlay("web", pod("web"))).commit()
-    assert "Run `qoslint check root.yaml` to see why" in check("web").stdout
+    assert "Fix what `qoslint check root.yaml` reports" in check("web").stdout
     assert "gone.yaml does not exist" in check("root.yaml").stdout
 
 

@@ -6,6 +6,7 @@ two clusters is one object, one workload and two pods. One that no cluster evalu
 
 from __future__ import annotations
 
+import posixpath
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
@@ -26,9 +27,19 @@ from qoslint.cluster.admission.unchecked import (
 )
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import ContainerScore, Coverage, PodSummary, UncheckedGroup
+from qoslint.core.findings import (
+    ClusterSummary,
+    ContainerScore,
+    Coverage,
+    PodSummary,
+    UncheckedGroup,
+)
+from qoslint.core.text import join_truncated
+from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import TargetStatus
 from qoslint.k8s.api.pod import ContainerType
+from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 
 REJECTED = "rejected"
@@ -144,6 +155,55 @@ def get_pod_status(evaluated: EvaluatedWorkload) -> str:
         return UNKNOWN  # any rejection here is conditional
     classes = evaluated.effective.possible_classes
     return classes[0].value if len(classes) == 1 else UNKNOWN
+
+
+def summarize_clusters(
+    clusters: Iterable[EvaluatedCluster], targets: Sequence[TargetStatus]
+) -> list[ClusterSummary]:
+    """Count the pods of each cluster: production first, then clusters, then by size.
+
+    A cluster without selected workloads is listed only if it has one of `targets`.
+    """
+    rows = []
+    for evaluated in clusters:
+        cluster = evaluated.cluster
+        own_targets = [target for target in targets if cluster.contains(target.route)]
+        if not (evaluated.workloads or own_targets):
+            continue
+        pods = Counter(map(get_pod_status, evaluated.modeled_workloads))
+        if cluster.variant is None:
+            tool, _, path = cluster.evidence.partition(" entry point ")
+            origin = f"{path} ({tool})" if path else cluster.evidence
+        else:
+            origin = _describe_variant_origin(evaluated, own_targets)
+        rows.append(ClusterSummary(cluster.name, pods, origin, cluster.is_guessed, cluster.variant))
+    return sorted(rows, key=_rank_cluster)
+
+
+def _rank_cluster(row: ClusterSummary) -> tuple[bool, bool, int, str]:
+    return not is_production(row.name), row.variant is not None, -sum(row.pods.values()), row.name
+
+
+def _describe_variant_origin(evaluated: EvaluatedCluster, targets: Sequence[TargetStatus]) -> str:
+    """Name the values files, directories and manifests that make up a variant."""
+    paths: dict[Route, str] = {}
+    for target in targets:
+        route, files = target.route, [layer.file for layer in target.values_layers if layer.is_file]
+        if route.variant and files:
+            paths.setdefault(route, files[-1])
+        elif route.file == target.files[-1] and target.declared_by is None:
+            paths.setdefault(route, posixpath.dirname(route.file) or ".")
+        else:
+            paths.setdefault(route, route.file)
+    for item in evaluated.workloads:
+        route = item.workload.object.route
+        paths.setdefault(route, posixpath.dirname(route.file) or route.file)
+    names = sorted(set(paths.values()))
+    common = posixpath.commonpath([name.lstrip("/") for name in names])
+    # The directory that all variants share would not show why these files belong together.
+    if common and (evaluated.cluster.variant or "") in common:
+        return common
+    return join_truncated(names, limit=1)
 
 
 _NO_SCORES: Mapping[str, tuple[ContainerScore, ...]] = {}

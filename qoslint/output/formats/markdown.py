@@ -16,6 +16,7 @@ from qoslint.core.escaping import (
 from qoslint.core.findings import Finding, Location, Report, Severity, SourceTextLookup
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
+from qoslint.output.console import Table
 from qoslint.output.formats.findings import (
     LineLookup,
     format_message,
@@ -31,6 +32,7 @@ from qoslint.output.formats.summary import (
     omit_summarized_findings,
 )
 from qoslint.output.formats.text import build_excerpt
+from qoslint.output.markdown_blocks import render_markdown
 
 _MAX_TABLE_LENGTH = 45_000
 _MAX_SUMMARY_LENGTH = 6_000
@@ -46,7 +48,9 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
 
 def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[str]:
     style = replace(style, verbosity=max(style.verbosity, 0))
-    cells = format_summary(report, style, is_published=True)
+    blocks = list(format_summary(report, style, is_published=True))
+    tables = [block for block in blocks if isinstance(block, Table)]
+    cells = [block for block in blocks if not isinstance(block, Table)]
     *summary, conclusion = (escape_markdown(str(cell)) for cell in cells)
     yield _MARKER
     yield "### qoslint"
@@ -54,6 +58,8 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
     yield f"**{conclusion}**"
     yield ""
     yield from _format_table(omit_summarized_findings(report, style), lines, style)
+    if tables:
+        yield render_markdown(tables)
     items = (f"  - {line.lstrip()}" if line.startswith(" ") else f"- {line}" for line in summary)
     yield from take_fitting_lines(_MAX_SUMMARY_LENGTH, items)
     yield ""

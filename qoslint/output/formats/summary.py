@@ -13,6 +13,7 @@ from typing import NamedTuple
 from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import sanitize_text, take_fitting_lines
 from qoslint.core.findings import (
+    ClusterSummary,
     Coverage,
     Finding,
     Notice,
@@ -24,14 +25,16 @@ from qoslint.core.findings import (
 )
 from qoslint.core.style import MAX_PIPED_LENGTH, Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.output.console import Cell, Role, join, styled
+from qoslint.output.console import Cell, Column, Role, Table, join, styled
 
 SEVERITY_ROLES: Mapping[Severity, Role] = {
     Severity.ERROR: "error",
     Severity.WARNING: "warning",
     Severity.NOTE: "note",
 }
-_POD_STATUSES = ("Guaranteed", "Burstable", "BestEffort", "rejected", "unknown")
+_QOS_CLASSES = ("Guaranteed", "Burstable", "BestEffort")
+_POD_STATUSES = (*_QOS_CLASSES, "rejected", "unknown")
+_MAX_ROWS = 6
 _MAX_LISTED = 3
 MAX_CAVEAT_LINES = 3
 """The room for unchecked input and notices after the result of any command, without `-v`."""
@@ -162,18 +165,16 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
         yield _describe_empty_run(report)
 
 
-def format_summary(report: Report, style: Style, *, is_published: bool = False) -> Iterator[Cell]:
+def format_summary(
+    report: Report, style: Style, *, is_published: bool = False
+) -> Iterator[Cell | Table]:
     """Yield the closing lines of a report, ending with the overall result.
 
     The reader of a report that `is_published` cannot pass `-v`, so it lists every gap instead.
     """
     hint_style = replace(style, verbosity=1) if is_published else style
-    if style.verbosity >= 0 and (pods := report.coverage.pods):
-        counts = ", ".join(f"{pods[key]} {key}" for key in _POD_STATUSES if pods.get(key))
-        total = format_count(sum(pods.values()), "pod")
-        if report.coverage.test_pods:
-            total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
-        yield join(f"{total}: {counts} ", styled("(list: qoslint pods)", "faint"))
+    if style.verbosity >= 0:
+        yield from _format_checked(report)
     yield from _format_gaps(report, hint_style)
     yield from _format_notices(report, style)
     for line in report.failed_checks:
@@ -182,6 +183,45 @@ def format_summary(report: Report, style: Style, *, is_published: bool = False) 
     is_expected = report.new_gaps is not None and not _is_incomplete(report)
     if style.verbosity >= 0 or not (_count_checked_pods(report) or is_expected):
         yield _format_conclusion(report, style, "; ".join(_format_remarks(report, hint_style)))
+
+
+def _format_checked(report: Report) -> Iterator[Cell | Table]:
+    """Say what was checked: a row for each cluster or variant, and the pods of all."""
+    rows = report.checked
+    if len(rows) > 1:
+        yield _build_cluster_table(rows[:_MAX_ROWS])
+    if rest := rows[_MAX_ROWS:]:
+        guessed = sum(row.is_guessed for row in rest)
+        remark = f", {guessed} of them guessed" if guessed else ""
+        yield join(f"and {len(rest)} more{remark} ", styled("(list: qoslint clusters)", "faint"))
+    if pods := report.coverage.pods:
+        counts = ", ".join(f"{pods[key]} {key}" for key in _POD_STATUSES if pods.get(key))
+        total = format_count(sum(pods.values()), "pod")
+        if report.coverage.test_pods:
+            total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
+        # A project without clusters and variants has nothing to name.
+        if len(rows) == 1 and rows[0].variant != "":
+            counts += sanitize_text(f" in {_name_cluster(rows[0])}, from {rows[0].origin}")
+        yield join(f"{total}: {counts} ", styled("(list: qoslint pods)", "faint"))
+    if any(row.is_guessed for row in rows) and (pods or len(rows) > 1):
+        if report.has_config:
+            yield "To correct a guess, run `qoslint init`, which prints the entries to copy."
+        else:
+            yield "To correct a guess, run `qoslint init --write` and edit .qoslint.yaml."
+
+
+def _build_cluster_table(rows: Sequence[ClusterSummary]) -> Table:
+    cells = []
+    for row in rows:
+        counts = [row.pods.get(name, 0) for name in _QOS_CLASSES]
+        counts.append(sum(row.pods.values()) - sum(counts))
+        cells.append([*map(sanitize_text, (_name_cluster(row), *map(str, counts), row.origin))])
+    numbers = (Column(name.upper(), "right") for name in (*_QOS_CLASSES, "other"))
+    return Table(("CLUSTER", *numbers, "FROM"), cells, is_shrinkable=False)
+
+
+def _name_cluster(row: ClusterSummary) -> str:
+    return f"{row.name} (guessed)" if row.is_guessed else row.name
 
 
 def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:

@@ -314,8 +314,7 @@ class _Tracer:
         action = step.action
         value = self._evaluate(action.expression, variables, step)
         self._spend(len(value))
-        if len(keys := _list_keys(value)) == len(value):
-            step.result = keys
+        step.value = tuple(value)
         if not action.keyword and not action.variables:
             return value
         scope = variables.new_child() if action.keyword else variables
@@ -346,9 +345,7 @@ class _Tracer:
         if isinstance(expression, Call):
             arguments = [self._evaluate(item, variables, step) for item in expression.arguments]
             self._spend(sum(map(len, arguments)))
-            _record_call(step, expression.function, arguments)
-            if mutated := _list_mutated_keys(expression, arguments, variables):
-                step.mutated = [*step.mutated, *mutated]
+            _record_call(step, expression, arguments, variables)
             result = self._call(expression, arguments, step)
             self._spend(len(result))
             if name := _get_mutated_variable(expression):
@@ -357,11 +354,11 @@ class _Tracer:
             base = expression.base
             if isinstance(base, str):
                 value = variables.get(base, _NOTHING)
-                step.has_variable |= base not in (DOT, "$")
             else:
                 value = self._evaluate(base, variables, step)
             result = self._descend(value, (frozenset([name]) for name in expression.steps))
-        step.keys.update(item for item in result if isinstance(item, tuple))
+        step.operands += tuple(result)
+        self._steps += len(step.operands) // 100  # The copy is quadratic in a hostile action.
         return result
 
     def _call(self, call: Call, arguments: Sequence[_Value], step: Step) -> _Value:
@@ -480,21 +477,22 @@ def _build_name_pattern(name: Expression) -> str:
     return ANY
 
 
-def _record_call(step: Step, function: str, arguments: Sequence[_Value]) -> None:
+def _record_call(
+    step: Step, call: Call, arguments: Sequence[_Value], variables: _Variables
+) -> None:
     """Note in a step what a function says about the keys among its arguments."""
-    step.functions.add(function)
-    match function, arguments:
+    match call.function, arguments:
         case ("default", [fallback, *_]) | ("coalesce" | "or", [*_, fallback]):
             step.fallback = _list_keys(fallback)
         case "required", [messages, subject]:
             message = _list_names(messages)[0]
             step.required = [*step.required, *((message, key) for key in _list_keys(subject))]
+        case function, [_, *_] if function in MUTATING_FUNCTIONS:
+            step.mutated = [*step.mutated, *_list_mutated_keys(call, arguments, variables)]
 
 
 def _list_mutated_keys(call: Call, arguments: Sequence[_Value], variables: _Variables) -> list[Key]:
     """Return the keys that a call changes in the values themselves, rather than in a copy."""
-    if call.function not in MUTATING_FUNCTIONS or not arguments:
-        return []
     if _is_copy(call.arguments[0]) or variables.get(_COPY_PREFIX + _get_mutated_variable(call)):
         return []
     keys = _list_keys(arguments[0])

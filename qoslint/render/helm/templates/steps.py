@@ -9,10 +9,10 @@ An action of a named template has one step for each argument that the template i
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import TypeAlias
 
-from qoslint.render.helm.templates.syntax import Action
+from qoslint.render.helm.templates.syntax import DOT, Action, Call, Reference, walk_expression
 
 ANY = "*"
 """Stands for a name that is computed, and for any list index."""
@@ -30,13 +30,10 @@ class Step:
     template: str
     """Helm's name for the file of the action, such as `web/templates/_helpers.tpl`."""
     action: Action
-    keys: set[Key] = field(default_factory=set)
-    """The keys that any part of its expression evaluates to."""
-    result: Sequence[Key] = ()
-    """The keys that the whole expression evaluates to; none if it can also be something else."""
-    functions: set[str] = field(default_factory=set)
-    has_variable: bool = False
-    """Whether it reads a variable other than `$`."""
+    operands: tuple[object, ...] = ()
+    """All that any part of its expression evaluates to. Most steps are never asked for `keys`."""
+    value: tuple[object, ...] = ()
+    """All that the whole expression evaluates to."""
     fallback: Sequence[Key] = ()
     """The keys that it uses if all others are unset."""
     required: Sequence[tuple[str, Key]] = ()
@@ -48,6 +45,30 @@ class Step:
     included: Sequence[Step] = ()
     body: Sequence[Step] = ()
     otherwise: Sequence[Step] = ()
+
+    @property
+    def keys(self) -> set[Key]:
+        """The keys that any part of its expression evaluates to."""
+        return {item for item in self.operands if isinstance(item, tuple)}
+
+    @property
+    def result(self) -> list[Key]:
+        """The keys that the whole expression evaluates to; none if it can be something else too."""
+        keys = [item for item in self.value if isinstance(item, tuple)]
+        return keys if len(keys) == len(self.value) else []
+
+    @property
+    def functions(self) -> set[str]:
+        """The names of the functions that it calls."""
+        parts = walk_expression(self.action.expression)
+        return {part.function for part in parts if isinstance(part, Call)}
+
+    @property
+    def has_variable(self) -> bool:
+        """Whether it reads a variable other than `$`."""
+        parts = walk_expression(self.action.expression)
+        bases = (part.base for part in parts if isinstance(part, Reference))
+        return any(isinstance(base, str) and base not in (DOT, "$") for base in bases)
 
     @property
     def is_optional(self) -> bool:

@@ -134,6 +134,18 @@ def parse_template(text: str) -> Template:
     return file
 
 
+def walk_expression(expression: Expression) -> Iterator[Expression]:
+    """Yield an expression and all of its parts."""
+    pending = [expression]
+    while pending:
+        part = pending.pop()
+        yield part
+        if isinstance(part, Call):
+            pending += part.arguments
+        elif isinstance(part, Reference) and not isinstance(part.base, str):
+            pending.append(part.base)
+
+
 def find_actions(text: str) -> Iterator[tuple[int, int]]:
     """Yield the start and end offsets of each `{{ ... }}` action."""
     offset = text.find("{{")

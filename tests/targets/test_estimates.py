@@ -6,10 +6,15 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.config.loader import load_config
+from qoslint.config.lookup import find_project
 from qoslint.discovery.plan.builds import Builds, _is_broken
+from qoslint.project.load import load_request
+from qoslint.project.request import Request
+from qoslint.project.selection.types import Selection
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.summary import ANY, ANY_LINK
-from tests.conftest import Repository
+from tests.conftest import BUILTIN_PLUGINS, Repository
 from tests.corpus import CORPUS
 from tests.project import sources
 from tests.project.test_stored_plan import PROJECTS, UNUSUAL_PROJECTS, History
@@ -38,7 +43,7 @@ def list_omissions(estimate, exact):
 
 @pytest.fixture
 def compare(monkeypatch):
-    """Return a function that checks a project, and returns the estimate of each rendered target."""
+    """Return a function that loads a project, and returns the estimate of each rendered target."""
     record, estimates, omissions = Builds._record_contents, {}, {}
 
     def record_both(builds, part, result):
@@ -50,7 +55,8 @@ def compare(monkeypatch):
                 omissions[target.name] = omitted
 
     def run(repository):
-        repository.check()
+        config = load_config(find_project([str(repository.root)]), BUILTIN_PLUGINS)
+        load_request(Request(config, Selection()))
         assert omissions == {}
         return estimates
 

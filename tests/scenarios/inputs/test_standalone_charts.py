@@ -254,6 +254,11 @@ def test_value_that_the_notes_require_of_each_item_gets_a_placeholder(repository
     assert r"unset values: apps.b\.example.host." in join_notices(report)
 
 
+def test_file_that_no_template_evaluates_adds_no_placeholder(repository):
+    files = chart(image=TAGGED) | {"deploy/web/old/templates/pod.txt": "{{ .Values.image.name }}"}
+    assert "unset values: image.tag." in join_notices(repository.write(files).check())
+
+
 def test_placeholder_enables_no_optional_block(repository):
     image = "{{ .Values.db.url }}{{ with .Values.db.tls }}{{ fail .cert }}{{ end }}"
     report = repository.write(chart(image=image)).check()

@@ -102,8 +102,11 @@ class Prober:
         trial = TrialRender(directory, self.prepared.values)
         # With its own budget, the check cannot cost a search one of its renders.
         [output] = yield from render_trials(TrialBudget(), self.prepared, [trial])
-        alone = set(collect_templates(self.prepared, output))
-        if all(item in alone for item in templates if item.name in names):
+        # `helm template` trims the end of its output, whichever template comes last.
+        alone = {item.name: item.text.rstrip() for item in collect_templates(self.prepared, output)}
+        if all(
+            alone.get(item.name) == item.text.rstrip() for item in templates if item.name in names
+        ):
             self.blanks, self._directory = blanks, directory
             self.release = copy.copy(self.release)  # Other searches need probes of all templates.
 

@@ -149,7 +149,7 @@ def _map_lines_by_markers(
     texts: list[str] = []
     current: TemplateLine | None = None
     prefix: str | None = None
-    for line in rendered.split("\n"):
+    for line in rendered.rstrip().split("\n"):
         match = _MARKER_LINE.match(line) if _MARKER_PREFIX in line else None
         origin = templates.resolve_marker(match[2], match[3]) if match else None
         if match is not None and origin is not None:
@@ -160,7 +160,7 @@ def _map_lines_by_markers(
         texts.append(line if prefix is None else f"{prefix} {line.lstrip()}")
         prefix = None
         origins.append(current)
-    expected = original.split("\n")
+    expected = original.rstrip().split("\n")  # Helm trims the end of the last template only.
     return origins if _is_similar(expected, texts) else None
 
 

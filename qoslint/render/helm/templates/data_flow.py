@@ -29,7 +29,7 @@ from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.render.helm.charts import ChartTree
 from qoslint.render.helm.resource_settings import RESOURCE_SECTIONS, find_block
 from qoslint.render.helm.scopes import iter_scopes
-from qoslint.render.helm.templates.steps import ANY, Key, Step
+from qoslint.render.helm.templates.steps import ANY, Key, Step, walk_steps
 from qoslint.render.helm.templates.syntax import (
     DOT,
     Call,
@@ -181,7 +181,15 @@ def trace_steps(tree: ChartTree, merged: HelmValues) -> Sequence[Step]:
     Unlike `trace_reads`, this runs NOTES.txt, and every template that a computed name may refer to.
     """
     reads = _trace_scopes(_list_scopes(tree), frozenset(_iter_snippets(merged)), _FailureTracer)
-    return reads.steps if reads else ()
+    steps = reads.steps if reads else ()
+    own = [step for step in steps if is_template(tree, step.template)]
+    # Only `tpl` evaluates values and other files.
+    return steps if any("tpl" in step.functions for step in walk_steps(own)) else own
+
+
+def is_template(tree: ChartTree, name: str) -> bool:
+    """Return whether Helm's name for a file is that of a template, which Helm runs by itself."""
+    return any(name.startswith(f"{node.path}/templates/") for _, node in iter_scopes(tree))
 
 
 def list_top_level_keys(files: Mapping[str, bytes]) -> set[str]:

@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.core.span import FileLine
 from qoslint.render.helm.charts import ChartTree, walk_charts
-from qoslint.render.helm.templates.data_flow import MUTATING_FUNCTIONS, trace_steps
+from qoslint.render.helm.templates.data_flow import MUTATING_FUNCTIONS, is_template, trace_steps
 from qoslint.render.helm.templates.steps import Step, walk_steps
 from qoslint.render.helm.values import HelmValues
 
@@ -37,7 +37,7 @@ def may_depend_on_lookup(tree: ChartTree, merged: HelmValues, position: FileLine
         return True
 
     # Values and other files run only through `tpl`, which is not known to get any one of them.
-    snippets = [by_template[name] for name in by_template if "/templates/" not in name]
+    snippets = [by_template[name] for name in by_template if not is_template(tree, name)]
     callers = {"lookup", "tpl"} if "lookup" in _list_functions(*snippets) else {"lookup"}
     if position.file not in by_template:  # Helm does not name the caller of a `template` action.
         return any(

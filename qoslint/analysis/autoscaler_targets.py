@@ -78,8 +78,8 @@ class AutoscalerTarget:
         """The custom resources and unrendered targets whose names suggest that they create it."""
         found = set()
         for obj in (*self._release, *self._namesakes):
-            is_operated = _may_create_workloads(obj) and obj.kind not in DEPLOYING_KINDS
-            if is_operated and obj.name in self.name:
+            is_related = obj.name in self.name and obj.kind not in DEPLOYING_KINDS
+            if is_related and _may_create_workloads(obj):
                 found.add(f"{obj.kind} {obj.name}")
         for target in self.cluster.inventory.targets:
             if target.reason and self.cluster.contains(target.route):

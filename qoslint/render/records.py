@@ -178,6 +178,8 @@ class PatchResult(NamedTuple):
     """The list and the index. For a deployer, these follow an index into `patch_fields`."""
     target: str
     """Its `target` on one line."""
+    settings: str
+    """Such as `limits.memory 2Gi`; "" if it only removes settings, or has them in a string."""
     digest: str
     """It identifies the text of the patch."""
     selects: bool | None

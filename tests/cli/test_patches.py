@@ -160,6 +160,19 @@ def test_change(repository, gate, change, status, codes):
     assert (result, found) == (status, codes), output
 
 
+def test_orphaned_patch_explains_the_new_class(repository, gate):
+    operation = {"op": "add", "path": RESOURCES, "value": {"limits": {"cpu": 1, "memory": "2Gi"}}}
+    target = "{labelSelector: tier=front}"
+    labeled = deployment("web, labels: {tier: front}").replace(SIZE, REQUESTS % "")
+    removal = {"op": "remove", "path": RESOURCES}
+    patch = f"{{target: {target}, patch: '{json.dumps([removal, operation])}'}}"
+    files = {"base/web.yaml": labeled, "prod/kustomization.yaml": OVERLAY % patch}
+    repository.write({**PATCHED, **files}).commit()
+    status, output = gate({"base/web.yaml": labeled.replace("front", "back")})
+    assert (status, [word for word in output.split() if "QOS" in word]) == (1, ["QOS010"]), output
+    assert "limits.memory 2Gi" in output
+
+
 def test_change_is_not_blamed_for_an_old_unmatched_patch(repository, gate):
     repository.write({**PATCHED, "prod/kustomization.yaml": OVERLAY % patch_for("x")}).commit()
     status, output = gate({"base/web.yaml": deployment("shop")}, "--fail-on", "warning")

@@ -15,8 +15,10 @@ _MOVED_PATH = "If it is in another repository, refer to it there."
 def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Problem]:
     """Report the reference. The users of one missing object share a finding."""
     if isinstance(broken, PatchUse):
-        target = broken.patch.target
-        message = f"This patch no longer selects an object ({target}), so its settings are lost."
+        target, settings = broken.patch.target, broken.patch.settings or "its settings"
+        message = (
+            f"This patch no longer selects an object ({target}), so it does not apply {settings}."
+        )
         advice = f"{broken.patch.advice} If the object is gone for good, delete the patch."
         yield Problem(broken.ref, message, help=advice, group_key=str(broken.location))
         return

@@ -10,5 +10,6 @@ from qoslint.plugin import Problem
 
 def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
     """Report the `target`, with the nearest object. All builds share one finding."""
-    message = f"This patch selects no object ({use.patch.target}), so its settings have no effect."
+    target, settings = use.patch.target, use.patch.settings or "its settings"
+    message = f"This patch selects no object ({target}), so it does not apply {settings}."
     yield Problem(use.ref, message, help=use.patch.advice, group_key=str(use.location))

@@ -26,8 +26,8 @@ from qoslint.project.change.comparison import ComparedRevisions
 from qoslint.project.selection.types import TargetName, name_target
 
 _CLASS_CHANGE, _RANK_CHANGE, _BLAST_RADIUS, _UPGRADE = "QOS001", "QOS002", "QOS003", "QOS005"
-_LOST_SETTING, _UNREAD_VALUE = "QOS011", "QOS711"
-_CAUSES_OF_LOSS = ("QOS010", _UNREAD_VALUE, "QOS712", "QOS713")
+_REFERENCE, _LOST_SETTING, _UNREAD_VALUE = "QOS010", "QOS011", "QOS711"
+_CAUSES_OF_LOSS = (_REFERENCE, _UNREAD_VALUE, "QOS712", "QOS713")
 """A broken reference, a value without effect, a patch that selects nothing or drops a setting."""
 
 _Subject: TypeAlias = ObjectId | TargetName
@@ -84,7 +84,8 @@ class _Explanations:
             return self._severities[code, subject] >= violation.severity
 
         if page.code == _CLASS_CHANGE:
-            return is_reported(_UPGRADE, owner)
+            is_orphaned = is_reported(_LOST_SETTING, owner) and is_reported(_REFERENCE, target)
+            return is_orphaned or is_reported(_UPGRADE, owner)
         if page.code == _BLAST_RADIUS:
             return is_reported(_UPGRADE, owner) or is_reported(_LOST_SETTING, owner)
         if page.code == _LOST_SETTING:

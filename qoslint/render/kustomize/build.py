@@ -7,6 +7,7 @@ is therefore built through a temporary *wrapper*:
     buildMetadata: [originAnnotations]
 
 The annotated paths are relative to the wrapper. `origins` then finds the document in each file.
+Many builds need no annotations; see `declared_objects`. `patching` tells what each patch did.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
+from qoslint.render.kustomize.declared_objects import index_declared_objects, match_declared_objects
 from qoslint.render.kustomize.documents import read_checkout_file
 from qoslint.render.kustomize.helm_command import (
     ChartInflater,
@@ -263,17 +265,24 @@ def build_overlay(
         raise inputs.errors[0]
     reject_symlinks(checkout, inputs)
     reject_alias_bombs(checkout, inputs)
+    read = cache(partial(read_checkout_file, checkout))
+    patches = list_patches(overlay, inputs, read)
+    marked = select_marked(patches, inputs, read)
     with BuildSandbox(checkout, overlay, inputs) as sandbox:
 
-        def build(markers: Sequence[Marker]) -> KustomizeOutput:
+        def build(markers: Sequence[Marker], with_origins: bool = False) -> KustomizeOutput:
             sandbox.write({}, overlay.additions, markers)
-            return run_build(sandbox, overlay, renderer, limits)
+            return run_build(sandbox, overlay, renderer, limits, with_origins=with_origins)
 
-        read = partial(read_checkout_file, checkout)
-        patches = list_patches(overlay, inputs, read)
-        marked = select_marked(patches)
-        output, has_markers = _build_with_markers(marked, build)
-        texts, origins = _resolve_output(sandbox.root, overlay, inputs, output)
+        read_objects = cache(partial(_read_source_objects, checkout))
+        origins = None
+        if (index := index_declared_objects(overlay, inputs, patches, read_objects)) is not None:
+            output, has_markers = _build_with_markers(marked, build)
+            texts = [item.text for item in kustomize_documents.split_build_output(output.text)]
+            origins = match_declared_objects(texts, index, read_objects)
+        if origins is None:
+            output, has_markers = _build_with_markers(marked, partial(build, with_origins=True))
+            texts, origins = _resolve_output(sandbox.root, overlay, inputs, output)
 
         found = set(find_markers(output.text))
         verdicts: dict[int, bool | None] = {
@@ -285,7 +294,7 @@ def build_overlay(
         elif missing and may_lose_markers(patches, inputs, read):
             verdicts |= run_tripwires(missing, build)
 
-    read_source = partial(_read_source, cache(read), texts, origins, output.inflated)
+    read_source = partial(_read_source, read, texts, origins, output.inflated)
     return BuiltOverlay(
         kustomize_documents.DOCUMENT_SEPARATOR.join(map(remove_markers, texts)),
         origins,
@@ -445,13 +454,18 @@ def _read_source_objects(checkout: Path, file: str) -> tuple[SourceObject, ...]:
 
 
 def run_build(
-    sandbox: BuildSandbox, overlay: Overlay, renderer: KustomizeRenderer, limits: ProcessLimits
+    sandbox: BuildSandbox,
+    overlay: Overlay,
+    renderer: KustomizeRenderer,
+    limits: ProcessLimits,
+    *,
+    with_origins: bool = False,
 ) -> KustomizeOutput:
-    """Run Kustomize through a wrapper that enables origin annotations; raise RenderError."""
+    """Run Kustomize through a wrapper, which can enable origin annotations; raise RenderError."""
     checkout = sandbox.root
     with ScratchDirectory() as wrapper:
         overlay_path = os.path.relpath(checkout.resolve() / overlay.directory, wrapper)
-        content = _build_wrapper(checkout, overlay, overlay_path)
+        content = _build_wrapper(checkout, overlay, overlay_path, with_origins)
         (wrapper / "kustomization.yaml").write_text(json.dumps(content), "utf-8")
         inflater = ChartInflater(wrapper, checkout)
         try:
@@ -496,11 +510,13 @@ def _run_kustomize(
     )
 
 
-def _build_wrapper(checkout: Path, overlay: Overlay, overlay_path: str) -> dict[str, object]:
-    """Include the overlay, enable origin annotations, and copy the top-level-only fields."""
+def _build_wrapper(
+    checkout: Path, overlay: Overlay, overlay_path: str, with_origins: bool
+) -> dict[str, object]:
+    """Include the overlay, and copy the fields that only apply at the top level."""
     _, document = _create_loader(checkout).load(overlay.directory)
     content = as_mapping(document.data) if document else {}
-    metadata = ["originAnnotations"]
+    metadata = ["originAnnotations"] if with_origins else []
     if _MANAGED_BY in as_list(content.get("buildMetadata")):
         metadata.append(_MANAGED_BY)
     # Kustomize builds a Component at the top level, but rejects one under `resources`.

@@ -25,6 +25,7 @@ from qoslint.render.kustomize.patching.writes import (
     Effect,
     NamedPath,
     Write,
+    format_setting,
     get_named_field,
     is_custom_resource,
     iter_settings,
@@ -66,8 +67,7 @@ def iter_dropped_settings(
     for path, (number, write) in culprits.items():
         if get_named_field(built, path) is None and _is_accidental(path, write, source, built):
             owner = _get_owner(path, write)
-            name = path[-1] if path[-1] == "priorityClassName" else ".".join(path[-2:])
-            lost[number, write.path, owner].append(f"{name} {settings[path]}")
+            lost[number, write.path, owner].append(format_setting(path, settings[path]))
             writes[number, write.path] = write
     for (number, path, owner), names in lost.items():
         patch, write = applied[number], writes[number, path]
@@ -77,7 +77,7 @@ def iter_dropped_settings(
             DroppedSettings(
                 truncate(label, _MAX_LENGTH),
                 _describe_owner(owner, built),
-                join_truncated(truncate(name, _MAX_LENGTH) for name in names),
+                join_truncated(names),
                 _advise(owner, write, built),
                 _locate_write(patch, write),
             ),

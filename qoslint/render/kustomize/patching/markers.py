@@ -78,18 +78,18 @@ class Patch(NamedTuple):
         return any(write.has_setting for write in self.writes) or has_setting(self.text)
 
     @property
-    def may_drop(self) -> bool:
-        """Whether it replaces a mapping or list that may have settings."""
+    def replacements(self) -> list[Write]:
+        """The writes that replace a mapping or list that may have settings."""
         is_merged = not is_custom_resource(self.data) and (
             self.target is None or self.target.get("kind") == get_str(self.data, "kind")
         )
         effects = [Effect.REPLACE] if is_merged else [Effect.REPLACE, Effect.REPLACE_IF_CUSTOM]
-        return any(
-            write.effect in effects
-            and isinstance(write.value, dict | list)
-            and _KEYS_WITHOUT_SETTINGS.isdisjoint(write.path)
+        return [
+            write
             for write in self.writes
-        )
+            if write.effect in effects and isinstance(write.value, dict | list)
+            if _KEYS_WITHOUT_SETTINGS.isdisjoint(write.path)
+        ]
 
 
 def list_patches(overlay: Overlay, inputs: BuildInputs, read: TextReader) -> list[Patch]:
@@ -126,12 +126,28 @@ def _iter_patches(
                     yield Patch(owner, (key, index), None, item.text, item, writes)
 
 
-def select_marked(patches: Sequence[Patch]) -> list[Patch]:
+def select_marked(patches: Sequence[Patch], inputs: BuildInputs, read: TextReader) -> list[Patch]:
     """Return the patches that need a marker. Each one makes the build slower."""
-    if not any(patch.may_drop for patch in patches):
-        # Kustomize fails if a patch without a target finds no object.
-        return [patch for patch in patches if patch.target is not None and patch.has_setting]
-    return [patch for patch in patches if _may_change_settings(patch)]
+    if _may_drop_settings(patches, inputs, read):
+        return [patch for patch in patches if _may_change_settings(patch)]
+    # Kustomize fails if a patch without a target finds no object.
+    return [patch for patch in patches if patch.target is not None and patch.has_setting]
+
+
+def _may_drop_settings(patches: Sequence[Patch], inputs: BuildInputs, read: TextReader) -> bool:
+    """Return whether an input with a setting has all keys of a path that a patch replaces."""
+    paths = {write.path for patch in patches for write in patch.replacements}
+    if not paths or inputs.charts:
+        return bool(paths)
+    texts = [patch.text for patch in patches if patch.has_setting]
+    for file, role in inputs.files.items():
+        if role is InputRole.BASE and has_setting(read(file) or ""):
+            texts.append(read(file) or "")
+    return any(
+        all(step.startswith("[") or step in text for step in path)
+        for path in paths
+        for text in texts
+    )
 
 
 def _may_change_settings(patch: Patch) -> bool:
@@ -139,7 +155,7 @@ def _may_change_settings(patch: Patch) -> bool:
         write.effect is Effect.REMOVE and _KEYS_WITHOUT_SETTINGS.isdisjoint(write.path)
         for write in patch.writes
     )
-    return not patch.deletes_object and (removes or patch.has_setting or patch.may_drop)
+    return not patch.deletes_object and (removes or patch.has_setting or bool(patch.replacements))
 
 
 def may_lose_markers(patches: Iterable[Patch], inputs: BuildInputs, read: TextReader) -> bool:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from qoslint.core.fields import get_str
 from qoslint.core.serialization import compute_digest
+from qoslint.core.text import join_truncated
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.patching.dropped import iter_dropped_settings
 from qoslint.render.kustomize.patching.markers import (
@@ -17,6 +18,7 @@ from qoslint.render.kustomize.patching.markers import (
     remove_markers,
 )
 from qoslint.render.kustomize.patching.nearest import describe_target, explain_miss
+from qoslint.render.kustomize.patching.writes import format_setting, iter_settings
 from qoslint.render.records import DroppedSettings, PatchResult
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
@@ -66,7 +68,7 @@ def iter_patch_results(
     as it is written, or None.
     """
     dropped: dict[int, list[DroppedSettings]] = defaultdict(list)
-    may_drop = {number for number, patch in enumerate(patches) if patch.may_drop}
+    may_drop = {number for number, patch in enumerate(patches) if patch.replacements}
     for index, text in enumerate(texts if may_drop else ()):
         applied = {number: patches[number] for number in find_markers(text)}
         if not may_drop.isdisjoint(applied):
@@ -80,12 +82,18 @@ def iter_patch_results(
             file=patch.owner.source.path if patch.owner else "",
             field=patch.field,
             target=describe_target(target),
+            settings=_describe_settings(patch),
             digest=compute_digest(patch.text),
             selects=selects,
             advice=explain_miss(target, texts, read_source) if selects is False else "",
             is_in_component=get_str(patch.owner and patch.owner.data, "kind") == "Component",
             dropped=tuple(dropped[number]),
         )
+
+
+def _describe_settings(patch: Patch) -> str:
+    found = (item for write in patch.writes for item in iter_settings(write.value, write.path))
+    return join_truncated(dict.fromkeys(format_setting(*item) for item in found))
 
 
 def _parse(text: str) -> object:

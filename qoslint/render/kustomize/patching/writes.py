@@ -13,9 +13,11 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.span import FieldPath
+from qoslint.core.text import truncate
 
 NamedPath: TypeAlias = tuple[str, ...]
 
+_MAX_LENGTH = 80
 _SECTIONS = ("requests", "limits")
 _RESOURCE_KEYS = frozenset({"resources", *_SECTIONS})
 
@@ -69,6 +71,12 @@ def iter_settings(value: object, path: NamedPath = ()) -> Iterator[tuple[NamedPa
         yield path, value
     for step, _, item in iter_children(value):
         yield from iter_settings(item, (*path, step))
+
+
+def format_setting(path: NamedPath, value: object) -> str:
+    """Return a setting such as `limits.memory 2Gi`."""
+    name = path[-1] if path[-1] == "priorityClassName" else ".".join(path[-2:])
+    return truncate(f"{name} {value}", _MAX_LENGTH)
 
 
 def _is_setting(path: NamedPath) -> bool:

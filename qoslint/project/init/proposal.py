@@ -82,7 +82,8 @@ def build_proposal(state: ProjectState) -> Proposal:
     clusters = []
     for cluster in (item.cluster for item in state.all_clusters):
         has_objects = bool(cluster.workloads) or any(map(is_scope_object, cluster.objects))
-        is_used = has_objects or any(map(cluster.contains, unchecked))
+        is_guessed_hub = cluster.is_guessed and cluster.variant is None
+        is_used = has_objects or is_guessed_hub or any(map(cluster.contains, unchecked))
         if is_used and is_yaml_safe(cluster.name) and len(cluster.name) <= _MAX_NAME_LENGTH:
             clusters.append(ClusterEntry(cluster))
     charts = list(_iter_chart_entries(state))
@@ -134,8 +135,8 @@ def _add_paths(
 ) -> None:
     """Give the guessed clusters their paths. `charts` have entries of their own."""
     plan, router = state.discovery.plan, state.selector.router
-    routes = {target.route for target in plan.targets}
-    routes.update(document.source.route for document in state.discovery.documents)
+    relevant = {item.route for item in (*plan.targets, *state.inventory.items)}
+    routes = relevant.union(document.source.route for document in state.discovery.documents)
     omissions = _find_omissions(routes, state)
 
     # Files may share a path if they have the same clusters and the same reason to be omitted.
@@ -153,7 +154,9 @@ def _add_paths(
         is_leftover = not cluster.is_environment
         if not (cluster.is_guessed or is_leftover):
             continue
-        files = [file for file, names in groups.items() if cluster.name in names]
+        # A cluster needs all of its objects, but a leftover matters only if it affects pods.
+        candidates = sorted({route.file for route in (relevant if is_leftover else routes)})
+        files = [file for file in candidates if cluster.name in groups[file]]
         for path, file in layout.find_paths(files, cluster.name).items():
             if file in omissions:
                 entry.omitted[path] = omissions[file]

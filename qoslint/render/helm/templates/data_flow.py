@@ -403,8 +403,8 @@ class _Tracer:
                 return items | _build_entries(_COMPUTED, value)
             case "tpl", [text, dot]:
                 literals = (item for item in text if isinstance(item, str) and "{{" in item)
-                step.included = steps = [*step.included]
-                outputs = [self.run("", parse_template(item), dot, steps) for item in literals]
+                step.included = included = [*step.included]
+                outputs = [self.run("", parse_template(item), dot, included) for item in literals]
                 return text.union(_COMPUTED, *outputs)
         if function in _OPAQUE_FUNCTIONS:
             return _COMPUTED

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from operator import itemgetter
 from typing import Annotated, Final, Literal, TypedDict, cast
 
 from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import escape_hidden
 from qoslint.core.findings import (
+    ClusterSummary,
     Coverage,
     Finding,
     Location,
@@ -138,6 +140,16 @@ class _CoverageJson(TypedDict):
     """Objects without pods, by kind."""
 
 
+class _ClusterJson(TypedDict):
+    name: str
+    standalone: bool
+    """Whether it is a variant of targets that are in no cluster."""
+    guessed: bool
+    """Whether its name or its members rest on the names of files and directories."""
+    origin: str
+    """Where it comes from, such as `clusters/prod (Flux)`."""
+
+
 class _NoticeJson(TypedDict):
     message: str
     file: str | None
@@ -165,6 +177,8 @@ class ReportDocument(TypedDict):
     """Sorted by file, line and rule."""
     pods: list[_PodJson]
     """Every effective pod, by cluster, namespace, kind and name."""
+    clusters: list[_ClusterJson]
+    """The clusters and variants that were checked, by name; empty for a check of a change."""
     coverage: _CoverageJson
     """Counts of checked and unchecked input; files = read + skipped + notUnderstood."""
     notices: list[_NoticeJson]
@@ -190,6 +204,7 @@ def build_report_document(report: Report) -> ReportDocument:
             for finding in prepare_findings(report, keep_clusters=True)
         ],
         "pods": [_serialize_pod(pod) for pod in sorted(report.pods, key=_pod_sort_key)],
+        "clusters": sorted(map(_serialize_cluster, report.checked), key=itemgetter("name")),
         "coverage": _serialize_coverage(report.coverage),
         "notices": [_serialize_notice(notice) for notice in report.notices],
         "failedChecks": list(report.failed_checks),
@@ -206,6 +221,15 @@ def _escape_strings(value: object) -> object:
     if isinstance(value, dict):
         return {escape_hidden(key): _escape_strings(item) for key, item in value.items()}
     return value
+
+
+def _serialize_cluster(row: ClusterSummary) -> _ClusterJson:
+    return {
+        "name": row.name,
+        "standalone": row.variant is not None,
+        "guessed": row.is_guessed,
+        "origin": row.origin,
+    }
 
 
 def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _FindingJson:

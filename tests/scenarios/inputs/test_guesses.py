@@ -5,6 +5,7 @@ import pytest
 from qoslint.core.findings import NoticeKind, Severity
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
+from qoslint.output.formats.json import build_report_document
 from qoslint.source.document import load_yaml
 from tests.scenarios.inputs.test_deployment_graph import (
     LIMITS,
@@ -146,6 +147,8 @@ def test_other_cluster_is_no_component(repository, run_clusters, files):
 )
 def test_only_what_rests_on_names_is_marked(repository, run_clusters, files, expected):
     assert run_clusters(repository.write(files)) == expected
+    clusters = build_report_document(repository.check())["clusters"]
+    assert {item["name"]: item["guessed"] for item in clusters} == expected
 
 
 @slow

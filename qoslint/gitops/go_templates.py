@@ -373,7 +373,9 @@ def _check_functions(template: str, dialect: Dialect) -> None:
             name = token["root"] or ""
             if name.isidentifier() and name not in known:
                 message = f'a Go template failed: function "{name[:100]}" not defined'
-                raise TemplateError(message, is_certain=True, is_syntax_error=True)
+                raise TemplateError(
+                    message, is_certain=True, is_syntax_error=True, template=template
+                )
 
 
 def _translate(template: str, dialect: Dialect) -> str:

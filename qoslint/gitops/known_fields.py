@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import islice
 from typing import TypeAlias
@@ -18,16 +18,42 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
+from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 
 _Schema: TypeAlias = Mapping[str, "_Schema | None"]
 """The schema of each known field, or None if everything below it is known.
 
-A field that is a list also has an entry with `[]` after its name.
+A field with a required type also has an entry with `[]` or one of `_TYPES` after its name.
 """
 
 _MAX_NOTICES = 10
 _PLACEHOLDER = re.compile(r"\$\{|\{\{")
+_SUFFIX = re.compile(r"(?:\[\]|<\w+>)$")
+
+
+def _are_all(items: Iterable[object], item_type: type) -> bool:
+    """Return whether the items that are set have a type. A placeholder may stand for any."""
+    is_set = (item for item in items if item is not None and not _PLACEHOLDER.search(as_str(item)))
+    return all(isinstance(item, item_type) for item in is_set)
+
+
+_TYPES: Mapping[str, tuple[str, Callable[[object], bool]]] = {
+    "<string>": ("a string", lambda value: isinstance(value, str)),
+    "<mapping>": ("a mapping", lambda value: isinstance(value, dict)),
+    "<strings>": (
+        "a list of strings",
+        lambda value: isinstance(value, list) and _are_all(value, str),
+    ),
+    "<mappings>": (
+        "a list of mappings",
+        lambda value: isinstance(value, list) and _are_all(value, dict),
+    ),
+    "<labels>": (
+        "a mapping of strings",
+        lambda value: isinstance(value, dict) and _are_all(value.values(), str),
+    ),
+}
 
 
 def check_fields(
@@ -35,7 +61,7 @@ def check_fields(
 ) -> Iterator[TargetResolution]:
     """Yield a notice for each field of `value` that is set, but not listed under `kind`.
 
-    The first field that should be a list or a mapping, and is not, gives an error.
+    The first field that has the wrong type gives an error.
     `value` is written at the path `root` in `owner`, or generated from it. `title` replaces the
     title of `owner`. Nothing is reported for a kind that has no list.
     """
@@ -55,6 +81,21 @@ def check_fields(
         )
 
 
+def drop_consequences(
+    problems: Sequence[TargetResolution], resolutions: Iterable[TargetResolution]
+) -> Iterator[TargetResolution]:
+    """Yield the `problems` from `check_fields`, and then the resolutions of the same object.
+
+    If a field is malformed, it would only be a second message that the field seems to be missing.
+    """
+    yield from problems
+    is_malformed = any(isinstance(item, UnresolvedTarget) for item in problems)
+    for item in resolutions:
+        is_vague = isinstance(item, UnresolvedTarget) and not (item.remote or item.missing_paths)
+        if not (is_malformed and is_vague):
+            yield item
+
+
 def _iter_malformed_fields(
     value: object, schema: _Schema | None, path: FieldPath
 ) -> Iterator[tuple[FieldPath, str]]:
@@ -64,6 +105,9 @@ def _iter_malformed_fields(
     for key, child in as_mapping(value).items():
         if not child or _PLACEHOLDER.search(as_str(child)):
             continue
+        for suffix, (expected, is_valid) in _TYPES.items():
+            if key + suffix in schema and not is_valid(child):
+                yield (*path, key), expected
         if f"{key}[]" in schema:
             if not isinstance(child, list):
                 yield (*path, key), "a list"
@@ -107,7 +151,7 @@ def _parse_schema(entries: object) -> _Schema:
     schema: dict[str, _Schema | None] = {}
     for entry in as_list(entries):
         if isinstance(entry, str):
-            schema[entry] = schema[entry.removesuffix("[]")] = None
+            schema[entry] = schema[_SUFFIX.sub("", entry)] = None
         for name, children in as_mapping(entry).items():
             schema[name] = schema[name.removesuffix("[]")] = _parse_schema(children)
     return schema

@@ -46,9 +46,18 @@ class TemplateError(Exception):
     """A template or its input cannot be evaluated. The message has no final period."""
 
     def __init__(
-        self, message: str, *, is_certain: bool = False, is_syntax_error: bool = False
+        self,
+        message: str,
+        *,
+        is_certain: bool = False,
+        is_syntax_error: bool = False,
+        template: str = "",
     ) -> None:
-        """Store whether the controller fails too, given the same parameters or given any."""
+        """Store whether the controller fails too, given the same parameters or given any.
+
+        `template` is the text of the template that is at fault, if that is known.
+        """
         super().__init__(message)
+        self.template = template
         self.is_certain = is_certain
         self.is_syntax_error = is_syntax_error

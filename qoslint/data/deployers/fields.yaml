@@ -6,6 +6,7 @@
 #   name=value      It is known only with this value, or with a list of such values.
 #   name: [...]     Only these fields below it, or below each of its items, are known.
 #   name[]          It must be a list. Any other name with fields below it must be a mapping.
+#   name<type>      It must be a string, a mapping, a list of strings or mappings, or map to strings (labels).
 #
 # For an object, the list describes its `spec`.
 
@@ -21,10 +22,10 @@
       - targetRevision
       - plugin
       - helm:
-          - valueFiles[]
+          - valueFiles<strings>
           - ignoreMissingValueFiles
-          - values
-          - valuesObject
+          - values<string>
+          - valuesObject<mapping>
           - parameters[]: [name, value, forceString]
           - fileParameters[]: [name, path]
           - releaseName
@@ -64,7 +65,7 @@
       - sourceHydrator: [drySource: *source, syncSource, hydrateTo]
       - syncPolicy:
           - syncOptions[]
-          - managedNamespaceMetadata: [labels, annotations]
+          - managedNamespaceMetadata: [labels<labels>, annotations<labels>]
           # No effect
           - automated
           - retry
@@ -77,8 +78,8 @@
     # The generated Applications are compared with the list above.
     ApplicationSet:
       # Applied
-      - template
-      - templatePatch
+      - template<mapping>
+      - templatePatch<string>
       - goTemplate
       - goTemplateOptions[]
       - generators[]
@@ -138,8 +139,8 @@
       - components[]
       - ignoreMissingComponents
       - patches[]: [patch, target]
-      - patchesStrategicMerge
-      - patchesJson6902
+      - patchesStrategicMerge<mappings>
+      - patchesJson6902<mappings>
       - postBuild: [substitute, "substituteFrom[]": [kind, name, optional], substituteStrategy]
       - decryption
       # No effect
@@ -180,7 +181,7 @@
       - chartRef
       - values
       - valuesFrom[]: [kind, name, valuesKey, targetPath, optional, literal]
-      - postRenderers[]: [kustomize: ["patches[]", "patchesStrategicMerge[]", "patchesJson6902[]", "images[]"]]
+      - postRenderers[]: [kustomize: ["patches[]", patchesStrategicMerge<mappings>, patchesJson6902<mappings>, "images[]"]]
       - postRenderStrategy=combined
       - commonMetadata: [labels, annotations]
       - releaseName

@@ -272,7 +272,7 @@ class MergedSource(NamedTuple):
         if not values_object and not get_str(self.data, "helm", "values"):
             return
         layers = []
-        if get_field(source.data, "helm", key) is not None:
+        if isinstance(get_field(source.data, "helm", key), Mapping | str):
             layers.append(source.application.build_layer(*source.root, "helm", key))
         for file in self.files:
             patch = get_field(file.data, "helm", key)
@@ -330,6 +330,9 @@ def apply_overrides(
         if isinstance(data, Mapping):
             files.append(OverrideFile(path, content, data))
             merged = apply_merge_patch(merged, data)
+        elif data is not None:
+            is_certain = source.has_checked_files(context)
+            source.fail(f"'{path}' must contain a mapping", "path", is_certain=is_certain)
     overridable = {key: value for key, value in merged.items() if key not in _PROTECTED_FIELDS}
     protected = {key: source.data[key] for key in _PROTECTED_FIELDS if key in source.data}
     return MergedSource({**overridable, **protected}, tuple(files))

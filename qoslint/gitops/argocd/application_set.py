@@ -20,7 +20,7 @@ from qoslint.core.fields import (
 )
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.serialization import register_types
-from qoslint.core.span import FieldPath, FileLine, get_at_path
+from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
 from qoslint.core.text import format_count, join_truncated
 from qoslint.gitops.argocd.application import Application, ArgoContext, iter_application_paths
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME, PLACEHOLDER_VALUE
@@ -154,7 +154,10 @@ class Expander:
         """
         numbers = range(len(as_list(get_field(obj.data, "spec", "generators"))))
         expansions = gather(lambda number: self._run_generator(obj, number, argo), numbers)
-        yield from (add_destination(item, obj) for item in _check_set_fields(obj))
+        problems = [add_destination(item, obj) for item in _check_set_fields(obj)]
+        yield from problems
+        if problems and not isinstance(get_at_path(obj.data, _TEMPLATE_PATH), Mapping | None):
+            return  # Its Applications would all be empty.
         for item in chain.from_iterable(expansions):
             if isinstance(item, Application):
                 yield from resolve_application(item, argo)
@@ -182,6 +185,7 @@ class Expander:
             message = str(error)
             is_exact = not context.assumed and _has_exact_parameters(obj, context)
             is_certain = obj.is_certain(error, has_exact_parameters=is_exact)
+            path = _find_template(obj, error.template) or path
         except LimitError as error:
             message = str(error)
         except RemoteRepositoryError as error:
@@ -268,7 +272,7 @@ class Expander:
         rendered = context.evaluator.render_parsed(template, parameters)
         data = as_mapping(get_field(rendered, "base")) or base
         if patch := get_str(rendered, "patch"):
-            data = _apply_template_patch(data, patch)
+            data = _apply_template_patch(data, patch, get_str(context.spec, "templatePatch"))
         text = json.dumps(data)
         self._count_characters(len(text))
         if PLACEHOLDER_VALUE.search(text):
@@ -283,6 +287,12 @@ def _has_exact_parameters(obj: GitOpsObject, context: GeneratorContext) -> bool:
         if any(report_revision_mismatch(obj, (), revision, repository)):
             return False
     return not context.guessed
+
+
+def _find_template(obj: GitOpsObject, template: str) -> FieldPath:
+    """Return the first field that has a template, or an empty path."""
+    fields = walk_fields(obj.data if template else None)
+    return next((path for path, value in fields if value == template), ())
 
 
 def _build_gap(obj: GitOpsObject, assumed: Iterable[str]) -> GeneratorGap:
@@ -340,8 +350,8 @@ def _make_names_valid(value: object, key: str = "") -> object:
     return value
 
 
-def _apply_template_patch(data: Fields, patch: str) -> Fields:
-    """Apply `templatePatch`. A merge patch suffices: no list has a merge key.
+def _apply_template_patch(data: Fields, patch: str, template: str) -> Fields:
+    """Apply the output of `templatePatch`. A merge patch suffices: no list has a merge key.
 
     The patch cannot change the project (controllers/template applyTemplatePatch).
     """
@@ -349,7 +359,7 @@ def _apply_template_patch(data: Fields, patch: str) -> Fields:
         change = load_yaml(patch)
     except YamlError as error:
         message = f"templatePatch is not valid YAML: {error.message}"
-        raise TemplateError(message, is_certain=True) from error
+        raise TemplateError(message, is_certain=True, template=template) from error
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
         raise TemplateError("strategic merge directives in templatePatch are not supported")
     # Its nulls stay in place of the fields that they delete, so that those in values are reported.

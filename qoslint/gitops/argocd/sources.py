@@ -37,6 +37,7 @@ from qoslint.gitops.argocd.application import (
     ApplicationSource,
     ArgoContext,
     MergedSource,
+    OverrideFile,
     apply_overrides,
     get_ref_sources,
     iter_sources,
@@ -54,9 +55,10 @@ from qoslint.gitops.globs import (
     has_wildcard,
     sort_doublestar_matches,
 )
-from qoslint.gitops.known_fields import check_fields
+from qoslint.gitops.known_fields import check_fields, drop_consequences
 from qoslint.gitops.objects import (
     PIPE_ADVICE,
+    GitOpsObject,
     TargetResolution,
     UnresolvedTargetError,
     collect_layers,
@@ -78,6 +80,7 @@ from qoslint.remote.references import (
     normalize_repo_url,
 )
 from qoslint.render.helm.resource_settings import iter_nulls
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
@@ -576,9 +579,11 @@ def resolve_application(
 ) -> Iterator[TargetResolution]:
     """Yield a target for each source of the Application, or the reason it has none."""
     owner, spec = application.object, application.data.get("spec")
-    fields = check_fields(owner, "Application", spec, *application.root, "spec")
+    problems = list(check_fields(owner, "Application", spec, *application.root, "spec"))
     namespace = iter_namespace_targets(application)
-    for resolution in chain(fields, _resolve_sources(application, context), namespace):
+    for resolution in drop_consequences(
+        problems, chain(_resolve_sources(application, context), namespace)
+    ):
         yield add_destination(resolution, application.object, application.data)
 
 
@@ -607,10 +612,24 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
             yield source.build_unresolved(str(error))
         else:
             for override in merged.files:
-                yield from check_fields(
-                    application.object, "ApplicationSource", override.data, *source.path
-                )
+                yield from _check_override(source, override, context)
             yield _build_target(source, spec)
+
+
+def _check_override(
+    source: ApplicationSource, override: OverrideFile, context: ArgoContext
+) -> Iterator[TargetResolution]:
+    owner = source.application.object
+    is_exact = (
+        source.application.is_exact and source.has_checked_files(context) and not owner.caveat
+    )
+    for document in parse_valid_documents(override.file, override.text)[:1]:
+        file = GitOpsObject(document, override.data, ())
+        for item in check_fields(file, "ApplicationSource", override.data, title=source.title):
+            if isinstance(item, UnresolvedTarget):
+                kind = item.failure_kind if is_exact else UnreadReason.UNSUPPORTED
+                item = item._replace(parent_file=owner.file, failure_kind=kind)
+            yield item
 
 
 def _has_location(source: ApplicationSource) -> bool:

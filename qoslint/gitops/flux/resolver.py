@@ -18,7 +18,7 @@ from qoslint.gitops.flux.references import (
 )
 from qoslint.gitops.flux.resource_set import OPERATOR_GROUP, PROVIDER_KIND, resolve_resource_set
 from qoslint.gitops.handles import ObjectHandle
-from qoslint.gitops.known_fields import check_fields
+from qoslint.gitops.known_fields import check_fields, drop_consequences
 from qoslint.gitops.objects import (
     GitOpsObject,
     TargetResolution,
@@ -118,16 +118,18 @@ def _resolve_object(
     handle: ObjectHandle, providers: Sequence[str], context: FluxContext
 ) -> Iterator[TargetResolution]:
     obj = handle.load()
+    problems: list[TargetResolution] = []
     if obj.group.endswith(_GROUP_SUFFIXES):
-        for item in check_fields(obj, obj.kind, obj.data.get("spec"), "spec"):
-            yield add_destination(item, obj)
+        problems += check_fields(obj, obj.kind, obj.data.get("spec"), "spec")
+    resolutions: list[TargetResolution] = []
     try:
-        for resolution in _iter_resolutions(obj, providers, context):
-            yield add_destination(resolution, obj)
+        resolutions.extend(_iter_resolutions(obj, providers, context))  # It keeps what it has got.
     except UnresolvedTargetError as error:
-        yield add_destination(error.unresolved, obj)
+        resolutions.append(error.unresolved)
     except LimitError as error:
-        yield add_destination(obj.build_unresolved(str(error), "spec"), obj)
+        resolutions.append(obj.build_unresolved(str(error), "spec"))
+    for resolution in drop_consequences(problems, resolutions):
+        yield add_destination(resolution, obj)
 
 
 def _iter_resolutions(

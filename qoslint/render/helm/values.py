@@ -6,13 +6,15 @@ from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.span import get_at_path, omit_fields
+from qoslint.core.findings import FieldPart
+from qoslint.core.span import FieldPath, get_at_path, omit_fields
 from qoslint.render.errors import RenderError
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartDependency, ChartTree
 from qoslint.render.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
+from qoslint.source.locations import locate_in_text
 
 HelmValues: TypeAlias = Mapping[str, object]
 
@@ -63,7 +65,7 @@ def _parse_layer(layer: ValuesLayer) -> HelmValues:
     else:
         value = get_at_path(_parse_yaml(layer.text, layer), layer.path)
     if isinstance(value, str):
-        value = _parse_yaml(value, layer)
+        value = _parse_yaml(value, layer, layer.path)
     if value is None:
         return {}
     if not isinstance(value, dict):
@@ -82,13 +84,18 @@ def merge_maps(base: HelmValues, overrides: HelmValues) -> dict[str, object]:
     return merged
 
 
-def _parse_yaml(text: str, layer: ValuesLayer) -> object:
+def _parse_yaml(text: str, layer: ValuesLayer, path: FieldPath = ()) -> object:
+    """Parse the text of a layer, or the string at `path` in that text."""
     if not text.strip():
         return None
     try:
         return load_yaml_cached(text)
     except YamlError as error:
         line = layer.line + error.position.line - 1
+        if path:  # The lines of a block scalar follow its key.
+            line = locate_in_text(layer.text, layer.line, path, FieldPart.KEY).start.line
+            is_block = "|" in "".join(layer.text.split("\n")[line - layer.line :][:1])
+            line += error.position.line if is_block else 0
         raise RenderError(f"cannot parse values: {error.message}", layer.file, line) from error
 
 

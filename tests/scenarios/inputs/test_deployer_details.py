@@ -6,11 +6,13 @@ from tests.scenarios.inputs.deployer_helpers import (
     CHART,
     GIT_REPOSITORY,
     POD,
+    URL,
     dump,
     get_limits,
     make_application,
     make_kustomization,
     make_release,
+    make_set,
 )
 
 pytestmark = pytest.mark.slow
@@ -55,3 +57,74 @@ def test_restricted_build_names_the_option_that_allows_it(repository):
     repository.write({"argocd-options.yaml": finding.help.split("`")[1]})
     assert "QOS901" not in {item.rule for item in repository.check().findings}
     assert get_limits(repository) == {"memory": "256Mi"}
+
+
+def manage(metadata):
+    policy = {"syncOptions": ["CreateNamespace=true"], "managedNamespaceMetadata": metadata}
+    return make_application(spec={"syncPolicy": policy})
+
+
+@pytest.mark.parametrize(
+    ("deployer", "key"),
+    [
+        (make_application(spec={"source": "chart"}), "source"),
+        (make_application(helm={"values": {"a": 1}}), "values"),
+        (make_application(helm={"values": "a: b: c"}), "values"),
+        (make_application(helm={"valuesObject": [1]}), "valuesObject"),
+        (make_application(helm={"valueFiles": [{"a": 1}]}), "valueFiles"),
+        (manage({"labels": {"a": True}}), "labels"),
+        (make_set(make_application(), template="a"), "template"),
+        (make_set(make_application(), templatePatch="a: b: c"), "templatePatch"),
+        (make_set(make_application("{{ tpl .a . }}"), goTemplate=True), "path"),
+        (make_release(chart="chart"), "chart"),
+        (
+            make_release(postRenderers=[{"kustomize": {"patchesStrategicMerge": ["a.yaml"]}}]),
+            "patchesStrategicMerge",
+        ),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_malformed_deployer_gives_one_message_at_its_line(repository, deployer, key):
+    text = dump(deployer, GIT_REPOSITORY)
+    chart = {"chart/Chart.yaml": CHART["chart/Chart.yaml"]}
+    files = {
+        **chart,
+        "a.yaml": text,
+        "pod.yaml": SMALL_POD,
+        ".qoslint.yaml": f"remotes: {{{URL}: .}}",
+    }
+    report = repository.write(files).check()
+    (finding,) = (item for item in report.findings if item.rule == "QOS901")
+    assert text.splitlines()[finding.location.span.start.line - 1].strip().startswith(f'"{key}":')
+    assert report.coverage.pods == {"Burstable": 1}
+
+
+@pytest.mark.parametrize(
+    ("files", "location"),
+    [
+        ({"chart/.argocd-source.yaml": "helm:\n  valueFiles: a"}, ("chart/.argocd-source.yaml", 2)),
+        (
+            {
+                "a.yaml": f"""\
+                apiVersion: argoproj.io/v1alpha1
+                kind: Application
+                metadata: {{name: web}}
+                spec:
+                  source:
+                    repoURL: {URL}
+                    path: chart
+                    helm:
+                      values: |
+                        a: 1
+                        b: c: d
+                """
+            },
+            ("a.yaml", 11),
+        ),
+    ],
+    ids=["override file", "block"],
+)
+def test_mistake_is_reported_inside_an_override_file_or_a_block(repository, files, location):
+    report = repository.write({**CHART, "a.yaml": dump(make_application()), **files}).check()
+    (finding,) = (item for item in report.findings if item.rule == "QOS901")
+    assert (finding.location.file, finding.location.span.start.line) == location

@@ -20,7 +20,7 @@ from qoslint.core.fields import Fields, get_str, iter_mappings
 
 _COMPUTED = "\0"
 """Stands for a part of a path that only evaluation would give."""
-_TOKEN = re.compile(r"""//.*|"(?:[^"\\]|\\.)*+"?|'(?:[^'\\]|\\.)*+'?|[\w.]++|\S""")
+_TOKEN = re.compile(r"""//.*|"(?>(?:[^"\\]|\\.)*)"?|'(?>(?:[^'\\]|\\.)*)'?|[\w.]++|\S""")
 _FORMAT_CLAUSE = re.compile(r"%[.\d]*[a-zA-Z]")
 _MAX_PATCHES = 200
 _MAX_STRING_LENGTH = 1000

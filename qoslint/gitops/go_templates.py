@@ -351,7 +351,8 @@ def _split_actions(template: str, dialect: Dialect) -> Iterator[str | list[re.Ma
     position = 0
     while (start := template.find(left, position)) >= 0:
         yield template[position:start]
-        tokens, position = [], start + len(left)
+        tokens: list[re.Match[str]] = []
+        position = start + len(left)
         while not template.startswith(right, position):
             token = _TOKEN.match(template, position)
             if token is None:
@@ -379,7 +380,7 @@ def _check_functions(template: str, dialect: Dialect) -> None:
 
 
 def _translate(template: str, dialect: Dialect) -> str:
-    parts = []
+    parts: list[str] = []
     for part in _split_actions(template, dialect):
         if isinstance(part, str):
             # Only a text closes the action before it, so Helm reports an unclosed one.

@@ -412,7 +412,8 @@ class WorkList:
         self, batch: RenderBatch, statuses: Sequence[TargetStatus]
     ) -> Iterator[Document]:
         kind_filter, read = self._runner.context.kind_filter, self._checkout.read_text
-        targets = (*(result.target for result in batch.results), *batch.unresolved)
+        targets: list[RenderTarget | UnresolvedTarget] = [item.target for item in batch.results]
+        targets += batch.unresolved
         for target, status in zip(targets, statuses, strict=True):
             releases = []
             if isinstance(target, UnresolvedTarget):

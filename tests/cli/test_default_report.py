@@ -14,6 +14,7 @@ from tests.cluster.mutation.builders import manifest, workload
 from tests.output.formats.test_summary import APPLICATION
 from tests.remote.download.manifests import chart_files, pod
 
+REJECTED = "{requests: {cpu: %d}, limits: {cpu: 1}}"
 GUARANTEED = "{limits: {cpu: 1, memory: 1Gi}}"
 
 
@@ -109,9 +110,15 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
     assert re.findall(r"(?m)^Not checked: (.*?) \(", qoslint("check").stdout) == [
         "prod/limits.yaml",
         "prod/api.yaml",
-        "jobs/a.yaml",
+        "Pod default/web",
         "Application argocd/db",
-        "1 pod, 1 object for other reasons",
+        "1 file, 1 object for other reasons",
+    ]
+    repository.write({f"{n}.yaml": pod(f"p{n}", REJECTED % n) for n in range(2, 12)})
+    assert re.findall(r"(?m)^Not checked: (.*?) \(", qoslint("check").stdout) == [
+        "prod/limits.yaml",
+        "Application argocd/db",
+        "2 files, 1 pod, 1 object for other reasons",
     ]
 
 

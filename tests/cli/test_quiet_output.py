@@ -89,7 +89,7 @@ def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, reposi
     assert severities(chart_files()) == [("QOS103", "warning")]
     assert severities(chart_files(name="api")) == [("QOS103", "note")] * 2
     assert qoslint("check").stdout.startswith(
-        "note QOS103 A pod runs as BestEffort: 2 pods with the default values of 2 charts"
+        "note QOS103 best-effort-pod: 2 pods with the default values of 2 charts"
     )
     repository.commit()
     assert severities({}, "web") == [("QOS103", "note")]

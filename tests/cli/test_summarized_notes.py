@@ -11,7 +11,7 @@ from tests.remote.download.manifests import chart_files
 
 pytestmark = pytest.mark.slow
 
-SUMMARY = "note QOS103 A pod runs as BestEffort: {} with the default values of {} (list: -v)\n"
+SUMMARY = "note QOS103 best-effort-pod: {} with the default values of {} (list: -v)\n"
 
 
 @pytest.fixture

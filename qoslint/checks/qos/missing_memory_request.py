@@ -44,7 +44,7 @@ def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterat
             first.ref(*_FIELD),
             f"{OBJECT} has no memory request for its main {first.label}.",
             related=tuple(item.report_unsized(*_FIELD) for item in others),
-            entry_text=f"{OBJECT}, {first.label}",
+            entry_text=OBJECT,
         )
 
 
@@ -89,5 +89,5 @@ def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Prob
         message,
         related=tuple(item.report_unsized(*_FIELD) for item in others),
         severity=None if is_main_unsized else Severity.NOTE,
-        entry_text=f"{OBJECT}, {first.label}",
+        entry_text=OBJECT if is_main_unsized else f"{OBJECT}, {first.label}",
     )

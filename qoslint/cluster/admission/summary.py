@@ -160,18 +160,22 @@ def get_pod_status(evaluated: EvaluatedWorkload) -> str:
 def summarize_clusters(
     clusters: Iterable[EvaluatedCluster], targets: Sequence[TargetStatus]
 ) -> list[ClusterSummary]:
-    """Count the pods of each cluster: production first, then clusters, then by size.
+    """Count the pods of each cluster: clusters before variants, production first, then by size.
 
-    A cluster without selected workloads is listed only if it has one of `targets`.
+    Without selected workloads, a cluster is listed only if it has one of `targets`, and a variant
+    only if one of those did not render.
     """
     rows = []
     for evaluated in clusters:
         cluster = evaluated.cluster
         own_targets = [target for target in targets if cluster.contains(target.route)]
-        if not (evaluated.workloads or own_targets):
+        has_gap = any(target.reason for target in own_targets)
+        if not (evaluated.workloads or has_gap or (own_targets and cluster.variant is None)):
             continue
         pods = Counter(map(get_pod_status, evaluated.modeled_workloads))
-        if cluster.variant is None:
+        if cluster.evidence.startswith("configur"):
+            origin = "the configuration"
+        elif cluster.variant is None:
             tool, _, path = cluster.evidence.partition(" entry point ")
             origin = f"{path} ({tool})" if path else cluster.evidence
         else:
@@ -181,7 +185,7 @@ def summarize_clusters(
 
 
 def _rank_cluster(row: ClusterSummary) -> tuple[bool, bool, int, str]:
-    return not is_production(row.name), row.variant is not None, -sum(row.pods.values()), row.name
+    return row.variant is not None, not is_production(row.name), -sum(row.pods.values()), row.name
 
 
 def _describe_variant_origin(evaluated: EvaluatedCluster, targets: Sequence[TargetStatus]) -> str:

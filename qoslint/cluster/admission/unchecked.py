@@ -102,9 +102,14 @@ _SUSPICIOUS_CAUSES = (
     UnreadReason.UNREFERENCED,
     UnreadReason.JSON_PATCH,
     "in no cluster",
+    "Flux expects no hash suffix",
+    "no `valuesKey` names it",
+    "reaches no known pod",
+    "rendering failed",
 )
 """The causes that suggest that something was meant to be deployed, and is not."""
-_KINDS = ("setting", "target", "file", "pod", "object")
+_KINDS = ("pod", "file", "target", "setting", "object")
+"""The order of the other causes. An unknown pod is certain to run, unlike an unread setting."""
 
 
 def rank_suspicion(group: UncheckedGroup) -> tuple[bool, int, int]:

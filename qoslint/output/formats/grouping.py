@@ -298,16 +298,17 @@ def _summarize_notes(findings: Sequence[Finding], report: Report) -> FindingGrou
     # A note on a chart's defaults is not traced to its line for this format.
     located = [finding for finding in findings if not finding.is_chart_default]
     first = (located or findings)[0]
-    summary = _get_summary(first, report).removesuffix(".")
     if len(findings) == len(located) == 1:
         text = join_sentences(first.message, *filter(None, [first.help]))
         title = f"{format_location(first.location)}: {text}"
         return FindingGroup(first.rule, first.severity, title)
     places = []
     if located:
-        places.append(join_truncated([format_location(first.location)], len(located)))
+        names = [_find_named_object(item) or format_location(item.location) for item in located]
+        places.append(join_truncated(dict.fromkeys(names), limit=1))
     if defaults := [finding for finding in findings if finding.is_chart_default]:
         charts = {target for finding in defaults for target in finding.targets}
         pods = format_count(len({name for item in defaults for name in item.objects}), "pod")
         places.append(f"{pods} with the default values of {format_count(len(charts), 'chart')}")
-    return FindingGroup(first.rule, first.severity, f"{summary}: {', '.join(places)} (list: -v)")
+    name = next((rule.name for rule in report.rules if rule.code == first.rule), "")
+    return FindingGroup(first.rule, first.severity, f"{name}: {', '.join(places)} (list: -v)")

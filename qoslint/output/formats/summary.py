@@ -38,7 +38,7 @@ _MAX_ROWS = 6
 _MAX_LISTED = 3
 MAX_CAVEAT_LINES = 3
 """The room for unchecked input and notices after the result of any command, without `-v`."""
-_MAX_GAPS = 5
+MAX_GAPS = 5
 """The number of entries for unchecked input in the report of `check`, without `-v`."""
 _MAX_NAMED_FILES = 5
 _MAX_NAMES_LENGTH = 60
@@ -157,7 +157,7 @@ def join_remedy(text: str, remedy: str) -> str:
 
 def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
     """Yield the unchecked input for formats without a summary; nothing if all was checked."""
-    for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=_MAX_GAPS):
+    for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=MAX_GAPS):
         yield f"Not checked: {join_remedy(*gap)}"
     if style.verbosity > 0:
         yield from format_unchecked_names(report.coverage)
@@ -166,7 +166,7 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
 
 
 def format_summary(
-    report: Report, style: Style, *, is_published: bool = False
+    report: Report, style: Style, *, is_published: bool = False, max_gaps: int = MAX_GAPS
 ) -> Iterator[Cell | Table]:
     """Yield the closing lines of a report, ending with the overall result.
 
@@ -175,7 +175,7 @@ def format_summary(
     hint_style = replace(style, verbosity=1) if is_published else style
     if style.verbosity >= 0:
         yield from _format_checked(report)
-    yield from _format_gaps(report, hint_style)
+    yield from _format_gaps(report, hint_style, max_gaps)
     yield from _format_notices(report, style)
     for line in report.failed_checks:
         yield styled(f"A check failed: {sanitize_text(line)}", "error")
@@ -201,8 +201,12 @@ def _format_checked(report: Report) -> Iterator[Cell | Table]:
             total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
         # A project without clusters and variants has nothing to name.
         if len(rows) == 1 and rows[0].variant != "":
-            counts += sanitize_text(f" in {_name_cluster(rows[0])}, from {rows[0].origin}")
-        yield join(f"{total}: {counts} ", styled("(list: qoslint pods)", "faint"))
+            place = sanitize_text(f"{_name_cluster(rows[0])}, from {rows[0].origin}")
+            yield f"{total}: {counts} in {place}"
+        elif len(rows) > 1:
+            yield f"{total}: {counts}"
+        else:
+            yield join(f"{total}: {counts} ", styled("(list: qoslint pods)", "faint"))
     if any(row.is_guessed for row in rows) and (pods or len(rows) > 1):
         if report.has_config:
             yield "To correct a guess, run `qoslint init`, which prints the entries to copy."
@@ -228,8 +232,8 @@ def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
     return [notice for notice in report.notices if notice.kind is kind]
 
 
-def _format_gaps(report: Report, style: Style) -> Iterator[Cell]:
-    gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=_MAX_GAPS)
+def _format_gaps(report: Report, style: Style, limit: int = MAX_GAPS) -> Iterator[Cell]:
+    gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=limit)
     label = styled("Not checked: ", "warning")
     for text, remedy in gaps:
         if style.verbosity > 0:  # `format_settings` has printed it.

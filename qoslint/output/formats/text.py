@@ -27,6 +27,8 @@ from qoslint.output.formats.findings import (
 )
 from qoslint.output.formats.grouping import FindingGroup, describe_other_objects, group_findings
 from qoslint.output.formats.summary import (
+    MAX_CAVEAT_LINES,
+    MAX_GAPS,
     SEVERITY_ROLES,
     format_details,
     format_settings,
@@ -120,15 +122,21 @@ _MIN_EXCERPT_WIDTH = 20
 _MAX_PIPED_EXCERPT_WIDTH = 500
 """Only minified files have longer lines, which would be repeated for every finding."""
 _MAX_RELATED = 3
+_SCREEN_LINES = 60
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render the report for a terminal, ending with the overall result."""
-    blocks = _format_report(report, make_line_lookup(texts), style)
-    return escape_ci_commands(console.render(blocks, style))
+    body = console.render(_format_body(report, make_line_lookup(texts), style), style)
+    # The least suspicious gaps give up their room if the report would not fit on a screen.
+    for max_gaps in range(MAX_GAPS, MAX_CAVEAT_LINES - 1, -1):
+        text = body + console.render(format_summary(report, style, max_gaps=max_gaps), style)
+        if text.count("\n") <= _SCREEN_LINES:
+            break
+    return escape_ci_commands(text)
 
 
-def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[Block]:
+def _format_body(report: Report, lines: LineLookup, style: Style) -> Iterator[Block]:
     advice = {rule.code: rule.help for rule in report.rules}
     shown = omit_summarized_findings(report, style)
     items = prepare_findings_by_severity(shown) if style.verbosity > 0 else group_findings(shown)
@@ -155,7 +163,6 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
         yield from (*format_details(report), "")
         if settings := list(format_settings(report)):
             yield from (join(line, wrap=False) for line in (*settings, ""))
-    yield from format_summary(report, style)
 
 
 def _format_title(item: Finding | FindingGroup, title: str) -> Block:

@@ -92,7 +92,7 @@ def test_verbose_output_lists_every_pod(report, texts):
     assert "p29" not in render_report("text", report, texts)
 
 
-def test_notes_of_a_rule_are_one_line_with_a_location(report, texts):
+def test_notes_of_a_rule_are_one_line_that_names_an_object(report, texts):
     def report_pod(name, severity):
         location = Location(f"{name}.yaml", Span(Position(1, 1), Position(1, 2)))
         return Finding("QOS103", severity, f"Pod {name} is small.", location, (f"Pod {name}",))
@@ -102,7 +102,7 @@ def test_notes_of_a_rule_are_one_line_with_a_location(report, texts):
         replace(report, findings=(report_pod("a", Severity.WARNING), *notes)), texts
     )
     [note] = [line for line in lines if line.startswith("note QOS103")]
-    assert note.endswith(": b.yaml:1:1 and 1 more (list: -v)")
+    assert note.endswith(": Pod b and 1 more (list: -v)")
 
 
 def test_source_text_is_read_once(report):

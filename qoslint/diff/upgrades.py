@@ -143,7 +143,8 @@ def _describe_pod_changes(
     if priority := change.find_difference("priority"):
         values = ("unknown" if value is None else value for value in priority[1:])
         yield f"priority {format_transition(*values)}"
-    if count_replicas(before) != count_replicas(after):
+    # The autoscalers of a pod that is rejected or unknown are not looked up.
+    if before.effective and after.effective and count_replicas(before) != count_replicas(after):
         yield f"replicas {format_transition(count_replicas(before), count_replicas(after))}"
 
 

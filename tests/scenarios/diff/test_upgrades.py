@@ -143,6 +143,23 @@ def test_a_moved_key_gives_the_summary_and_the_key(history, upgrade):
 
 
 @slow
+def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
+    def build(version, memory):
+        files = chart(version, workload("web", {"app": {"limits": {"memory": memory}}}))
+        charts = "helmGlobals: {chartHome: vendor}\nhelmCharts: [{name: db, releaseName: a}]\n"
+        files["kustomization.yaml"] = f"resources: [own.yaml]\n{charts}"
+        files["own.yaml"] = sources.deployment("own", memory)
+        return {f"prod/{name}": text for name, text in files.items()}
+
+    history.commit(build("1.0.0", "1Gi")).commit(build("2.0.0", "512Mi"))
+
+    [entry] = history.changes("HEAD~1")["upgrades"]
+
+    assert [item["pod"] for item in entry["workloads"]] == ["default/Deployment/a-web"]
+    assert "Deployment shop/own" in history.diff("HEAD~1")
+
+
+@slow
 def test_a_failure_points_at_the_key_and_removes_nothing(history, upgrade):
     template = workload("web", {"app": SIZED})
     check = '{{ if .Values.auth.legacy }}{{ fail "auth.legacy is gone" }}{{ end }}\n'

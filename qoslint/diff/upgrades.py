@@ -102,15 +102,15 @@ def _summarize(
         is_renamed = before.label != after.label
         clauses = list(_describe_pod_changes(change, before, after))
         for old, new in _pair_containers(before, after):
-            if old is None:
-                line = f"added to {label}: {_describe_amounts(new)}"
-                (added_with_limit if _has_memory_limit(new) else others).append(line)
-            elif new is None:
-                clauses.append(f"removed {_describe_amounts(old)}")
-            else:
+            if old and new:
                 if limit := _describe_lowered_limit(old.resources, new.resources):
                     lowered.append(f"{limit} for {_name_container(new)} of {label}")
                 clauses += _describe_container_change(old, new, is_renamed)
+            elif new:
+                line = f"added to {label}: {_describe_amounts(new)}"
+                (added_with_limit if _has_memory_limit(new) else others).append(line)
+            elif old:
+                clauses.append(f"removed {_describe_amounts(old)}")
         if is_renamed:
             label = f"renamed {name(before)} to {label}"
         if clauses or is_renamed:
@@ -159,7 +159,7 @@ def _list_containers(evaluated: EvaluatedWorkload) -> list[Container]:
 
 def _pair_containers(
     before: EvaluatedWorkload, after: EvaluatedWorkload
-) -> Iterator[tuple[Container, Container | None] | tuple[None, Container]]:
+) -> Iterator[tuple[Container | None, Container | None]]:
     """Pair containers by name, and then those that seem to be renamed."""
     if before.effective is None or after.effective is None:
         return

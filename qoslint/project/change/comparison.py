@@ -30,7 +30,6 @@ from qoslint.project.change.revisions import RevisionArguments, RevisionPair, ch
 from qoslint.project.change.submodules import report_changed_submodules
 from qoslint.project.change.upgrades import (
     UpgradedTarget,
-    attribute_upgrades,
     find_upgraded_targets,
     find_upgrades,
 )
@@ -186,7 +185,6 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     )
     upgraded = find_upgraded_targets(base, head)
     upgrades = list(find_upgrades(upgraded, comparison, base, head))
-    comparison = attribute_upgrades(comparison, upgrades)
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))
     locations: dict[RevisionRef, Location] = {}
     for side, state in {RevisionSide.BASE: base, RevisionSide.HEAD: head}.items():

@@ -10,8 +10,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -21,9 +20,6 @@ from qoslint.core.span import FieldPath, get_line_span
 from qoslint.diff.records import (
     CauseKind,
     Comparison,
-    FieldChange,
-    RevisionRef,
-    RevisionSide,
     VersionChange,
     WorkloadChange,
     WorkloadChangeType,
@@ -224,31 +220,3 @@ def _find_version_field(source: _Source, metadata: Document) -> FieldPath:
         if get_str(dependency, "name") == source.name:
             return "dependencies", number, "version"
     return ("version",) if posixpath.dirname(metadata.source.path) == source.path else ()
-
-
-def attribute_upgrades(comparison: Comparison, upgrades: Iterable[Upgrade]) -> Comparison:
-    """List a new version first among the edits of a remote template, so findings point at it."""
-    versions = {change: item.versions[0] for item in upgrades for change in item.changes}
-    changes = []
-    for change in comparison.workloads:
-        is_upgraded = change in versions and change.causes and _is_remote(change.subject)
-        changes.append(_add_version_edit(change, versions[change]) if is_upgraded else change)
-    return replace(comparison, workloads=tuple(changes))
-
-
-def _is_remote(evaluated: EvaluatedWorkload) -> bool:
-    document = evaluated.workload.object.document
-    assert document.source.rendered is not None
-    query = LocationQuery(document, ("kind",), FieldPart.KEY)
-    return bool(document.source.rendered.source_map.guess_location(query).remote_file)
-
-
-def _add_version_edit(change: WorkloadChange, version: VersionChange) -> WorkloadChange:
-    ref = change.subject.workload.object.field_ref(("kind",), FieldPart.VERSION)
-    field = f"{version.name} version"
-    edit = FieldChange(field, version.before, version.after, RevisionRef(RevisionSide.HEAD, ref))
-    causes = tuple(
-        cause._replace(edits=(edit, *cause.edits)) if cause.kind is CauseKind.TEMPLATE else cause
-        for cause in change.causes
-    )
-    return replace(change, causes=causes)

@@ -266,12 +266,9 @@ def test_an_upgrade_is_reported_on_the_version_line(project, server, request, st
     subprocess.run(["git", "add", "-A"], cwd=project.root, check=True)
 
     [(line, message)] = project.findings(
-        "QOS001", "--fetch", "--staged" if style == "flux" else "--since=HEAD"
+        "QOS001,QOS005", "--fetch", "--staged" if style == "flux" else "--since=HEAD"
     )
 
-    assert "2.0.0" in line
-    assert "from Guaranteed to Burstable: web version 1.0.0 → 2.0.0" in message
-    [(line, message)] = project.findings("QOS001,QOS005", "--since=HEAD")
     assert "2.0.0" in line
     assert "Guaranteed → Burstable" in message
     assert "Upgrade of web 1.0.0 → 2.0.0" in project.run("diff", "HEAD", "-o", "markdown").stdout

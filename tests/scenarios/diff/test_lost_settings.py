@@ -157,3 +157,11 @@ def test_a_renamed_key_is_one_finding(check, options, rule):
 )
 def test_an_intended_change_is_no_finding(check, before, after):
     assert check(before, after) == []
+
+
+def test_following_the_advice_restores_the_amount(history, check):
+    moved = {"base/web.yaml": pod(proxy="64Mi", web="256Mi")}
+    corrected = {"prod/kustomization.yaml": OVERLAY.replace("containers/0", "containers/1")}
+
+    assert check(KUSTOMIZE, moved | corrected) == []
+    assert history.changes("HEAD~1")["workloads"] == []

@@ -110,6 +110,27 @@ def test_template_needs_an_object_in_one_application(repository, paths):
     assert (finding.location.file, finding.location.span.start.line) == ("apps.yaml", 17)
 
 
+FLUX = """\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: %s, namespace: flux-system}
+spec: {path: %s, sourceRef: {kind: GitRepository, name: flux-system}}
+"""
+
+
+@pytest.mark.parametrize(("name", "files"), [("web", []), ("wbe", ["flux/kustomization.yaml"])])
+def test_patch_that_a_parent_gives_to_all_its_children(repository, name, files):
+    inherited = FLUX.replace("path: %s", f"patches: [{patch_for(name)}]") % "all"
+    patches = [{"target": {"kind": "Kustomization"}, "patch": inherited}]
+    content = json.dumps({"resources": ["api.yaml", "web.yaml"], "patches": patches})
+    children = {f"flux/{app}.yaml": FLUX % (app, app) for app in ("web", "api")}
+    repository.write({**shared_component(".*"), **children, "flux/kustomization.yaml": content})
+    with mock.patch.object(build, "run_process", wraps=build.run_process) as builds:
+        report = repository.check()
+    assert [item.location.file for item in list_findings(report, "QOS712")] == files
+    assert files or builds.call_count == 3
+
+
 def test_patch_for_the_output_of_a_release(repository):
     release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web}}"
     content = f"resources: [release.yaml]\npatches: [{patch_for('web')}]"

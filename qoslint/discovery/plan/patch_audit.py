@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import NamedTuple
 
-from qoslint.core.fields import as_list, get_str
+from qoslint.core.fields import as_list
 from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
-from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FieldPath, FileLine, get_line_span
 from qoslint.discovery.result import PatchAudit, PatchUse
 from qoslint.discovery.targets import TargetStatus
@@ -47,9 +47,10 @@ class PatchAuditor:
         """Store the arguments. `complete` adds the data of targets that are not loaded."""
         self._runner = runner
         self._checkout = runner.context.checkout
-        self._targets = targets
+        self._targets = sorted(targets, key=lambda item: item.is_skipped)  # Those need a build.
         self._complete = complete
-        self._verdicts: dict[object, bool | None] = {}
+        self._located: dict[LocationQuery, Location] = {}
+        self._verdicts: dict[Hashable, bool | None] = {}
 
     def run(self, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets, and the undetermined ones."""
@@ -75,21 +76,24 @@ class PatchAuditor:
 
     def _selects_anywhere(self, status: TargetStatus, patch: PatchResult) -> bool | None:
         """Return whether a patch selects an object in any build, or None if that is not known."""
-        if patch.file:
-            users = [_User(item, patch.field) for item in self._list_readers(status, patch)]
+        if patch.is_in_component:
+            key: Hashable = patch.file, patch.field
         else:
-            users = self._list_declared_users(status, patch)
-        key = patch.file, tuple((item.name, item.route, field) for item, field in users)
-        if key not in self._verdicts:
-            verdict: bool | None = False
-            # The loaded ones need no build.
-            for user in sorted(users, key=lambda item: item.status.is_skipped):
-                selects = self._selects(user, patch.file)
-                verdict = verdict if selects is False else selects
-                if verdict:
-                    break
-            self._verdicts[key] = verdict
-        return self._verdicts[key]
+            key = patch.file, patch.field, status.name, status.route
+        if key in self._verdicts:
+            return self._verdicts[key]
+        users = self._iter_readers if patch.file else self._iter_declared_users
+        verdict: bool | None = False
+        keys = [key]
+        for user in users(status, patch):
+            if not patch.file:  # An ApplicationSet can have thousands, which need not search again.
+                keys.append(("", user.field, user.status.name, user.status.route))
+            selects = self._selects(user, patch.file)
+            verdict = verdict if selects is False else selects
+            if verdict:
+                break
+        self._verdicts.update(dict.fromkeys(keys, verdict))
+        return verdict
 
     def _selects(self, user: _User, file: str) -> bool | None:
         status, results = user.status, user.status.patches
@@ -106,41 +110,45 @@ class PatchAuditor:
                 return item.selects or (None if is_doubtful else item.selects)
         return None
 
-    def _list_readers(self, status: TargetStatus, patch: PatchResult) -> list[TargetStatus]:
-        """Return the builds that may give other objects to a patch in a kustomization."""
-        if patch.is_in_component:
-            return [item for item in self._targets if patch.file in item.inputs]
-        # It sees only its own resources, unless a deployer adds a component to them.
-        readers = [status]
+    def _iter_readers(self, status: TargetStatus, patch: PatchResult) -> Iterator[_User]:
+        """Yield the builds that may give objects to a patch in a kustomization."""
+        yield _User(status, patch.field)
         for item in self._targets:
             spec = item.definition.spec if item.definition else None
+            # Outside a component it sees only its own resources, unless a deployer adds to them.
             is_extended = isinstance(spec, Overlay) and "components" in spec.additions
-            if is_extended and spec and spec.directory == posixpath.dirname(patch.file):
-                readers.append(item)
-        return readers
+            is_owner = is_extended and spec and spec.directory == posixpath.dirname(patch.file)
+            if is_owner or (patch.is_in_component and patch.file in item.inputs):
+                yield _User(item, patch.field)
 
-    def _list_declared_users(self, status: TargetStatus, patch: PatchResult) -> list[_User]:
-        """Return the targets whose deployers get a patch from the same line."""
+    def _iter_declared_users(self, status: TargetStatus, patch: PatchResult) -> Iterator[_User]:
+        """Yield the targets whose deployers get a patch from the same line."""
         assert status.definition is not None
-        file, own = status.definition.declared_at.file, _User(status, patch.field)
-        users, candidates = [own], []
-        for item in self._complete([*filter(_has_deployer_patches, self._targets)]):
-            assert item.definition is not None
-            is_neighbor = item.definition.declared_at.file == file
-            for field, text in _iter_deployer_patches(item.definition):
-                is_own = (item.name, item.route, field) == (status.name, status.route, patch.field)
-                if not is_own and (is_neighbor or compute_digest(text) == patch.digest):
+        own, candidates = _User(status, patch.field), []
+        own_entry = dict(_iter_deployer_patches(status.definition)).get(patch.field)
+        parent = _find_patching_parent(status.definition)
+        yield own
+        for item, target in self._patched_targets:
+            is_neighbor = target.declared_at.file == status.definition.declared_at.file
+            for field, entry in _iter_deployer_patches(target):
+                if (item.name, item.route, field) == (status.name, status.route, patch.field):
+                    continue
+                if entry == own_entry and parent and parent == _find_patching_parent(target):
+                    yield _User(item, field)  # Locating it would build the parent again.
+                elif entry == own_entry or is_neighbor:
                     candidates.append(_User(item, field))
         if candidates:
-            lines = self._locate_declared([own, *candidates], "patch")
-            users += (
-                item for item, line in zip(candidates, lines[1:], strict=True) if line == lines[0]
-            )
+            own_line, *lines = self._locate_declared([own, *candidates], "patch")
+            yield from (i for i, line in zip(candidates, lines, strict=True) if line == own_line)
         for item in self._targets:  # The same object, or its template, may lack a source elsewhere.
             is_same = item.name == status.name or item.declared_by == status.declared_by
             if item.definition is None and is_same:
-                users.append(_User(item, patch.field))
-        return users
+                yield _User(item, patch.field)
+
+    @cached_property
+    def _patched_targets(self) -> list[tuple[TargetStatus, RenderTarget]]:
+        statuses = self._complete([*filter(_has_deployer_patches, self._targets)])
+        return [(item, item.definition) for item in statuses if item.definition]
 
     def _locate_declared(self, users: Sequence[_User], key: str) -> list[Location]:
         """Locate a key of the patches that deployers add. This may render the deployers again."""
@@ -155,7 +163,10 @@ class PatchAuditor:
                 )
             else:
                 steps.append(self._locate_line(target.declared_at))
-        located = locate_queries(step for step in steps if isinstance(step, LocationQuery))
+        located = self._located
+        located |= locate_queries(
+            step for step in steps if isinstance(step, LocationQuery) and step not in located
+        )
         locations = [located[step] if isinstance(step, LocationQuery) else step for step in steps]
         return [Location(i.file, i.span, i.exact, i.remote_file) for i in locations]
 
@@ -178,18 +189,26 @@ def _is_editable(use: PatchUse) -> bool:
 
 def _has_deployer_patches(status: TargetStatus) -> bool:
     target = status.definition
-    if target and isinstance(target.spec, Overlay) and "patches" in target.spec.additions:
-        return True
+    if target and isinstance(target.spec, Overlay):
+        return not target.spec.additions.keys().isdisjoint(PATCH_FIELDS)
     return bool(target and target.post_renderers)
 
 
-def _iter_deployer_patches(target: RenderTarget) -> Iterator[tuple[FieldPath, str]]:
-    """Yield the `PatchResult.field` and the text of each patch that a deployer adds."""
+def _iter_deployer_patches(target: RenderTarget) -> Iterator[tuple[FieldPath, object]]:
+    """Yield the `PatchResult.field` and the entry of each patch that a deployer adds."""
     stages = [target.spec.additions] if isinstance(target.spec, Overlay) else target.post_renderers
     for stage, content in enumerate(stages):
         for key in PATCH_FIELDS:
             for index, entry in enumerate(as_list(content.get(key))):
-                yield (stage, key, index), get_str(entry, "patch")
+                yield (stage, key, index), entry
+
+
+def _find_patching_parent(target: RenderTarget) -> str:
+    """Return the id of the build that gives a deployer patches which its manifest lacks, or ""."""
+    if not isinstance(target.spec, Overlay) or target.spec.addition_origins:
+        return ""
+    source = target.patch_fields[0].document.source if target.patch_fields else None
+    return source.id if source and source.rendered and source.rendered.origins else ""
 
 
 def _may_differ(target: RenderTarget, patch: PatchResult) -> bool:

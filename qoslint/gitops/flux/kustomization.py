@@ -33,6 +33,7 @@ from qoslint.gitops.flux.substitution import is_variable_name
 from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError
 from qoslint.gitops.repository import ReferencedPath, find_patch_origins
 from qoslint.render.kustomize.inputs import collect_build_inputs
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.remote import is_mounted
@@ -150,7 +151,7 @@ def resolve_kustomization(
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,
-        patch_fields=(obj.build_query("spec"),) if "patches" in additions else (),
+        patch_fields=(obj.build_query("spec"),) if additions.keys() & PATCH_FIELDS else (),
         version_field=find_version_field(source_ref, obj, context.objects)
         if is_mounted(directory)
         else None,

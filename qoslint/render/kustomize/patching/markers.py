@@ -163,9 +163,10 @@ def may_lose_markers(patches: Iterable[Patch], inputs: BuildInputs, read: TextRe
     for patch in patches:
         if any(not write.path and write.effect is not Effect.KEEP for write in patch.writes):
             return True
-    if inputs.charts or any(
-        get_field(item.data, "transformers") for item in inputs.kustomizations.values()
-    ):
+    # Transformers and remote patches are not among `patches`.
+    others = [read(file) for file in (*inputs.plugin_files, *(i.path for i in inputs.fetched))]
+    inline = [get_field(item.data, "transformers") for item in inputs.kustomizations.values()]
+    if "$patch" in f"{others} {inline}":
         return True
     files = (file for file, role in inputs.files.items() if role is not InputRole.DATA)
     return any("local-config" in (read(file) or "") for file in files)

@@ -45,7 +45,7 @@ class Write(NamedTuple):
     def has_setting(self) -> bool:
         """Whether it sets or removes a setting."""
         if self.effect is Effect.REMOVE and not _RESOURCE_KEYS.isdisjoint(self.path[-1:]):
-            return True
+            return self.value != {}  # Merging `resources: {}` changes nothing.
         return _is_setting(self.path) or any(iter_settings(self.value, self.path))
 
 

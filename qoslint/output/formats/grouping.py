@@ -39,7 +39,7 @@ _MAX_FULL_ERRORS = 4
 """The number of errors that are alike and still each shown with an excerpt."""
 _SAME_ADVICE = "Same fix."
 _CLAUSE_START = re.compile(r"`[^`]*`|\([^()]*\)|(?P<start>[:;] |, (?=because |so ))")
-_SENTENCE = re.compile(r"(?:`[^`]*`|.)+?(?:[.?](?= |$)|$)")
+_SENTENCE = re.compile(r"(?:`[^`]*`|.)+?(?:[.?](?= |$)|$)", re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)

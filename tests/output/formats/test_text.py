@@ -144,3 +144,13 @@ def test_huge_names_are_truncated(report, texts, format_name):
     )
     assert len(render_report(format_name, report, texts, Style(verbosity=1))) < 100_000
     assert huge_name in render_report("json", report, texts)
+
+
+def test_advice_with_backticks_and_a_line_break_is_listed(report, texts):
+    def report_patch(name):
+        location = Location(f"{name}.yaml", Span(Position(1, 1), Position(1, 2)))
+        advice = f"The nearest object is {'`' * 200}\n{name}. Move the patch."
+        return Finding("QOS712", Severity.WARNING, "It selects nothing.", location, help=advice)
+
+    lines = render_lines(replace(report, findings=tuple(map(report_patch, "ab"))), texts)
+    assert "  help: Move the patch." in lines

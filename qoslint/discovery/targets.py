@@ -22,7 +22,6 @@ from qoslint.render.records import ChartSpec, HelmParameter, PatchResult, Values
 from qoslint.render.summary import TargetSummary
 from qoslint.render.target import CommandSpec, DirectorySpec, RenderTarget
 from qoslint.source.document import (
-    ApplyMethod,
     Document,
     DocumentKey,
     InvalidDocument,
@@ -165,8 +164,8 @@ class Plan:
     @property
     def target_count(self) -> int:
         """The number of targets, without those that only hold the metadata of a Namespace."""
-        methods = (item.definition and item.definition.apply_method for item in self.targets)
-        return sum(method is not ApplyMethod.NAMESPACE_METADATA for method in methods)
+        definitions = filter(None, (item.definition for item in self.targets))
+        return len(self.targets) - sum(item.is_namespace_metadata for item in definitions)
 
     def is_deployed_from(self, name: str, origin: str) -> bool:
         """Return whether GitOps also deploys an object of the unreached target `name`.

@@ -199,6 +199,11 @@ class RenderTarget(NamedTuple):
         """The directory to render; "" is the root."""
         return self.spec.directory
 
+    @property
+    def is_namespace_metadata(self) -> bool:
+        """Whether it only holds an Application's `managedNamespaceMetadata`, and has no source."""
+        return self.apply_method is ApplyMethod.NAMESPACE_METADATA
+
 
 class UnresolvedTarget(NamedTuple):
     """A deployment that cannot be turned into a target. `message` has no final period."""

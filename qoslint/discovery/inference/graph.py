@@ -141,7 +141,8 @@ def build_graph(
     """Assign each route of `targets` to clusters. `registered` comes from cluster Secrets."""
     entries: dict[Route, list[Target]] = defaultdict(list)
     for target in targets:
-        if target.deployer:
+        has_no_source = isinstance(target, RenderTarget) and target.is_namespace_metadata
+        if target.deployer and not has_no_source:
             entries[target.route._replace(destination="")].append(target)
 
     # A file that a failed build would have deployed only looks like an entry point.

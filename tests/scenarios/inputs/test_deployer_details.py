@@ -128,3 +128,18 @@ def test_mistake_is_reported_inside_an_override_file_or_a_block(repository, file
     report = repository.write({**CHART, "a.yaml": dump(make_application()), **files}).check()
     (finding,) = (item for item in report.findings if item.rule == "QOS901")
     assert (finding.location.file, finding.location.span.start.line) == location
+
+
+def test_managed_namespace_does_not_deploy_an_unlisted_application(repository):
+    unlisted = manage({"labels": {"team": "shop"}})
+    files = {
+        "argocd/kustomization.yaml": "resources: [apps/argocd.yaml, apps/db.yaml]",
+        "argocd/apps/argocd.yaml": dump(make_application("argocd", "argocd")),
+        "argocd/apps/db.yaml": dump(make_application("db", "db")),
+        "argocd/apps/web.yaml": dump(unlisted),
+        "db/pod.yaml": SMALL_POD.replace("web", "db"),
+        "chart/pod.yaml": SMALL_POD,
+        ".qoslint.yaml": f"remotes: {{{URL}: .}}",
+    }
+    pods = repository.write(files).check().pods
+    assert [pod.name for pod in pods if pod.cluster == "in-cluster"] == ["db"]

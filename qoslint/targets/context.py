@@ -106,8 +106,8 @@ class RenderContext(NamedTuple):
             return result
         if result.errors:
             return result._replace(failures=self.fail(result.target, *result.errors).failures)
-        omitted = (self.report_omitted(result.target, error) for error in result.output.omitted)
-        return result._replace(failures=tuple(omitted))
+        omitted = [self.report_omitted(result.target, error) for error in result.output.omitted]
+        return result._replace(failures=(*omitted, *result.failures[len(omitted) :]))
 
     def report_missing(
         self, target: RenderTarget, value: MissingValue, inputs: tuple[str, ...]
@@ -151,25 +151,27 @@ class RenderContext(NamedTuple):
             reason = self._classify(target, error.remote) if error.remote else local_reason
             message, remote = self._describe(error.message, error.remote)
             source_id, inner = split_mount(error.file)
-            key, key_line = self._locate_named_key(target, error)
             if source_id:
                 message += f" (remote file {inner}:{error.line})"
             message = f"{message}. {caveat}" if caveat else message
             location = self.checkout.find_reference(target, FileLine(error.file, error.line))
             if target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
-            location, files = key_line or location, {location.file, (key_line or location).file}
+            key, key_line = self._locate_named_key(target, error)
+            files = {location.file, key_line.file} if key_line else {location.file}
             invalid = self._build_invalid_document(
-                target, message, location, reason, tuple(sorted(files))
+                target, message, key_line or location, reason, tuple(sorted(files))
             )
-            if caveat == _LOOKUP_CAVEAT:
-                invalid = replace(invalid, help=_LOOKUP_HELP)
+            advice = ""
             if RESTRICTION_ERROR in message:
-                invalid = replace(invalid, help=RESTRICTION_HELP)
+                advice = RESTRICTION_HELP
+            elif caveat == _LOOKUP_CAVEAT:  # The named key may be right, such as a Secret's name.
+                advice = _LOOKUP_HELP
             elif key_line:
                 advice = f"Change or remove the value `{format_field_path(key)}`."
-                invalid = replace(invalid, help=advice)
-            yield replace(invalid, remote=remote, depends_on_values=error.depends_on_values)
+            yield replace(
+                invalid, help=advice, remote=remote, depends_on_values=error.depends_on_values
+            )
 
     def _locate_named_key(
         self, target: RenderTarget, error: RenderError

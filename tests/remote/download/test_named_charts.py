@@ -137,3 +137,15 @@ def test_an_invalid_entry_is_reported_at_its_line(project, charts, expected):
     assert result.returncode == 2
     assert ".qoslint.yaml:" in result.stderr
     assert expected in result.stderr
+
+
+def test_a_failed_download_does_not_hide_a_missing_generator_input(project):
+    configure(project, clusters=[{"name": "prod", "paths": ["web"]}])
+    kustomization = {
+        "resources": ["pod.yaml", "https://127.0.0.1:1/base.yaml"],
+        "configMapGenerator": [{"name": "settings", "envs": ["settings.env"]}],
+    }
+    project.write({"web/kustomization.yaml": json.dumps(kustomization), "web/pod.yaml": pod("a")})
+    for options in ((), ("--fetch",)):
+        findings = json.loads(project.run("check", "--format=json", *options).stdout)["findings"]
+        assert any("web/settings.env does not exist" in item["message"] for item in findings)

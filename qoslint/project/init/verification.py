@@ -9,15 +9,16 @@ result are commented out, until it is the same as without a configuration.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.summary import get_pod_status
 from qoslint.core.errors import ConfigError
 from qoslint.core.findings import Severity
 from qoslint.project.check import check_state
-from qoslint.project.init.proposal import Proposal
+from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal
 from qoslint.project.state import ProjectState
 
 LoadProposal: TypeAlias = Callable[[Proposal], ProjectState]
@@ -34,9 +35,8 @@ class _Fact:
     label: str
     """What it is, to follow "this would change"."""
     content: Hashable = None
-    clusters: tuple[str, ...] = field(default=(), compare=False)
-    files: tuple[str, ...] = field(default=(), compare=False)
-    """The files that start the routes of its targets."""
+    entries: tuple[str, ...] = field(default=(), compare=False)
+    """The names of its clusters, and the files that start the routes of its targets."""
 
 
 class _Outcome(NamedTuple):
@@ -57,33 +57,25 @@ def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadPr
             return [_Fact("the result")]
 
     # Charts come first, so that a change is attributed to the kind of entry that causes it.
-    _try_charts(proposal, list_changes)
-    _try_paths(proposal, list_changes)
+    charts = {chart.file: chart for chart in proposal.charts}
+    _comment_out_entries(charts, partial(list_changes, Proposal([], proposal.charts)))
+    clusters = {entry.cluster.name: entry for entry in proposal.clusters if entry.paths}
+    _comment_out_entries(clusters, partial(list_changes, proposal))
 
 
-def _try_charts(proposal: Proposal, list_changes: Callable[[Proposal], list[_Fact]]) -> None:
+def _comment_out_entries(
+    entries: Mapping[str, ChartEntry | ClusterEntry], list_changes: Callable[[], list[_Fact]]
+) -> None:
+    """Doubt the entries that a change names, or else all, until nothing changes."""
     for _ in range(_MAX_TRIALS):
-        stated = [chart for chart in proposal.charts if not chart.doubt]
-        changes = list_changes(Proposal([], stated)) if stated else []
+        stated = [name for name, entry in entries.items() if not entry.doubt]
+        changes = list_changes() if stated else []
         if not changes:
             return
-        labels = {file: fact.label for fact in changes for file in fact.files}
-        for chart in [chart for chart in stated if chart.file in labels] or stated:
-            chart.doubt = f"this would change {labels.get(chart.file, changes[0].label)}"
-    for chart in proposal.charts:
-        chart.doubt = chart.doubt or _OTHER_ENTRY
-
-
-def _try_paths(proposal: Proposal, list_changes: Callable[[Proposal], list[_Fact]]) -> None:
-    for _ in range(_MAX_TRIALS):
-        stated = [entry for entry in proposal.clusters if entry.has_paths]
-        changes = list_changes(proposal) if stated else []
-        if not changes:
-            return
-        labels = {name: fact.label for fact in changes for name in fact.clusters}
-        for entry in [entry for entry in stated if entry.cluster.name in labels] or stated:
-            entry.doubt = f"this would change {labels.get(entry.cluster.name, changes[0].label)}"
-    for entry in proposal.clusters:
+        labels = {name: fact.label for fact in changes for name in fact.entries}
+        for name in [name for name in stated if name in labels] or stated:
+            entries[name].doubt = f"this would change {labels.get(name, changes[0].label)}"
+    for entry in entries.values():
         entry.doubt = entry.doubt or _OTHER_ENTRY
 
 
@@ -98,7 +90,7 @@ def _describe_outcome(state: ProjectState) -> _Outcome:
     for finding in check_state(state).report.findings:
         routes = tuple(files[name] for name in finding.targets if name in files)
         label = f"{finding.rule} in {finding.location.file}"
-        fact = _Fact(label, finding.location.span, finding.clusters, routes)
+        fact = _Fact(label, finding.location.span, (*finding.clusters, *routes))
         if finding.severity is Severity.ERROR:
             required[fact] += 1
         else:
@@ -112,4 +104,4 @@ def _iter_pods(state: ProjectState) -> Iterator[_Fact]:
             pod = evaluated.effective.pod if evaluated.effective else None
             name, route = cluster.cluster.name, evaluated.workload.object.route
             content = name, get_pod_status(evaluated), repr(pod)
-            yield _Fact(evaluated.label, content, (name,), (route.file,))
+            yield _Fact(evaluated.label, content, (name, route.file))

@@ -19,12 +19,13 @@ from __future__ import annotations
 
 import json
 import posixpath
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import NamedTuple, TypeAlias
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.targets import TargetStatus
+from qoslint.gitops.repository import ReadText
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import parse_dependencies
 from qoslint.render.helm.values import build_release_values, is_dependency_enabled, merge_maps
@@ -34,8 +35,6 @@ from qoslint.render.records import ChartSpec, Overlay, ValuesLayer, list_values_
 from qoslint.render.summary import TargetSummary, merge_summaries
 from qoslint.render.target import TargetSpec, UnresolvedTarget
 from qoslint.source.document import Document, parse_if_text
-
-_ReadText: TypeAlias = Callable[[str], str | None]
 
 
 class Release(NamedTuple):
@@ -52,7 +51,7 @@ class Release(NamedTuple):
         return [self.name, *(item.name for item in parse_dependencies(self.metadata))]
 
 
-def list_releases(spec: TargetSpec, inputs: Iterable[str], read: _ReadText) -> list[Release]:
+def list_releases(spec: TargetSpec, inputs: Iterable[str], read: ReadText) -> list[Release]:
     """Return the release of a chart target, or the `helmCharts` in the inputs of a build."""
 
     def read_metadata(chart: ChartSpec) -> Fields:
@@ -80,7 +79,7 @@ def add_values_kinds(
 
 
 def iter_release_documents(
-    status: TargetStatus, releases: Sequence[Release], kind_filter: KindFilter, read: _ReadText
+    status: TargetStatus, releases: Sequence[Release], kind_filter: KindFilter, read: ReadText
 ) -> Iterator[Document]:
     """Yield a document for each part of the values of a loaded target that a data file reads."""
     source = status.document.source
@@ -95,7 +94,7 @@ def iter_release_documents(
                 yield Document(own, 0, 1, data)
 
 
-def _iter_chart_values(release: Release, read: _ReadText) -> Iterator[tuple[str, Fields, bool]]:
+def _iter_chart_values(release: Release, read: ReadText) -> Iterator[tuple[str, Fields, bool]]:
     """Yield the chart and each enabled dependency, its values, and whether those are all."""
     spec, is_complete = release.spec, release.spec.unread_after is None
     layers = spec.layers[spec.unread_after :]

@@ -404,7 +404,7 @@ def _iter_post_renderers(spec: Fields) -> Iterator[PostRenderer]:
 def _iter_post_renderer_fields(obj: GitOpsObject) -> Iterator[LocationQuery]:
     """Yield the field of each kustomization that `_iter_post_renderers` takes from the list."""
     for index, item in enumerate(as_list(get_field(obj.data, "spec", "postRenderers"))):
-        if any(_iter_post_renderers({"postRenderers": [item]})):
+        if translate_patches(as_mapping(get_field(item, "kustomize"))):
             yield obj.build_query("spec", "postRenderers", index, "kustomize")
 
 

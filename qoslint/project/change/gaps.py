@@ -17,7 +17,7 @@ from qoslint.project.change.files import ChangedFiles
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import UnreadReason
-from qoslint.source.document import Document, InvalidDocument, Route, parse_valid_documents
+from qoslint.source.document import Document, InvalidDocument, parse_valid_documents
 from qoslint.source.locations import locate_field
 
 _TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED)
@@ -183,7 +183,7 @@ def promote_new_failures(
         else:
             invalid.append(_require(item) if item in broken else item)
     invalid += _iter_new_missing_values(base, head, files)
-    failed = set(map(_identify_target, broken))
+    failed = set(map(name_target, broken))
     statuses = tuple(
         item._replace(reason=UnreadReason.RENDER_FAILED)
         if item.reason in _TOLERATED and (item.name, item.route) in failed
@@ -256,11 +256,6 @@ def _has_unknown_path(target: TargetStatus) -> bool:
     if target.definition or target.is_remote or target.layers:
         return False
     return target.directory is None or "${" in target.directory
-
-
-def _identify_target(failure: InvalidDocument) -> tuple[str, Route]:
-    rendered = failure.source.rendered
-    return rendered.target if rendered else "", get_route(failure)
 
 
 def _require(failure: InvalidDocument) -> InvalidDocument:

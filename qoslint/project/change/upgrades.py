@@ -117,7 +117,7 @@ def _read_document(state: ProjectState, file: str) -> Document | None:
 
 
 def _diff_sources(before: Sequence[_Source], after: Sequence[_Source]) -> Iterator[_SourceChange]:
-    """Pair the versions that only one revision has by name, or a chart with its replacement."""
+    """Pair the versions that only one revision has by the name of their source."""
     old_versions = {(item.name, item.version, item.digest) for item in before}
     new_versions = {(item.name, item.version, item.digest) for item in after}
     removed = [

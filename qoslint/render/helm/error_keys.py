@@ -30,7 +30,7 @@ _NAMED_KEY = re.compile(
 def find_named_key(message: str, layers: Sequence[ValuesLayer]) -> FieldPath:
     """Return the first key in an error message that the layers set, or () if there is none."""
     try:
-        values = {key: value for key, value in walk_fields(merge_layers(layers)) if key}
+        values = dict(walk_fields(merge_layers(layers)))
     except RenderError:
         return ()
     by_name = {tuple(map(str, key)): key for key in values}

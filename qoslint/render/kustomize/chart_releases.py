@@ -28,26 +28,32 @@ def iter_chart_releases(
     inputs: Iterable[str], read_text: Callable[[str], str]
 ) -> Iterator[RenderTarget]:
     """Yield a target for each entry, in a build's input files, whose chart is available."""
-    for file in inputs:
-        if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES:
-            for document in parse_valid_documents(file, read_text(file)):
-                yield from _iter_entry_targets(normalize_document(document), read_text)
+    for kustomization in _iter_kustomizations(inputs, read_text):
+        yield from _iter_entry_targets(kustomization, read_text)
 
 
 def iter_chart_specs(
     inputs: Iterable[str], read: Callable[[str], str | None]
 ) -> Iterator[tuple[str, ChartSpec]]:
     """Yield the chart name and values of each entry, even if its chart is not available."""
+    for document in _iter_kustomizations(inputs, read):
+        for entry in iter_chart_entries(as_mapping(document.data)):
+            chart = join_path(posixpath.dirname(document.source.path), entry.directory)
+            spec = _build_spec(document, entry.field[:-1], chart, lambda name: read(name) or "")
+            for count, layer in enumerate(spec.layers):
+                if read(layer.file) is None:
+                    spec = spec._replace(unread_after=count)
+            yield entry.name, spec
+
+
+def _iter_kustomizations(
+    inputs: Iterable[str], read: Callable[[str], str | None]
+) -> Iterator[Document]:
+    """Yield the kustomizations that mention `helmCharts`, in any spelling."""
     for file in inputs:
         text = read(file) if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES else None
-        for document in parse_valid_documents(file, text) if text and "helmCharts" in text else ():
-            for entry in iter_chart_entries(as_mapping(document.data)):
-                chart = join_path(posixpath.dirname(file), entry.directory)
-                spec = _build_spec(document, entry.field[:-1], chart, lambda name: read(name) or "")
-                for count, layer in enumerate(spec.layers):
-                    if read(layer.file) is None:
-                        spec = spec._replace(unread_after=count)
-                yield entry.name, spec
+        if text and "helmcharts" in text.casefold():
+            yield from map(normalize_document, parse_valid_documents(file, text))
 
 
 def _iter_entry_targets(

@@ -97,8 +97,9 @@ def _is_accidental(setting: NamedPath, write: Write, source: object, built: obje
     owner = _get_owner(setting, write)
     if get_named_field(built, owner) is not None:
         return True
-    is_container = owner[:-1] == write.path and write.path[-1] in _CONTAINER_LISTS
-    if write.effect is not Effect.REPLACE_IF_CUSTOM or not is_container:
+    if write.effect is not Effect.REPLACE_IF_CUSTOM:
+        return False
+    if owner[:-1] != write.path or write.path[-1] not in _CONTAINER_LISTS:
         return False
     for item in as_list(write.value):
         path = (*write.path, f"[{get_str(item, 'name')}]")

@@ -146,13 +146,17 @@ def _is_chart_default(item: Violation) -> bool:
 
 def _collect_related(items: Sequence[Violation], primary: Violation) -> tuple[RelatedLocation, ...]:
     """Return the other members of a keyed group, then each violation's own related locations."""
-    related = []
+    own = [related for item in items for related in item.related]
+    if not primary.group_key:
+        return tuple(dict.fromkeys(own))
+    described = {primary.location, *(related.location for related in own)}
+    members = []
     for item in items:
-        if item.group_key and item.location != primary.location:
-            related.append(RelatedLocation(item.location, f"also affects {item.affected.label}"))
-    for item in items:
-        related.extend(item.related)
-    return tuple(dict.fromkeys(related))
+        if item.location not in described:
+            members.append(RelatedLocation(item.location, f"also affects {item.affected.label}"))
+    # The members can refer to each other, and so to the finding's own location.
+    own = [item for item in own if item.location != primary.location or item in primary.related]
+    return tuple(dict.fromkeys((*members, *own)))
 
 
 def _list_targets(items: Sequence[Violation], documents: DocumentIndex) -> tuple[str, ...]:

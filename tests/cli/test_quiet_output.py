@@ -73,7 +73,8 @@ def test_error_precedes_one_list_of_repeats(qoslint, repository):
 
 def test_note_is_one_line(qoslint, repository):
     repository.write({"e.yaml": pod("e", "{requests: {memory: 1.1Gi}}")})
-    (note,) = qoslint("check", env={"COLUMNS": "300"}).stdout.split("\n\n")[0].splitlines()
+    note, *advice = qoslint("check", env={"COLUMNS": "300"}).stdout.split("\n\n")[0].splitlines()
+    assert all(line.startswith("  help: ") for line in advice)
     assert note.startswith("note QOS704 e.yaml:9:")
 
 

@@ -47,7 +47,6 @@ def test_same_violation_in_two_clusters_is_reported_once(repository):
     ]
     assert reported == [
         ("QOS102", "base/pod.yaml", ("east", "west")),
-        ("QOS102", "base/pod.yaml", ("east", "west")),
         ("QOS801", "base/pod.yaml", ("east",)),
     ]
 

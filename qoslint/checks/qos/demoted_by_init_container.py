@@ -31,21 +31,20 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
         # Otherwise its operator takes the size from somewhere else.
         if workload.evaluated.workload.is_settable(authored_path):
             blocks[path] = list(obstacles)
-    if not blocks:
-        return
-    first, *others = blocks
-    related = []
-    for path in others:
-        ref = pod.ref(*path, part=FieldPart.KEY)
-        related.append(RelatedField(ref, describe_block(blocks[path]), needs_same_fix=True))
-    related += dict.fromkeys(item for path in blocks for item in pod.find_defaults(*path))
     causes = "; ".join(_describe_blocks(blocks.values()))
-    yield Problem(
-        pod.ref(*first, part=FieldPart.KEY),
-        f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: {causes}.",
-        related=tuple(related),
-        help="Set equal CPU and memory requests and limits on each container." if others else "",
-    )
+    fields = {}
+    for path, block in blocks.items():
+        ref = pod.ref(*path, part=FieldPart.KEY)
+        fields[path] = RelatedField(ref, describe_block(block), needs_same_fix=True)
+    # Each container can be suppressed on its own. Those that remain are merged into one finding.
+    for path, field in fields.items():
+        others = [other for other in fields.values() if other is not field]
+        yield Problem(
+            field.ref,
+            f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: {causes}.",
+            related=(*others, *pod.find_defaults(*path)),
+            group_key=f"{workload.evaluated.shared_label}: {causes}" if others else "",
+        )
 
 
 def _describe_blocks(blocks: Iterable[Sequence[GuaranteedObstacle]]) -> Iterator[str]:

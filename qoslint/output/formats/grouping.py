@@ -299,9 +299,10 @@ def _summarize_notes(findings: Sequence[Finding], report: Report) -> FindingGrou
     located = [finding for finding in findings if not finding.is_chart_default]
     first = (located or findings)[0]
     if len(findings) == len(located) == 1:
-        text = join_sentences(first.message, *filter(None, [first.help]))
-        title = f"{format_location(first.location)}: {text}"
-        return FindingGroup(first.rule, first.severity, title)
+        title = f"{format_location(first.location)}: {first.message}"
+        is_minor = any(item.severity > Severity.NOTE for item in report.findings)
+        advice = "" if is_minor and report.new_gaps is None else first.help
+        return FindingGroup(first.rule, first.severity, title, help=advice)
     places = []
     if located:
         names = [_find_named_object(item) or format_location(item.location) for item in located]

@@ -88,7 +88,7 @@ def describe_unchecked(
     # With --since, the items that have findings are the ones that the change added.
     reported = {name for finding in report.findings for name in finding.objects}
     gaps = []
-    for group in report.coverage.unchecked:
+    for group in (_locate_group(item, report.findings) for item in report.coverage.unchecked):
         text, remedy = _describe_group(group, reported), sanitize_text(group.remedy)
         if _is_explained(group, printed):
             text, remedy = f"{text}; see {group.rule} above", ""
@@ -110,6 +110,13 @@ def describe_unchecked(
     rest = ", ".join(format_count(count, kind) for kind, count in kinds.items())
     shown.append(_Gap(f"{rest} for other reasons (list: -v)", "", []))
     return [(gap.text, gap.remedy) for gap in shown]
+
+
+def _locate_group(group: UncheckedGroup, findings: Iterable[Finding]) -> UncheckedGroup:
+    """Prefer the files of the findings, which are traced through the parent that renders them."""
+    names = set(group.names)
+    own = (item for item in findings if item.rule == group.rule and names & set(item.objects))
+    return replace(group, files=tuple(item.location.file for item in own) or group.files)
 
 
 def _is_about_input(gap: _Gap) -> bool:
@@ -140,8 +147,11 @@ def _describe_group(group: UncheckedGroup, reported: set[str]) -> str:
     directory = posixpath.commonpath([posixpath.dirname(file).lstrip("/") for file in files])
     if directory and len(files) > (_MAX_NAMED_FILES if group.kind == "file" else 1):
         return sanitize_text(f"{text} in {directory}/")
-    separator = ": " if group.kind == "file" else " in "
-    return sanitize_text(f"{text}{separator}{_join_fitting(files, len(files))}")
+    if group.kind == "file":
+        return sanitize_text(f"{text}: {_join_fitting(files, len(files))}")
+    if len(files) > 1:  # They have nothing in common, so the top directories say the most.
+        files = list(dict.fromkeys("".join(file.partition("/")[:2]) for file in files))
+    return sanitize_text(f"{text} in {_join_fitting(files, len(files))}")
 
 
 def _join_fitting(names: Sequence[str], total: int) -> str:

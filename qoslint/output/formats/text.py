@@ -122,7 +122,7 @@ _MIN_EXCERPT_WIDTH = 20
 _MAX_PIPED_EXCERPT_WIDTH = 500
 """Only minified files have longer lines, which would be repeated for every finding."""
 _MAX_RELATED = 3
-_SCREEN_LINES = 60
+_SCREEN_LINES = 40
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:

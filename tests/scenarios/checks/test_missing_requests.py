@@ -108,12 +108,12 @@ def test_stateful_workloads_are_listed_first(run_text):
     assert sorted("abcd", key=lambda name: text.index(f"{name}.yaml")) == list("dbca")
 
 
-def test_shortened_notes_name_their_workloads(run_text):
+def test_shortened_notes_name_a_workload(run_text):
     files = {f"{name}.yaml": app("{}", name=name, replicas=0) for name in "ab"}
     critical = "priorityClassName: system-node-critical"
     files |= {f"{name}.yaml": app("{}", name=name, spec=critical) for name in "cd"}
     text = run_text("check", files, "--select", "QOS103")
-    assert all(f"Deployment shop/{name}" in text for name in "abcd")
+    assert "note QOS103 best-effort-pod: Deployment shop/a and 3 more (list: -v)" in text
 
 
 @pytest.mark.parametrize(

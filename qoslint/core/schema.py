@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 from qoslint.core.errors import format_suggestion
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.span import FieldPath, format_field_path
+from qoslint.core.text import join_with_or
 
 if TYPE_CHECKING:
     from jsonschema import ValidationError
@@ -116,13 +117,13 @@ def _describe_invalid_value(error: ValidationError) -> str:
         case "type":
             return _describe_wrong_type(instance, constraint)
         case "enum":
-            choices = _join_alternatives([_format_value(choice) for choice in constraint])
+            choices = join_with_or([_format_value(choice) for choice in constraint])
             hint = format_suggestion(instance, constraint) if isinstance(instance, str) else ""
             return f"must be {choices}, not {_format_value(instance)}{hint}"
         case "const":
             return f"must be {_format_value(constraint)}, not {_format_value(instance)}"
         case "pattern" if schema.get("examples"):
-            examples = _join_alternatives([repr(example) for example in schema["examples"]])
+            examples = join_with_or([repr(example) for example in schema["examples"]])
             return f"must look like {examples}, not {_format_value(instance)}"
         case "pattern":
             return f"must match {constraint!r}, not {_format_value(instance)}"
@@ -141,7 +142,7 @@ def _describe_invalid_value(error: ValidationError) -> str:
 
 def _describe_wrong_type(instance: object, allowed: str | list[str]) -> str:
     names = [allowed] if isinstance(allowed, str) else allowed
-    expected = _join_alternatives([_TYPE_NAMES[name] for name in names])
+    expected = join_with_or([_TYPE_NAMES[name] for name in names])
     clause = f"must be {expected}, not {_describe_value(instance)}"
     if "string" in names and _is_number(instance):
         clause += "; put it in quotes"
@@ -185,11 +186,6 @@ def _describe_value(value: object) -> str:
 def _format_value(value: object) -> str:
     text = repr(value) if isinstance(value, str) else json.dumps(value)
     return text if len(text) <= _MAX_VALUE_LENGTH else f"{text[:_MAX_VALUE_LENGTH]}..."
-
-
-def _join_alternatives(words: list[str]) -> str:
-    *others, last = words
-    return f"{', '.join(others)} or {last}" if others else last
 
 
 _SUFFIX = ".schema.json"

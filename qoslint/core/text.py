@@ -12,6 +12,12 @@ def join_with_and(parts: Iterable[str]) -> str:
     return f"{', '.join(rest)} and {last}" if rest else last
 
 
+def join_with_or(parts: Iterable[str]) -> str:
+    """Join parts as `a`, `a or b` or `a, b or c`."""
+    *rest, last = [*parts] or [""]
+    return f"{', '.join(rest)} or {last}" if rest else last
+
+
 def join_truncated(
     names: Iterable[str], count: int | None = None, limit: int = _MAX_LISTED, separator: str = ""
 ) -> str:

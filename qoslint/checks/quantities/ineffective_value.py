@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from qoslint.core.span import FieldPath, format_field_path
+from qoslint.core.text import join_with_or
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
 
@@ -65,5 +66,4 @@ def _advise(value: UnreadValue) -> str:
 
 
 def _join_keys(keys: Iterable[FieldPath]) -> str:
-    *others, last = (f"`{format_field_path(key)}`" for key in keys)
-    return f"{', '.join(others)} or {last}" if others else last
+    return join_with_or(f"`{format_field_path(key)}`" for key in keys)

@@ -23,7 +23,7 @@ from qoslint.cluster.manifests.stray_settings import find_stray_settings
 from qoslint.core.fields import Fields, as_list
 from qoslint.core.findings import UncheckedGroup
 from qoslint.core.span import FieldPath, format_field_path
-from qoslint.core.text import join_truncated, join_with_and
+from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.discovery.inference.other_tools import ToolFile
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.layout import CHART_FILE
@@ -235,8 +235,8 @@ def _group_tool_files(
         if file in files:
             by_remedy[tuple(gap.remedy.split(format_exclude_option(file)))][file] = gap
     for remedy_parts, gaps in by_remedy.items():
-        tools = join_with_and(list(dict.fromkeys(gap.tool for gap in gaps.values())))
-        cause = f"qoslint does not run {tools.replace(' and ', ' or ')}"
+        tools = join_with_or(dict.fromkeys(gap.tool for gap in gaps.values()))
+        cause = f"qoslint does not run {tools}"
         remedy = exclusions.format_options(gaps).join(remedy_parts)
         setting = _merge_settings(gap.setting for gap in gaps.values())
         yield UncheckedGroup("file", cause, tuple(gaps), remedy, setting=setting)

@@ -135,7 +135,8 @@ def _add_paths(
 ) -> None:
     """Give the guessed clusters their paths. `charts` have entries of their own."""
     plan, router = state.discovery.plan, state.selector.router
-    relevant = {item.route for item in (*plan.targets, *state.inventory.items)}
+    relevant = {target.route for target in plan.targets}
+    relevant.update(item.route for item in state.inventory.items)
     routes = relevant.union(document.source.route for document in state.discovery.documents)
     omissions = _find_omissions(routes, state)
 

@@ -116,9 +116,9 @@ def _iter_lines(
         own = [hint for hint in hints if cluster in owners[hint]]
         yield AnnotatedLine(f"  - name: {format_flow_value(cluster.name)}", cluster.evidence)
         yield from _iter_path_lines(entry, directory)
+        yield f"{_INDENT}complete: false"
         if not cluster.is_environment:
             continue
-        yield f"{_INDENT}complete: false"
         if any(hint.key == "kubernetes" for hint in own):
             yield _build_version_line(own, _INDENT)
         if any(hint.key == "nodes" for hint in own):

@@ -10,3 +10,4 @@ clusters:
   - name: standalone # no cluster is stated
     # paths: # nothing in Git deploys these; move them to their cluster
     #   - tools
+    complete: false

@@ -18,7 +18,8 @@ clusters:
   - name: standalone # no cluster is stated
     # paths: # nothing in Git deploys these; move them to their cluster
     #   - exported/limits.yaml
+    complete: false
   - name: standalone/prod # paths or values files named prod
     # paths: # nothing in Git deploys these; move them to their cluster
     #   - exported/prod.yaml
-    #   - infra/prod.yaml
+    complete: false

@@ -344,9 +344,16 @@ def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
 
 
 def _find_cluster_version(clusters: Sequence[ClusterSpec], file: str) -> str:
-    """Return the Kubernetes version of the cluster that owns `file`, or of the first."""
-    owners = (spec for spec in clusters if is_under_any(spec.paths, file))
-    return next(owners, clusters[0]).kubernetes
+    """Return the Kubernetes version of the cluster that owns `file`, or of the first.
+
+    A file outside all `paths` is owned by the cluster that one of its directories is named after.
+    """
+    owners = [spec for spec in clusters if is_under_any(spec.paths, file)]
+    if not any(spec.declared for spec in owners):
+        directories = file.split("/")[:-1]
+        namesakes = [spec for spec in clusters if spec.declared and spec.name in directories]
+        owners = namesakes or owners
+    return (owners or clusters)[0].kubernetes
 
 
 def report_approximations(clusters: Sequence[ClusterSpec]) -> Iterator[Notice]:

@@ -3,7 +3,8 @@
 The first of these that applies decides:
 
 1. A cluster has the target under its configured `paths`.
-2. An Argo CD or Flux entry point deploys it.
+2. An Argo CD or Flux entry point deploys it. Configured `paths` add to the cluster of the entry
+   point, unless that cluster is a guess, which they replace.
 3. A configured cluster has the name of its variant.
 4. It is standalone, and is grouped with the other targets of its variant.
 """
@@ -56,6 +57,12 @@ class ClusterRouter:
             if spec.declared
         }
         """The configured clusters, by their name in the graph or the name of their variant."""
+        self.extended = {
+            name: spec.name
+            for name, spec in self.declared.items()
+            if spec.paths and name in graph.evidence and name not in graph.guessed
+        }
+        """The configured names of the clusters of the graph to which `paths` add members."""
         self._names = {spec.name for spec in specs if spec.declared}
         self._by_path: dict[str, list[ClusterSpec]] = defaultdict(list)
         for spec in specs:
@@ -64,6 +71,7 @@ class ClusterRouter:
                     self._by_path[path].append(spec)
         self.find_names = cache(self._find_names)
         self.find_configured = cache(self._find_configured)
+        self._find_listed = cache(self._match_paths)
         self.find_detected = cache(self._find_detected)
 
     def _find_names(self, route: Route) -> frozenset[str]:
@@ -88,7 +96,7 @@ class ClusterRouter:
     def name_cluster(self, detected: str) -> str:
         """Return the name of a cluster of the graph, which the configuration may change."""
         spec = self.declared.get(detected)
-        if spec and not spec.paths:
+        if spec and (not spec.paths or detected in self.extended):
             return spec.name
         return f"{detected} (detected)" if detected in self._names else detected
 
@@ -106,6 +114,11 @@ class ClusterRouter:
         return f"{STANDALONE}/{name}" if is_taken else name
 
     def _find_configured(self, route: Route) -> frozenset[str]:
+        """Return the names of the clusters with `paths` that have the route."""
+        extended = self.extended.keys() & self.find_detected(route)
+        return self._find_listed(route).union(self.extended[name] for name in extended)
+
+    def _match_paths(self, route: Route) -> frozenset[str]:
         """Return the names of the clusters that have the route through their `paths`."""
         if owner := self.declared.get(self._graph.resolve_destination(route.destination)):
             return frozenset([owner.name] if owner.paths else ())
@@ -133,7 +146,7 @@ class ClusterRouter:
         graph = self._graph
         if route.file == STDIN:
             return frozenset(graph.evidence)
-        if self.find_configured(route):
+        if self._find_listed(route):
             return frozenset()
         if found := graph.find_clusters(route):
             return found
@@ -258,7 +271,7 @@ def _collect_detected(
     if not clusters and not variants:
         variants.add("")
 
-    for cluster in sorted(clusters):
+    for cluster in sorted(clusters - router.extended.keys()):
         name = router.name_cluster(cluster)
         spec = by_name.get(name, specs[-1])
         members = _collect_cluster(spec._replace(name=name), cluster, by_cluster, router, graph)

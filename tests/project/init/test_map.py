@@ -139,3 +139,39 @@ def test_missing_path_is_one_error_at_its_line(repository):
     line = 1 + text.partition("overlays/gone")[0].count("\n")
     with pytest.raises(ConfigError, match=rf"^\.qoslint\.yaml:{line}:.* does not exist"):
         repository.write({".qoslint.yaml": text}).check()
+
+
+@pytest.mark.parametrize("others", ["", ", {name: standalone}"])
+@pytest.mark.parametrize("cluster", ["prod", "in-cluster"])
+def test_moved_leftover_joins_what_gitops_deploys(repository, cluster, others):
+    deployers = {
+        "prod": {
+            "clusters/prod/sync.yaml": flux_kustomization("flux-system", "clusters/prod"),
+            "clusters/prod/platform.yaml": flux_kustomization("platform", "platform"),
+        },
+        "in-cluster": {"argo/platform.yaml": application("platform", "platform")},
+    }
+    files = {"platform/limits.yaml": STRICT, "platform/web.yaml": deployment("web")}
+    repository.write({**deployers[cluster], **files, "manual/job.yaml": deployment("job")})
+    config = f"clusters: [{{name: {cluster}, paths: [manual]}}{others}]"
+    repository.write({".qoslint.yaml": config})
+    assert list_pods(repository) == {(cluster, "web"): "rejected", (cluster, "job"): "rejected"}
+
+
+@pytest.mark.parametrize("directory", ["manual", "manual/qa"])
+def test_leftover_keeps_its_external_priority_class(repository, directory):
+    job = deployment("job").replace("containers:", "priorityClassName: ext\n      containers:")
+    files = {"argo/web.yaml": application("web", "web"), "web/web.yaml": deployment("web")}
+    before = describe(repository.write({**files, f"{directory}/job.yaml": job}))
+    write_config(repository, {})
+    assert describe(repository) == before
+
+
+def test_cluster_with_added_paths_renders_for_its_own_version(tmp_path):
+    (tmp_path / "manual").mkdir()
+    text = """clusters:
+      - {name: dev, kubernetes: "1.33"}
+      - {name: prod, kubernetes: "1.35", paths: [manual]}
+    """
+    find_version = make_config(tmp_path, text).rendering.kubernetes
+    assert find_version("clusters/prod/web.yaml") == "1.35"

@@ -958,7 +958,7 @@ def test_change_that_breaks_standalone_target_is_an_error(
     repository.commit()
     repository.write({file: files[file] + addition})
     result = qoslint(*GATE)
-    (finding,) = (text for text in result.stdout.splitlines() if " QOS901 " in text)
+    (finding,) = (text for text in result.stdout.splitlines() if ": QOS901 " in text)
     assert finding.startswith(f"{file}:{line}:")
     assert (result.return_value, "error" in finding) == (1, True)
     repository.commit()

@@ -86,13 +86,14 @@ def drop_consequences(
 ) -> Iterator[TargetResolution]:
     """Yield the `problems` from `check_fields`, and then the resolutions of the same object.
 
-    If a field is malformed, it would only be a second message that the field seems to be missing.
+    A malformed object is not rendered, because its pods would lack what the field sets. It would
+    also only be a second message that the field seems to be missing.
     """
     yield from problems
     is_malformed = any(isinstance(item, UnresolvedTarget) for item in problems)
     for item in resolutions:
-        is_vague = isinstance(item, UnresolvedTarget) and not (item.remote or item.missing_paths)
-        if not (is_malformed and is_vague):
+        is_separate = isinstance(item, UnresolvedTarget) and (item.remote or item.missing_paths)
+        if is_separate or not is_malformed:
             yield item
 
 
@@ -111,6 +112,8 @@ def _iter_malformed_fields(
         if f"{key}[]" in schema:
             if not isinstance(child, list):
                 yield (*path, key), "a list"
+            elif (fields := schema[key]) and "<string>" not in fields and not _are_all(child, dict):
+                yield (*path, key), "a list of mappings"
             for index, item in enumerate(as_list(child)):
                 yield from _iter_malformed_fields(item, schema[key], (*path, key, index))
         elif schema.get(key) and not isinstance(child, Mapping):

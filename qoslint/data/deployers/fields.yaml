@@ -6,6 +6,7 @@
 #   name=value      It is known only with this value, or with a list of such values.
 #   name: [...]     Only these fields below it, or below each of its items, are known.
 #   name[]          It must be a list. Any other name with fields below it must be a mapping.
+#                   So must the items of a list with fields below it, unless `<string>` is one of those.
 #   name<type>      It must be a string, a mapping, a list of strings or mappings, or map to strings (labels).
 #
 # For an object, the list describes its `spec`.
@@ -16,7 +17,7 @@
     ApplicationSource: &source
       # Applied
       - repoURL
-      - path
+      - path<string>
       - chart
       - ref
       - targetRevision
@@ -28,7 +29,7 @@
           - valuesObject<mapping>
           - parameters[]: [name, value, forceString]
           - fileParameters[]: [name, path]
-          - releaseName
+          - releaseName<string>
           - namespace
           - kubeVersion
           - apiVersions[]
@@ -43,8 +44,8 @@
           - namespace
           - images[]
           - replicas[]: [name, count]
-          - patches[]
-          - components[]
+          - patches<mappings>
+          - components<strings>
           - ignoreMissingComponents
           - commonLabels
           - labelWithoutSelector
@@ -64,7 +65,7 @@
       - sources[]: *source
       - sourceHydrator: [drySource: *source, syncSource, hydrateTo]
       - syncPolicy:
-          - syncOptions[]
+          - syncOptions<strings>
           - managedNamespaceMetadata: [labels<labels>, annotations<labels>]
           # No effect
           - automated
@@ -128,20 +129,20 @@
   kinds:
     Kustomization:
       # Applied
-      - sourceRef
-      - path
+      - sourceRef<mapping>
+      - path<string>
       - kubeConfig
-      - targetNamespace
+      - targetNamespace<string>
       - namePrefix
       - nameSuffix
       - commonMetadata: [labels, annotations]
       - images[]
-      - components[]
+      - components<strings>
       - ignoreMissingComponents
-      - patches[]: [patch, target]
+      - patches[]: [patch<string>, target<mapping>]
       - patchesStrategicMerge<mappings>
       - patchesJson6902<mappings>
-      - postBuild: [substitute, "substituteFrom[]": [kind, name, optional], substituteStrategy]
+      - postBuild: [substitute<mapping>, "substituteFrom[]": [kind, name, optional], substituteStrategy]
       - decryption
       # No effect
       - buildMetadata
@@ -164,9 +165,9 @@
       # Applied
       - chart
       - version
-      - sourceRef
+      - sourceRef<mapping>
       - valuesFile
-      - valuesFiles[]
+      - valuesFiles<strings>
       - ignoreMissingValuesFiles
       # No effect
       - accessFrom
@@ -178,14 +179,14 @@
     HelmRelease:
       # Applied
       - chart: [spec: *chart, metadata]
-      - chartRef
-      - values
+      - chartRef<mapping>
+      - values<mapping>
       - valuesFrom[]: [kind, name, valuesKey, targetPath, optional, literal]
-      - postRenderers[]: [kustomize: ["patches[]", patchesStrategicMerge<mappings>, patchesJson6902<mappings>, "images[]"]]
+      - postRenderers[]: [kustomize: [patches<mappings>, patchesStrategicMerge<mappings>, patchesJson6902<mappings>, "images[]"]]
       - postRenderStrategy=combined
       - commonMetadata: [labels, annotations]
-      - releaseName
-      - targetNamespace
+      - releaseName<string>
+      - targetNamespace<string>
       - kubeConfig
       - test: [enable, ignoreFailures, timeout]
       - install:
@@ -386,7 +387,7 @@
       - bases[]
       - defaultInherit
       - environments
-      - helmfiles[]: [path, selectors, selectorsInherited, values]
+      - helmfiles[]: [<string>, path, selectors, selectorsInherited, values]
       - kubeVersion
       - namespace
       - releases[]

@@ -61,6 +61,8 @@ def find_components(entries: Entries, variants: VariantIndex) -> dict[Route, str
     if len(stated) != 1:
         return {}
     [(home, bootstrap)] = stated.items()
+    if find_synced(entries[bootstrap]) != home:
+        return {}  # It deploys another bootstrap, whose directory stands for the cluster.
     parent = posixpath.dirname(home) or "."
 
     components = {}

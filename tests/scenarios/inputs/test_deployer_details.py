@@ -76,7 +76,14 @@ def manage(metadata):
         (make_set(make_application(), template="a"), "template"),
         (make_set(make_application(), templatePatch="a: b: c"), "templatePatch"),
         (make_set(make_application("{{ tpl .a . }}"), goTemplate=True), "path"),
+        (make_application(helm={"parameters": ["a=b"]}), "parameters"),
         (make_release(chart="chart"), "chart"),
+        (make_release(values=[{"a": 1}]), "values"),
+        (make_release(values="a: 1"), "values"),
+        (make_release(valuesFrom=["sizes"]), "valuesFrom"),
+        (make_release(postRenderers=[{"kustomize": {"patches": ["a.yaml"]}}]), "patches"),
+        (make_kustomization(path=["chart"]), "path"),
+        (make_kustomization("chart", patches=[{"patch": "[]", "target": "Pod"}]), "target"),
         (
             make_release(postRenderers=[{"kustomize": {"patchesStrategicMerge": ["a.yaml"]}}]),
             "patchesStrategicMerge",
@@ -97,6 +104,17 @@ def test_malformed_deployer_gives_one_message_at_its_line(repository, deployer, 
     (finding,) = (item for item in report.findings if item.rule == "QOS901")
     assert text.splitlines()[finding.location.span.start.line - 1].strip().startswith(f'"{key}":')
     assert report.coverage.pods == {"Burstable": 1}
+
+
+def test_bootstrap_that_also_deploys_the_root(repository):
+    sync = make_kustomization(path="clusters/prod")
+    sync["metadata"] = {"name": "flux-system", "namespace": "flux-system"}
+    files = {
+        "clusters/prod/flux-system/gotk-sync.yaml": dump(sync, GIT_REPOSITORY),
+        "clusters/prod/all.yaml": dump(make_kustomization(path="./")),
+        "pod.yaml": SMALL_POD,
+    }
+    assert repository.write(files).check().coverage.pods == {"Burstable": 1}
 
 
 @pytest.mark.parametrize(

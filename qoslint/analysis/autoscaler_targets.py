@@ -98,6 +98,13 @@ class AutoscalerTarget:
         # An autoscaler for another namespace is usually meant for someone else's workload.
         return [obj for obj in workloads if obj.name == self.name or self._shares_namespace(obj)]
 
+    def may_be_renamed_to(self, obj: KubeObject) -> bool:
+        """Return whether a kustomization may have given it and the autoscaler the same affixes."""
+        prefix, found, suffix = obj.name.partition(self.name)
+        own = self.autoscaler.name
+        is_overlay = self._target is not None and isinstance(self._target.spec, Overlay)
+        return is_overlay and bool(found) and own.startswith(prefix) and own.endswith(suffix)
+
     @cached_property
     def _namesakes(self) -> list[KubeObject]:
         visible = self.cluster.list_named(self.name, self.autoscaler)

@@ -48,4 +48,15 @@ def _describe_difference(obj: KubeObject, target: AutoscalerTarget) -> tuple[str
     remedy = (
         f"If it is meant for {obj.kind} {obj.name}, set {fields} in {field}. Otherwise remove it."
     )
+    if target.may_be_renamed_to(obj):
+        # The new name in a base would break its other overlays.
+        path = "/".join(map(str, (*target.path, "name")))
+        specs = f"[{{kind: {target.autoscaler.kind}, path: {path}}}]"
+        remedy = (
+            f"If `namePrefix` or `nameSuffix` gives {obj.kind} {obj.name} its name, list a file "
+            f"with `nameReference: [{{kind: {obj.kind}, fieldSpecs: {specs}}}]` under "
+            "`configurations`. Otherwise correct the name."
+        )
+        if obj.kind != target.kind:
+            remedy += f" Also set {kind}."
     return "which is not deployed with it", remedy

@@ -100,6 +100,19 @@ def test_release_without_the_workload(repository, text, others, advice):
 
 
 @pytest.mark.slow
+def test_advice_for_a_renamed_workload_suits_every_overlay(repository):
+    files = overlay(workload() + scaler(kind="ScaledObject"), "base")
+    files["overlays/prod/kustomization.yaml"] = "{resources: [../../base], namePrefix: prod-}"
+    files["overlays/dev/kustomization.yaml"] = "{resources: [../../base]}"
+    [finding] = find(repository.write(files))
+
+    kustomization = "{resources: [a.yaml], configurations: [names.yaml]}"
+    advised = next(text for text in finding.help.split("`") if text.startswith("nameReference"))
+    repository.write({"base/kustomization.yaml": kustomization, "base/names.yaml": advised})
+    assert not {"QOS814", "QOS901"} & {item.rule for item in repository.check().findings}
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "target", "count"),
     [

@@ -44,7 +44,7 @@
           - namespace
           - images[]
           - replicas[]: [name, count]
-          - patches<mappings>
+          - patches[]: [patch<string>, target<mapping>, path, options]
           - components<strings>
           - ignoreMissingComponents
           - commonLabels

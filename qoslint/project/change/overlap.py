@@ -19,7 +19,11 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import TypeAlias
 
+from qoslint.cluster.manifests.objects import iter_authored_containers
+from qoslint.cluster.manifests.workloads import Workload
+from qoslint.core.fields import get_str
 from qoslint.core.findings import ObjectId, Severity
+from qoslint.core.span import FieldPath
 from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
@@ -39,6 +43,16 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
     return [all(map(explanations.is_explained, group)) for group in groups]
 
 
+def _name_containers(workload: Workload) -> dict[FieldPath, str]:
+    containers = iter_authored_containers(workload.pod_spec)
+    return {path: get_str(fields, "name") for path, fields in containers}
+
+
+def _has_moved_container(before: Workload, after: Workload) -> bool:
+    old, new = _name_containers(before), _name_containers(after)
+    return any(name in new.values() and new.get(path) != name for path, name in old.items())
+
+
 class _Explanations:
     """The objects and targets that each rule reports, with the highest severity."""
 
@@ -46,6 +60,7 @@ class _Explanations:
         self._compared = compared
         self._severities: dict[tuple[str, _Subject], int] = defaultdict(int)
         self._with_fewer_amounts: set[ObjectId] = set()
+        self._with_moved_container: set[ObjectId] = set()
         for violation in violations:
             for subject in self._iter_subjects(violation):
                 key = violation.rule.page.code, subject
@@ -53,6 +68,9 @@ class _Explanations:
         for change in compared.comparison.workloads:
             if change.after and any(item.after is None for item in change.differences):
                 self._with_fewer_amounts.add(change.after.workload.object.id)
+            before, after = change.before, change.after
+            if before and after and _has_moved_container(before.workload, after.workload):
+                self._with_moved_container.add(after.workload.object.id)
 
     def _iter_subjects(self, violation: Violation) -> Iterator[_Subject]:
         yield violation.ref.object
@@ -90,6 +108,8 @@ class _Explanations:
             return is_reported(_UPGRADE, owner) or is_reported(_LOST_SETTING, owner)
         if page.code == _LOST_SETTING:
             has_cause = any(is_reported(code, target) for code in _CAUSES_OF_LOSS)
+            # A container that has moved is a cause of its own, which no other rule reports.
+            has_cause &= owner not in self._with_moved_container
             return has_cause or is_reported(_CLASS_CHANGE, owner)
         is_consequence = page.advice == "sizing" or page.code == _RANK_CHANGE
         if is_consequence and owner in self._with_fewer_amounts:

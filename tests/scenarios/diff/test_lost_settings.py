@@ -128,6 +128,15 @@ def test_names_the_setting_and_both_amounts(check, before, after, place, amount)
     assert check(before, after) == [("QOS011", place, expected)]
 
 
+def test_a_dead_patch_does_not_hide_a_moved_container(check):
+    after = {
+        "base/web.yaml": pod(proxy="64Mi", web="256Mi"),
+        "prod/kustomization.yaml": OVERLAY + "- {target: {kind: Job}, path: job.yaml}\n",
+        "prod/job.yaml": "[{op: add, path: /spec/template/spec/priorityClassName, value: low}]",
+    }
+    assert sorted(item[0] for item in check(KUSTOMIZE, after)) == ["QOS011", "QOS712"]
+
+
 @pytest.mark.parametrize(("options", "rule"), [((), "QOS711"), (("--ignore=QOS711",), "QOS011")])
 def test_a_renamed_key_is_one_finding(check, options, rule):
     renamed = {"web/large.yaml": VALUES.format("2Gi").replace("resources", "webResources")}

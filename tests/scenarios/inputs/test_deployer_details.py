@@ -59,6 +59,10 @@ def test_restricted_build_names_the_option_that_allows_it(repository):
     assert get_limits(repository) == {"memory": "256Mi"}
 
 
+SOURCE = {"repoURL": URL, "path": "chart"}
+PATCH = {"patch": "[]", "target": "Pod"}
+
+
 def manage(metadata):
     policy = {"syncOptions": ["CreateNamespace=true"], "managedNamespaceMetadata": metadata}
     return make_application(spec={"syncPolicy": policy})
@@ -77,13 +81,17 @@ def manage(metadata):
         (make_set(make_application(), templatePatch="a: b: c"), "templatePatch"),
         (make_set(make_application("{{ tpl .a . }}"), goTemplate=True), "path"),
         (make_application(helm={"parameters": ["a=b"]}), "parameters"),
+        (
+            make_application(spec={"source": {**SOURCE, "kustomize": {"patches": [PATCH]}}}),
+            "target",
+        ),
         (make_release(chart="chart"), "chart"),
         (make_release(values=[{"a": 1}]), "values"),
         (make_release(values="a: 1"), "values"),
         (make_release(valuesFrom=["sizes"]), "valuesFrom"),
         (make_release(postRenderers=[{"kustomize": {"patches": ["a.yaml"]}}]), "patches"),
         (make_kustomization(path=["chart"]), "path"),
-        (make_kustomization("chart", patches=[{"patch": "[]", "target": "Pod"}]), "target"),
+        (make_kustomization("chart", patches=[PATCH]), "target"),
         (
             make_release(postRenderers=[{"kustomize": {"patchesStrategicMerge": ["a.yaml"]}}]),
             "patchesStrategicMerge",

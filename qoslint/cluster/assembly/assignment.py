@@ -268,7 +268,8 @@ def _collect_detected(
             clusters.update(router.find_detected(route))
         if router.is_standalone(route) and not context.contains(route.file):
             variants.add(graph.variants.find(route))
-    if not clusters and not variants:
+    has_path_clusters = any(spec.declared and spec.paths for spec in specs)
+    if not (clusters or variants or has_path_clusters):
         variants.add("")
 
     for cluster in sorted(clusters - router.extended.keys()):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterable, Iterator, Sequence
 
+from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.config.file import parse_config_text
@@ -127,6 +128,10 @@ def _iter_lines(
         common = (Hint("context", file, Route(file), is_path=True) for file in entry.context)
         context = [_rebase_hint(hint, directory) for hint in common if has_paths]
         yield from _iter_list("context", context + (own if len(clusters) > 1 else shared), _INDENT)
+    # If every entry had paths, a workload that is added elsewhere would not be checked.
+    if has_paths and all(entry.has_paths for entry in proposal.clusters):
+        yield AnnotatedLine(f"  - name: {STANDALONE}", "checks what is outside all paths")
+        yield f"{_INDENT}complete: false"
     yield from _iter_chart_lines(proposal.charts, directory)
 
 

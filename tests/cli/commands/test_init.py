@@ -125,7 +125,8 @@ def test_directory_gets_its_own_config_and_each_cluster_its_nodes(qoslint, root)
     assert qoslint("init", "deploy", "--write").returncode == 0
     assert not (root / ".qoslint.yaml").exists()
     clusters = load_yaml((root / "deploy/.qoslint.yaml").read_text())["clusters"]
-    assert {cluster["name"]: cluster["nodes"] for cluster in clusters} == {
+    assert {cluster["name"]: cluster.get("nodes") for cluster in clusters} == {
+        "standalone": None,
         "prod": ["nodes/prod-pool.yaml"],
         "prod-eu": ["nodes/prod-eu-pool.yaml"],
     }
@@ -146,7 +147,12 @@ def test_clusters_without_pods_are_left_out_with_their_nodes(qoslint, root):
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
     text = qoslint("init").stdout
-    assert {cluster["name"] for cluster in load_yaml(text)["clusters"]} == {"default", "prod", "qa"}
+    assert {cluster["name"] for cluster in load_yaml(text)["clusters"]} == {
+        "default",
+        "prod",
+        "qa",
+        "standalone",
+    }
     assert "development" not in text
 
 

@@ -125,6 +125,12 @@ def test_new_applications_are_found(repository):
     }
 
 
+def test_workload_outside_all_paths_is_still_checked(repository):
+    write_config(repository, overlays())
+    repository.write({"api/api.yaml": deployment("api", memory="1Gi")})
+    assert list_pods(repository)["standalone", "api"] == "rejected"
+
+
 def test_nothing_is_guessed_once_the_map_is_written(repository, run_clusters):
     files = {**overlays(), **chart("api", **{"values-qa.yaml": "memory: 96Mi\n"})}
     assert run_clusters(repository.write(files)) == {

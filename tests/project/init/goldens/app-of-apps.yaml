@@ -12,3 +12,5 @@ clusters:
     paths:
       - clusters/us
     complete: false
+  - name: standalone # checks what is outside all paths
+    complete: false

@@ -16,3 +16,5 @@ clusters:
     paths:
       - web/overlays/staging
     complete: false
+  - name: standalone # checks what is outside all paths
+    complete: false

@@ -365,7 +365,7 @@ def test_custom_resource_with_pods_is_listed(repository, api_version, kind, spec
         ("{kind: Deployment, name: 'w.*'}", RAISE, False),
     ],
 )
-def test_patch_that_selects_no_object_is_listed(repository, target, patch, is_listed):
+def test_patch_that_selects_no_object_is_reported(repository, target, patch, is_listed):
     files = {
         "base/web.yaml": sources.deployment("web", "256Mi").replace("requests:", "limits:"),
         "base/kustomization.yaml": "{resources: [web.yaml], namePrefix: shop-}",
@@ -377,18 +377,18 @@ def test_patch_that_selects_no_object_is_listed(repository, target, patch, is_li
     for _ in ("cold", "warm"):
         report = repository.check()
         assert not report.coverage.unchecked
-        gaps = [item for item in report.notices if item.kind is NoticeKind.UNCHECKED]
+        places = [item.location for item in report.findings if item.rule == "QOS712"]
         expected = [("prod/kustomization.yaml", 3)] if is_listed else []
-        assert [(item.file, item.line) for item in gaps] == expected
+        assert [(item.file, item.span.start.line) for item in places] == expected
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("deployer", ["Argo CD", "Flux"])
 @pytest.mark.parametrize(
     ("target", "is_listed"),
-    [({"name": "wbe"}, True), ({"name": "web"}, False), ({"kind": "StatefulSet"}, False)],
+    [({"name": "wbe"}, True), ({"name": "web"}, False), ({"kind": "StatefulSet"}, True)],
 )
-def test_patch_of_a_deployer_that_names_no_object_is_listed(
+def test_patch_of_a_deployer_that_names_no_object_is_reported(
     repository, deployer, target, is_listed
 ):
     patches = [{"patch": RAISE, "target": target}]
@@ -404,8 +404,8 @@ def test_patch_of_a_deployer_that_names_no_object_is_listed(
     }
     report = repository.write(files).check()
     assert report.coverage.workloads == 1
-    gaps = [item.file for item in report.notices if item.kind is NoticeKind.UNCHECKED]
-    assert gaps == (["root.yaml"] if is_listed else [])
+    files = [item.location.file for item in report.findings if item.rule == "QOS712"]
+    assert files == (["root.yaml"] if is_listed else [])
 
 
 @pytest.mark.slow
@@ -429,4 +429,5 @@ def test_patch_for_a_namespace_that_is_set_later(repository, base, namespace, is
     }
     report = repository.write(files).check()
     assert ("Guaranteed" in report.coverage.pods) == is_applied
-    assert any("Remove `namespace`" in item.message for item in report.notices) != is_applied
+    advice = [item.help for item in report.findings if item.rule == "QOS712"]
+    assert any("`namespace`" in text for text in advice) != is_applied

@@ -106,8 +106,11 @@ class TestGitOpsExample:
         ("condition", "expected"),
         [
             ('.Capabilities.APIVersions.Has "apps/v1/Deployment"', "QOS201"),
-            ('.Capabilities.APIVersions.Has "argoproj.io/v1alpha1"', "live cluster"),
-            ('semverCompare ">=1.36.1-0" .Capabilities.KubeVersion.Version', "live cluster"),
+            ('.Capabilities.APIVersions.Has "argoproj.io/v1alpha1"', "assumed absent"),
+            (
+                'semverCompare ">=1.36.1-0" .Capabilities.KubeVersion.Version',
+                "patch version, assumed",
+            ),
             ('lookup "v1" "Namespace" "" "kube-system"', "calls lookup"),
         ],
     )

@@ -303,7 +303,7 @@ def test_values_and_versions_are_located_in_patches_generators_and_parameters(pr
         parameter,
     ]
     project.write({"flux/patch.yaml": patch.replace("1.0.0", "2.0.0")})
-    [(line, _)] = project.findings("QOS001", "--fetch", "--since=HEAD")
+    [(line, _)] = project.findings("QOS005", "--fetch", "--since=HEAD")
     assert line == "chart: {spec: {version: 2.0.0}}"
 
 

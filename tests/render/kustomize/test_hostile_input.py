@@ -150,7 +150,7 @@ LONG_PATCH = f"{{apiVersion: v1, kind: Pod, metadata: {{name: pod}}, note: {'a' 
     "content",
     [
         f"Resources: [pod.yaml]\npatchesJSON6902: [{{Target: {{NAME: pod}}, patch: '{RENAME}'}}]",
-        "re\u017fources: [pod.yaml]\nResources: [no]\ncommonLabels: {a: b}\nCommonLabels: {c: d}",
+        "re\u017fources: [pod.yaml]\nResources: [xx]\ncommonLabels: {a: b}\nCommonLabels: {c: d}",
         "Kind: Component\nresources: [pod.yaml]",
         "kind: ''\nresources: [pod.yaml]",
         f"resources: [pod.yaml]\npatchesStrategicMerge: ['{LONG_PATCH}']",

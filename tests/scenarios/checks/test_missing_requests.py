@@ -84,16 +84,15 @@ def test_workloads_that_rarely_run_get_notes(check, manifest, severity):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("values", "severity"), [(MEMORY, "note"), ("{}", "warning")])
-def test_chart_defaults_are_a_note_if_environments_override_them(check, values, severity):
+@pytest.mark.parametrize(("variant", "expected"), [("eu", ["warning QOS103"]), ("prod", [])])
+def test_chart_defaults_get_warnings_unless_production_has_values(check, variant, expected):
     files = {
         "Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
         "templates/app.yaml": app("{{ toJson .Values.resources }} "),
         "values.yaml": "resources: {}",
-        "values-eu.yaml": f"resources: {values}",
+        f"values-{variant}.yaml": f"resources: {MEMORY}",
     }
-    assert {item for item in check(files) if item.startswith(severity)} == {f"{severity} QOS103"}
-    assert ("warning QOS103" in check({})) == (severity == "warning")
+    assert [item for item in check(files) if item.endswith("QOS103")] == expected
 
 
 def test_stateful_workloads_are_listed_first(run_text):

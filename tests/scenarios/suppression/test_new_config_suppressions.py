@@ -242,9 +242,9 @@ def test_formats_include_qos007(history, output_format):
 def test_rules_run_once_per_revision_and_configuration(history, list_new_suppressions, monkeypatch):
     states = []
 
-    def record_call(state, *arguments):
+    def record_call(state, *arguments, **keywords):
         states.append(state)
-        return run_rules(state, *arguments)
+        return run_rules(state, *arguments, **keywords)
 
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
     history.commit(

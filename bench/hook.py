@@ -4,22 +4,21 @@ qoslint gets its own clone and an empty cache, which a full check fills. Then th
 staged, checked and committed in order, so that every edit is new to the cache. If another version
 is given, the versions take turns, and each commit whose findings or exit status differ is marked.
 
+Times are CPU seconds, including those of the renderers, so they depend little on other processes.
 The exit status is 1 if a run crashes, or if a result differs without a cache.
 """
 
 import argparse
 import json
+import resource
 import shutil
 import statistics
 import subprocess
 import sys
 import tempfile
 import textwrap
-import time
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple
-
-from run import measure
 
 CONFIG_NAME = ".qoslint.yaml"
 
@@ -29,11 +28,19 @@ def run_git(directory: Path, *arguments: str | Path) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
 
 
-class Result(NamedTuple):
-    """What a user sees of one run."""
+def read_cpu_seconds() -> float:
+    """Return the CPU time of all child processes that have ended, and of their children."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+@dataclass
+class Result:
+    """What a user sees of one run, and its CPU time."""
 
     status: int
     output: str
+    seconds: float = field(compare=False)
 
 
 class Clone:
@@ -65,15 +72,15 @@ class Clone:
     def check(self, *options: str) -> Result:
         """Run `check`, and end the replay if it crashes."""
         command = [*self.command, *options]
+        start = read_cpu_seconds()
         result = subprocess.run(command, cwd=self.tree, capture_output=True, text=True, check=False)
         if result.returncode not in (0, 1) or "Traceback" in result.stderr:
             sys.exit(f"{' '.join(command)}: exit {result.returncode}\n{result.stderr}")
-        return Result(result.returncode, result.stdout)
+        return Result(result.returncode, result.stdout, read_cpu_seconds() - start)
 
     def time_hook(self) -> Result:
-        start = time.perf_counter()
         result = self.check("--staged")
-        self.seconds.append(time.perf_counter() - start)
+        self.seconds.append(result.seconds)
         return result
 
     def read_findings(self, *options: str) -> tuple[Result, list[object]]:
@@ -174,10 +181,11 @@ def main() -> None:
         ]
         this = clones[0]
         for state in ("cold", "warm"):
-            runs = (measure(item.tree, [*item.command, "--fail-on=never"]) for item in clones)
-            print(f"Full run, {state}:", *runs, sep="    ", flush=True)
-        if options.verbose:
-            print_output(this.check())
+            runs = [clone.check() for clone in clones]
+            times = (f"{run.seconds:.1f} s" for run in runs)
+            print(f"Full run, {state}:", *times, sep="    ", flush=True)
+        if runs[0].status or options.verbose:
+            print_output(runs[0])
         for commit in commits:
             result, columns = replay_commit(commit, clones)
             if commit in verified:

@@ -10,6 +10,7 @@ The exit status is 1 if a run crashes, or if a result differs without a cache.
 
 import argparse
 import json
+import os
 import resource
 import shutil
 import statistics
@@ -50,8 +51,9 @@ class Clone:
         self, program: list[str], repository: Path, start: str, directory: Path, config: Path | None
     ) -> None:
         self.tree, self.seconds = directory / "tree", []
-        self.command = [*program, "check", "--quiet", f"--cache-dir={directory / 'cache'}"]
-        self.command.append("--fetch" if config else "--no-fetch")
+        self._command = [*program, "check", "--quiet", "--fetch" if config else "--no-fetch"]
+        # The shipped hook has no --cache-dir, and so can skip a commit sooner.
+        self._environment = {**os.environ, "QOSLINT_CACHE_DIR": str(directory / "cache")}
         self._report = directory / "report.json"
         run_git(repository, "clone", "--quiet", "--shared", "--no-checkout", ".", self.tree)
         origin = run_git(repository, "remote", "get-url", "origin")
@@ -71,9 +73,16 @@ class Clone:
 
     def check(self, *options: str) -> Result:
         """Run `check`, and end the replay if it crashes."""
-        command = [*self.command, *options]
+        command = [*self._command, *options]
         start = read_cpu_seconds()
-        result = subprocess.run(command, cwd=self.tree, capture_output=True, text=True, check=False)
+        result = subprocess.run(
+            command,
+            cwd=self.tree,
+            env=self._environment,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if result.returncode not in (0, 1) or "Traceback" in result.stderr:
             sys.exit(f"{' '.join(command)}: exit {result.returncode}\n{result.stderr}")
         return Result(result.returncode, result.stdout, read_cpu_seconds() - start)

@@ -11,7 +11,7 @@ keep them apart. If `nightly` has priority 500 and all its Jobs select `pool=bat
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from functools import cache
 from itertools import chain, islice
 from typing import NamedTuple
@@ -75,6 +75,20 @@ def find_batch_classes(cluster: EvaluatedCluster) -> Iterator[BatchClass]:
         victims = islice(chain.from_iterable(group.workloads for group in lower), _MAX_LISTED)
         count = sum(len(group.workloads) for group in lower)
         yield BatchClass(name, priority, policy, tuple(users), count, tuple(victims))
+
+
+def iter_priorities(clusters: Iterable[EvaluatedCluster]) -> Iterator[tuple[str, Hashable]]:
+    """Yield all that `find_batch_classes` reads of each workload, with the name of its cluster."""
+    for item in clusters:
+        name = item.cluster.name
+        by_class, serving = _group_workloads(item.workloads)
+        yield name, item.cluster.is_environment
+        for key, users in by_class.items():
+            for user in users:
+                yield name, (user.label, key, _intersect_node_selectors([user]))
+        for priority, selector, members in serving:
+            for member in members:
+                yield name, (member.label, priority, *selector.items())
 
 
 def _group_workloads(

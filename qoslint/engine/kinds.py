@@ -23,11 +23,13 @@ _QUOTA_KINDS = frozenset({"ResourceQuota", *(kind for _, kind in GENERATOR_KINDS
 
 
 class Extent(IntEnum):
-    """How much of a project is read around an object. Each value includes the previous ones."""
+    """How much of a project is read around an object, from the least to the most."""
 
     OBJECT = auto()
     """The object, and the context that admission applies to it."""
     NAMESPACE = auto()
+    PRIORITIES = auto()
+    """The priority and node selector of each workload of the cluster, and no other field."""
     CLUSTER = auto()
     PROJECT = auto()
 
@@ -84,11 +86,13 @@ def _has_expect_section(config: Config, _: TargetSummary) -> bool:
 
 
 def _has_rival_pods(config: Config, summary: TargetSummary) -> bool:
-    """Return whether pods share nodes, appear in expectations, or can be preempted by a Job."""
+    """Return whether pods share nodes or appear in expectations."""
     if _has_nodes(config, summary) or _has_expect_section(config, summary):
         return True
-    if EXPECTATION_KEYWORD in summary.keywords:
-        return True
+    return EXPECTATION_KEYWORD in summary.keywords
+
+
+def _has_prioritized_job(_: Config, summary: TargetSummary) -> bool:
     return PRIORITY_KEYWORD in summary.keywords and summary.has_any_kind(("Job", "CronJob"))
 
 
@@ -124,6 +128,13 @@ CHECK_KINDS = (
     CheckKind("check_context", "EvaluatedCluster", subjects.collect_clusters),
     CheckKind(
         "check_quotas", "EvaluatedCluster", subjects.collect_clusters, Extent.NAMESPACE, _has_quota
+    ),
+    CheckKind(
+        "check_priorities",
+        "EvaluatedCluster",
+        subjects.collect_clusters,
+        Extent.PRIORITIES,
+        _has_prioritized_job,
     ),
     CheckKind(
         "check_cluster",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
@@ -18,6 +19,8 @@ from qoslint.source.paths import PathSet
 from qoslint.source.recorder import StalePlanError
 from qoslint.targets.shared_renders import SharedRenders
 
+_LOGGER = logging.getLogger(__name__)
+
 
 def load_request(request: Request, shared: SharedRenders | None = None) -> ProjectState:
     """Discover the project, then render and evaluate the selection with its context.
@@ -33,11 +36,8 @@ def load_request(request: Request, shared: SharedRenders | None = None) -> Proje
         revisions = _load_revisions(request, shared)
     except StalePlanError:  # The store is empty now.
         revisions = _load_revisions(request, shared)
-    state = None
-    for loader, narrowed in revisions:
-        state = _evaluate(loader, narrowed, state)
+    state = _evaluate_revisions(revisions)
     shared.save_plans()
-    assert state is not None
     state.require_selected_cluster()
     return _follow_cluster_rename(state)
 
@@ -58,6 +58,9 @@ def _load_revisions(
             break
     for loader in loaders:
         loader.fetcher.finish(loader.discovery)
+        for target in loader.discovery.plan.targets:
+            if target.is_skipped:
+                _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
     return list(zip(loaders, requests, strict=True))
 
 
@@ -67,14 +70,9 @@ def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[Request]:
         load_needed_parts(loaders[0], loaders[0].request)
         return [loaders[0].request]
     # Most runs compare nothing.
-    from qoslint.project.selection.change_scope import load_counterparts, narrow_to_change
+    from qoslint.project.selection.change_scope import load_change
 
-    requests = narrow_to_change(*loaders)
-    while True:
-        for loader, request in zip(loaders, requests, strict=True):
-            load_needed_parts(loader, request)
-        if not load_counterparts(*loaders):
-            return requests
+    return load_change(*loaders, _evaluate_revisions)
 
 
 def _fetch_missing_sources(loaders: Iterable[RevisionLoader]) -> bool:
@@ -96,19 +94,19 @@ def _list_wanted_paths(request: Request) -> PathSet:
     return PathSet.from_paths(paths)
 
 
-def _evaluate(
-    revision: RevisionLoader, request: Request, base: ProjectState | None
-) -> ProjectState:
-    """Assign the loaded objects to clusters and admit their pods."""
-    discovery, config = revision.use_trusted_context(), request.config
-
-    inventory = Inventory(discovery, config.plugins.kinds)
-    base_clusters = [item.cluster for item in base.all_clusters] if base else []
-    clusters = assemble_clusters(config.clusters, inventory, config.context_paths, base_clusters)
-
-    with stage("evaluating pods"):
-        evaluated = tuple(map(evaluate_cluster, clusters))
-    return ProjectState(request, revision, discovery, inventory, evaluated, base)
+def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, Request]]) -> ProjectState:
+    """Assign the loaded objects to clusters and admit their pods. Return the state of the last."""
+    state = None
+    for revision, request in revisions:
+        discovery, config = revision.use_trusted_context(), request.config
+        inventory = Inventory(discovery, config.plugins.kinds)
+        at_base = [item.cluster for item in state.all_clusters] if state else []
+        clusters = assemble_clusters(config.clusters, inventory, config.context_paths, at_base)
+        with stage("evaluating pods"):
+            evaluated = tuple(map(evaluate_cluster, clusters))
+        state = ProjectState(request, revision, discovery, inventory, evaluated, state)
+    assert state is not None
+    return state
 
 
 def _follow_cluster_rename(state: ProjectState) -> ProjectState:

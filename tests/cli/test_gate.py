@@ -57,7 +57,7 @@ spec:
       restartPolicy: Never
       containers: [{name: c, image: x}]
 """
-"""It may preempt any pod, so the rules read the whole cluster after every change."""
+"""It may preempt any pod, so the rules read the whole cluster after a change of a priority."""
 CONFIG = ".qoslint.yaml"
 CLUSTER = "clusters: [{name: prod, paths: [apps]%s}]\n"
 STRICT = ("--fail-on", "warning", "--require-complete")
@@ -212,6 +212,7 @@ def test_require_complete_fails_only_on_new_gaps(repository, gate, change, expec
     ("change", "is_listed"),
     [
         ({"apps/pod.yaml": LARGE}, False),
+        ({"apps/other.yaml": JOB.replace("migrate", "other")}, False),
         ({"apps/cache.yaml": UNMODELED % "2Gi"}, True),
         ({"apps/limits.yaml": LIMITS % "8Gi"}, True),
     ],

@@ -228,15 +228,25 @@ def generate_environments():
     return files
 
 
-@pytest.mark.parametrize(("cluster", "expected"), [("dev", ["other", "web"]), ("prod", ["web"])])
-def test_job_that_may_preempt_selects_only_its_own_cluster(repository, cluster, expected):
+@pytest.mark.parametrize(
+    ("cluster", "edit", "expected"),
+    [
+        ("dev", {"priorityClassName": "system-node-critical"}, ["other", "web"]),
+        ("dev", {"nodeSelector": {"pool": "web"}}, ["other", "web"]),
+        ("dev", {"hostname": "web"}, ["web"]),
+        ("prod", {"nodeSelector": {"pool": "web"}}, ["web"]),
+    ],
+)
+def test_only_a_new_rank_selects_the_cluster_of_a_preempting_job(
+    repository, cluster, edit, expected
+):
+    web = json.loads(sources.deployment("web"))
+    web["spec"]["template"]["spec"] |= edit
     template = json.loads(sources.deployment("job"))["spec"]["template"]
     template["spec"] |= {"priorityClassName": "system-node-critical", "restartPolicy": "Never"}
     job = sources.manifest("batch/v1", "Job", "job", "shop", spec={"template": template})
     files = generate_environments() | {f"web/{cluster}/job.yaml": job}
-    _, report = check_edit(
-        repository, files, {"web/dev/web.yaml": sources.deployment("web", "1Gi")}
-    )
+    _, report = check_edit(repository, files, {"web/dev/web.yaml": json.dumps(web)})
     assert sorted(pod["name"] for pod in report["pods"] if pod["name"] != "job") == expected
 
 

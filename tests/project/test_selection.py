@@ -145,19 +145,45 @@ def test_operator_settings_are_loaded_for_its_pods(repository, check, path, is_l
     assert ("skipped operator" not in check(path, "--debug").stderr) is is_loaded
 
 
-@pytest.mark.parametrize(("path", "is_reported"), [("classes", True), ("web", False)])
-def test_preempting_job_is_loaded_for_its_class(repository, check, path, is_reported):
-    template = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]"
-    job = make("Job", f"{{{template}, restartPolicy: Never, priorityClassName: batch}}}}}}")
-    web = make("Deployment", f"{{selector: {{matchLabels: {{a: b}}}}, {template}}}}}}}")
+TEMPLATE = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}], %s}}"
+
+
+def serve(fields="", replicas=1):
+    selector = "selector: {matchLabels: {a: b}}"
+    return overlay(
+        "web", make("Deployment", f"{{replicas: {replicas}, {selector}, {TEMPLATE % fields}}}")
+    )
+
+
+def preempt():
+    job = make("Job", "{%s}" % (TEMPLATE % "restartPolicy: Never, priorityClassName: batch"))
     batch = (
         "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: batch}\nvalue: 5"
     )
-    repository.write(
-        overlay("classes", batch)
-        | overlay("jobs", job.replace("shop", "jobs"))
-        | overlay("web", web)
-    ).commit()
+    return overlay("classes", batch) | overlay("jobs", job.replace("shop", "jobs"))
+
+
+@pytest.mark.parametrize(
+    ("base", "is_new"),
+    [
+        (serve("priorityClassName: batch"), True),
+        (serve(replicas=0), True),
+        (serve("initContainers: [{name: c, image: rejected}]"), True),
+        (serve("hostname: web"), False),
+    ],
+)
+def test_change_that_exposes_a_workload_to_a_job(repository, check, base, is_new):
+    repository.write(preempt() | base).commit()
+    check()
+    repository.write(serve())
+    result = check("--since=HEAD", "--debug")
+    assert ("QOS308" in result.stdout) is is_new
+    assert ("skipped jobs" not in result.stderr) is is_new
+
+
+@pytest.mark.parametrize(("path", "is_reported"), [("classes", True), ("web", False)])
+def test_preempting_job_is_loaded_for_its_class(repository, check, path, is_reported):
+    repository.write(preempt() | serve()).commit()
     result = check(path, "--debug")
     assert ("QOS308" in result.stdout) is is_reported
     assert ("skipped jobs" not in result.stderr) is is_reported

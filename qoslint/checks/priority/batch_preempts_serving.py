@@ -12,7 +12,7 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.priority import PREEMPT_LOWER_PRIORITY, PRIORITY_CLASS_KIND
 
 
-def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
+def check_priorities(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each preempting, batch-only PriorityClass that outranks serving workloads."""
     refs = locate_priority_values(cluster.cluster)
     for batch_class in find_batch_classes(cluster):

@@ -14,11 +14,12 @@ A new LimitRange would select its whole namespace, and a new PriorityClass its c
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import TypeAlias, TypeVar
 
+from qoslint.analysis.priorities import iter_priorities
 from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.config.loader import Config
 from qoslint.core.progress import stage
@@ -28,6 +29,7 @@ from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import find_provided_data, list_data_objects
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
+from qoslint.project.selection.demand import load_needed_parts
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import (
@@ -38,6 +40,7 @@ from qoslint.project.selection.types import (
     may_overlap,
     name_target,
 )
+from qoslint.project.state import ProjectState
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec
 from qoslint.source.document import Document, Route, SkippedDocument
@@ -48,11 +51,31 @@ from qoslint.source.paths import PathSet
 _Value = TypeVar("_Value")
 _PartName: TypeAlias = tuple[str, Route, str]
 """The name of a target ("" for a plain file), its route, and `Part.file`."""
+_Admit: TypeAlias = Callable[[Iterable[tuple[RevisionLoader, Request]]], ProjectState]
+"""Admits the pods that are loaded at each revision."""
 
 _FORMATTING = re.compile(r"""#.*|["' \t]""")
 
 
-def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Request, Request]:
+def load_change(before: RevisionLoader, after: RevisionLoader, admit: _Admit) -> Sequence[Request]:
+    """Load what a change can affect, and return the request of each revision for only that."""
+    requests = _narrow_to_change(before, after)
+    _load_both(before, after, requests)
+    widened = _widen_to_priorities((before, after), requests, admit)
+    if widened is not requests:
+        _load_both(before, after, widened)
+    return widened
+
+
+def _load_both(before: RevisionLoader, after: RevisionLoader, requests: Sequence[Request]) -> None:
+    while True:
+        for revision, request in zip((before, after), requests, strict=True):
+            load_needed_parts(revision, request)
+        if not _load_counterparts(before, after):
+            return
+
+
+def _narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Request, Request]:
     """Return the requests of both revisions for only what the change can affect.
 
     Nothing is left out if that may be anything. Context that changes under the paths also selects
@@ -82,7 +105,33 @@ def narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Req
     return narrow(before.request), narrow(request)
 
 
-def load_counterparts(before: RevisionLoader, after: RevisionLoader) -> bool:
+def _widen_to_priorities(
+    revisions: Sequence[RevisionLoader], requests: Sequence[Request], admit: _Admit
+) -> Sequence[Request]:
+    """Add the clusters in which a rule compares priorities, if the change alters one.
+
+    Only admission can tell, so what the requests select must be loaded. A new image changes no
+    priority, and selects nothing more.
+    """
+    head, change = revisions[-1], requests[-1].selection.change
+    if change is None or change.footprints != change.own_footprints:
+        return requests  # Its clusters are selected already.
+    skipped = [part.summary for part in head.discovery.plan.skipped]
+    extent = max(_build_selector(head).reader.extent, head.request.find_extent(skipped))
+    if extent < Extent.PRIORITIES:
+        return requests
+    state = admit(zip(revisions, requests, strict=True))
+    assert state.base is not None
+    before, after = (set(iter_priorities(item.all_clusters)) for item in (state.base, state))
+    names = frozenset(name for name, _ in before ^ after)
+    clusters = Footprint(names, frozenset(), is_cluster_wide=True)
+    if not names or _find_extent(head, clusters, Extent.PRIORITIES) < Extent.PRIORITIES:
+        return requests
+    change = replace(change, footprints=change.footprints | {clusters})
+    return [replace(item, selection=replace(item.selection, change=change)) for item in requests]
+
+
+def _load_counterparts(before: RevisionLoader, after: RevisionLoader) -> bool:
     """Load at each revision the parts that only the other has loaded. Return whether any were.
 
     A new workload needs its quota, and so the quota's other users, only at the head. Without them
@@ -143,7 +192,7 @@ def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
 
     footprints = own_footprints = frozenset(footprint for _, footprint in differing)
     clusters = _widen_to_clusters(footprints, targets, selectors[-1])
-    if max(_find_extent(revision, clusters) for revision in revisions) >= Extent.CLUSTER:
+    if max(_find_extent(item, clusters, Extent.CLUSTER) for item in revisions) >= Extent.CLUSTER:
         footprints = frozenset([clusters])
     identities = frozenset(map(identify_document, selected))
     return Change(targets, unedited, files, identities, footprints, own_footprints)
@@ -212,17 +261,17 @@ def _load_parts(revision: RevisionLoader, changed: set[_PartName]) -> None:
         revision.load_parts(parts)
 
 
-def _find_extent(revision: RevisionLoader, touched: Footprint) -> Extent:
-    """Return how much the rules read in the clusters that a change touches."""
+def _find_extent(revision: RevisionLoader, touched: Footprint, wanted: Extent) -> Extent:
+    """Return how much the rules read in the touched clusters, if that may be `wanted`."""
     request, router = revision.request, _build_selector(revision).router
     # Only its output can tell whether a rule reads the whole cluster because of a part.
     parts = [
         part
         for part in revision.discovery.plan.skipped
-        if request.reads(Extent.CLUSTER, [part.summary])
+        if request.reads(wanted, [part.summary])
         and may_overlap(touched.clusters, router.find_names(part.route))
     ]
-    if parts and not request.reads(Extent.CLUSTER, ()):
+    if parts and not request.reads(wanted, ()):
         revision.load_parts(parts)
     return _build_selector(revision).reader.extent
 

@@ -14,7 +14,6 @@ For the charts of a collection, see `project.selection.footprint`.
 
 from __future__ import annotations
 
-import logging
 from dataclasses import dataclass
 
 from qoslint.core.progress import stage
@@ -31,8 +30,6 @@ from qoslint.render.parsing import get_kind
 from qoslint.render.summary import ANY_LINK
 from qoslint.source.paths import PathSet
 
-_LOGGER = logging.getLogger(__name__)
-
 
 @stage("loading the selection and its context")
 def load_needed_parts(revision: RevisionLoader, request: Request) -> None:
@@ -43,9 +40,6 @@ def load_needed_parts(revision: RevisionLoader, request: Request) -> None:
     """
     while needed := _find_needed(request, revision.discovery):
         revision.load_parts(needed)
-    for target in revision.discovery.plan.targets:
-        if target.is_skipped:
-            _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
 
 
 def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
@@ -100,8 +94,7 @@ class _Demand:
             return False
         if self.footprint.is_cluster_wide:
             return True
-        # A Job that can preempt other pods is reported at itself or at its PriorityClass.
-        if self.has_priority_class and self.request.reads(Extent.CLUSTER, [summary]):
+        if self.has_priority_class and self.request.reads(Extent.PRIORITIES, [summary]):
             return True
         if summary.keywords and not self.has_operator_pods:  # No other pod depends on its settings.
             summary = summary._replace(keywords=summary.keywords - self.reader.operator_keywords)
@@ -139,7 +132,12 @@ def _build_demand(selector: Selector, request: Request, discovery: Discovery) ->
     # Values that are not rendered create no pods, but may name a PriorityClass of their cluster.
     for document in selected.values:
         clusters |= selector.router.find_names(document.source.route)
-    is_cluster_wide = reader.extent >= Extent.CLUSTER
+    # A Job that can preempt other pods is reported at itself or at its PriorityClass.
+    has_priority_class = any(
+        reader.has_any_kind(document, ["PriorityClass"]) for document in selected.documents
+    )
+    jobs = discovery.documents if has_priority_class else selected.documents
+    is_cluster_wide = reader.extent >= Extent.CLUSTER or reader.reads(Extent.PRIORITIES, jobs)
     return _Demand(
         request,
         reader,
@@ -151,6 +149,6 @@ def _build_demand(selector: Selector, request: Request, discovery: Discovery) ->
             reads=frozenset(reads),
         ),
         collect_context_paths(request.config),
-        any(reader.has_any_kind(document, ["PriorityClass"]) for document in selected.documents),
+        has_priority_class,
         reader.has_operator_pods(frozenset(namespaces)),
     )

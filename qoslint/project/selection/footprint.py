@@ -136,10 +136,15 @@ class FootprintReader:
             # By its kind, any Kyverno policy may generate a quota. Few of them do.
             if "quota" not in document.text.lower():
                 continue
-            if request.reads(Extent.NAMESPACE, [_summarize(document, self._kind_filter)]):
+            if self.reads(Extent.NAMESPACE, [document]):
                 footprint = self._build_for_document(document)
                 namespaces |= {ANY} if footprint.is_cluster_wide else footprint.namespaces
         return frozenset(namespaces)
+
+    def reads(self, extent: Extent, documents: Iterable[Document]) -> bool:
+        """Return whether a rule reads exactly this extent, given these documents."""
+        summaries = {_summarize(document, self._kind_filter) for document in documents}
+        return self._request.reads(extent, summaries)
 
     def has_any_kind(self, document: Document, kinds: Iterable[str]) -> bool:
         """Return whether a document may have an object of one of the kinds."""

@@ -2,11 +2,29 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from qoslint.source.document import RemoteDependency
 
 
 class RendererUnavailableError(Exception):
     """No usable Helm or Kustomize is installed. The message gives the reason."""
+
+
+class RendererDownloadError(RendererUnavailableError):
+    """Helm or Kustomize is missing, and could not be downloaded."""
+
+
+class HelmCause(NamedTuple):
+    """What Helm says about a failure, without its call stack."""
+
+    text: str
+    expression: str = ""
+    """The action that failed, such as `.Values.image.tag`, unless it only includes a template."""
+
+    def __str__(self) -> str:
+        """Join both for a message."""
+        return f"{self.text} (at {{{{ {self.expression} }}}})" if self.expression else self.text
 
 
 class RenderError(Exception):
@@ -20,14 +38,14 @@ class RenderError(Exception):
         *,
         remote: RemoteDependency | None = None,
         cacheable: bool = False,
-        depends_on_values: bool = False,
+        cause: HelmCause | None = None,
         depends_on_lookup: bool = False,
     ) -> None:
         """Store the error. `file` is relative to the root, and `line` is 1-based.
 
         `remote` is the dependency that the repository lacks, if any. `cacheable` marks an error
         that recurs for the same inputs, unless they use the time or randomness.
-        `depends_on_values` marks one that other Helm values may avoid, unlike a syntax error.
+        `cause` is given for one that other Helm values may avoid, unlike a syntax error.
         `depends_on_lookup` marks one that a cluster may avoid by answering Helm's `lookup`.
         """
         super().__init__(message)
@@ -36,7 +54,7 @@ class RenderError(Exception):
         self.line = line
         self.remote = remote
         self.cacheable = cacheable
-        self.depends_on_values = depends_on_values
+        self.cause = cause
         self.depends_on_lookup = depends_on_lookup
         self.siblings: tuple[RenderError, ...] = ()
         """The other missing dependencies of the same chart."""

@@ -12,7 +12,7 @@ from qoslint.core.span import FieldPath, FileLine, format_field_path, get_line_s
 from qoslint.gitops.argocd.clusters import has_assumed_value
 from qoslint.gitops.argocd.options import RESTRICTION_ERROR, RESTRICTION_HELP
 from qoslint.remote.store import FetchFailure
-from qoslint.render.errors import RenderError, RendererUnavailableError
+from qoslint.render.errors import RendererDownloadError, RenderError, RendererUnavailableError
 from qoslint.render.helm.error_keys import find_named_key
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
@@ -90,8 +90,12 @@ class RenderContext(NamedTuple):
         result = self.fail(target, RenderError(str(error), target.file, target.line))
         if not isinstance(error, RendererUnavailableError):
             return result
-        [failure] = result.failures
-        return result._replace(failures=(replace(failure, reason=UnreadReason.NO_RENDERER),))
+        # A commit must be possible offline. Elsewhere, a run that rendered nothing must not pass.
+        is_optional = isinstance(error, RendererDownloadError) and self.renderers.is_hook
+        failure = replace(
+            result.failures[0], reason=UnreadReason.NO_RENDERER, is_optional=is_optional
+        )
+        return result._replace(failures=(failure,))
 
     def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
         """Represent a dependency that a partial render left out as an invalid document."""
@@ -170,7 +174,7 @@ class RenderContext(NamedTuple):
             elif key_line:
                 advice = f"Change or remove the value `{format_field_path(key)}`."
             yield replace(
-                invalid, help=advice, remote=remote, depends_on_values=error.depends_on_values
+                invalid, help=advice, remote=remote, depends_on_values=error.cause is not None
             )
 
     def _locate_named_key(
@@ -180,12 +184,12 @@ class RenderContext(NamedTuple):
 
         An expression that fails in a template of the repository may itself be what to edit.
         """
-        if not (isinstance(target.spec, ChartSpec) and error.depends_on_values):
+        if not (isinstance(target.spec, ChartSpec) and error.cause):
             return (), None
         is_third_party = is_mounted(error.file) or is_vendored(error.file)
-        if "(at {{" in error.message and not is_third_party:
+        if error.cause.expression and not is_third_party:
             return (), None
-        key = find_named_key(error.message, target.spec.layers)
+        key = find_named_key(error.cause, target.spec.layers)
         if not key:
             return (), None
         layer, _ = locate_key_in_layers(target.spec.layers, key, FieldPart.KEY)
@@ -240,7 +244,7 @@ class RenderContext(NamedTuple):
 
 def _fails_despite_placeholders(target: RenderTarget, error: RenderError) -> bool:
     """Return whether a target has unknown parameters or values, which cannot avoid an error."""
-    if error.remote or error.depends_on_values:
+    if error.remote or error.cause:
         return False
     if error.file in (target.file, target.declared_at.file):
         return False

@@ -21,7 +21,7 @@ from qoslint.core.serialization import decode_record, encode_record
 from qoslint.core.span import FileLine
 from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
 from qoslint.gitops.objects import DATA_KINDS
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import HelmCause, RenderError
 from qoslint.render.helm.capabilities import list_builtin_apis, strip_crd_schemas
 from qoslint.render.kustomize.inputs import TextReader
 from qoslint.render.parsing import (
@@ -235,12 +235,12 @@ def _decode_notice(data: CachedJson) -> Notice:
 
 
 def _encode_error(error: RenderError) -> object:
-    causes = error.depends_on_values, error.depends_on_lookup
+    causes = error.cause, error.depends_on_lookup
     return [error.message, error.file, error.line, error.remote, *causes]
 
 
 def _decode_error(data: CachedJson) -> RenderError:
-    message, file, line, remote, depends_on_values, depends_on_lookup = data
+    message, file, line, remote, cause, depends_on_lookup = data
     if remote:
         url, is_chart, source = remote
         remote = RemoteDependency(url, is_chart, source and RemoteSource(*source))
@@ -250,7 +250,7 @@ def _decode_error(data: CachedJson) -> RenderError:
         line,
         remote=remote,
         cacheable=True,
-        depends_on_values=depends_on_values,
+        cause=cause and HelmCause(*cause),
         depends_on_lookup=depends_on_lookup,
     )
 

@@ -13,7 +13,7 @@ from qoslint.core.cache import mark_used
 from qoslint.core.programs import RejectedProgram
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.remote.packages import HELM, KUSTOMIZE, RendererPackage
-from qoslint.render.errors import RendererUnavailableError
+from qoslint.render.errors import RendererDownloadError, RendererUnavailableError
 from qoslint.render.helm import renderers as helm_renderers
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.kustomize import renderers as kustomize_renderers
@@ -29,6 +29,7 @@ class Renderers:
         """Store the options. Programs under `root` are never run."""
         self.kubernetes = options.kubernetes(".")
         """The version passed to the charts that Kustomize inflates."""
+        self.is_hook = options.fetch.is_hook
         self._options = options
         self._mode = options.renderer
         self._root = root
@@ -100,7 +101,7 @@ class Renderers:
         problem = self._options.mounts.install(package) or "programs in the cache cannot be run"
         if path := self._find_package(package):
             return path
-        raise RendererUnavailableError(f"{error}, and installing it failed: {problem}")
+        raise RendererDownloadError(f"{error}, and installing it failed: {problem}")
 
 
 class RendererStatus(NamedTuple):

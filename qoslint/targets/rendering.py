@@ -11,7 +11,7 @@ from qoslint.core.span import FileLine
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
-from qoslint.render.errors import RenderError, RendererUnavailableError
+from qoslint.render.errors import HelmCause, RenderError, RendererUnavailableError
 from qoslint.render.helm.rendering import MissingApiError, MissingValueError, render_charts
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.kustomize.build import build_overlay, find_kustomization_file
@@ -211,7 +211,7 @@ class _PreparedChart(NamedTuple):
                     error.file,
                     error.line,
                     cacheable=error.cacheable,
-                    depends_on_values=True,
+                    cause=HelmCause(message),
                     depends_on_lookup=error.depends_on_lookup,
                 )
         return None

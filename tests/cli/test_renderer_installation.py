@@ -88,6 +88,8 @@ def test_fetch_installs_missing_renderer_once(qoslint, channel):
 
 def test_modified_package_is_not_installed(qoslint, channel):
     channel.files[ARCHIVE] = build_package(f"{HELM}# modified")
+    checked = qoslint("check", "--fetch", "-o", "concise", f"--mirror=conda-forge={channel.url}")
+    assert (checked.returncode, "installing it failed" in checked.stdout) == (1, True)
     result = qoslint("fetch", f"--mirror=conda-forge={channel.url}")
     assert (result.returncode, channel.requests[-1]) == (1, f"/noarch/{ARCHIVE}")
     assert "Cannot install helm 3.99.0" in result.stdout
@@ -115,5 +117,5 @@ def test_the_hook_does_not_wait_for_a_silent_channel_twice(
         monkeypatch.setattr(Supervisor, "run", lambda *_: pytest.fail("the hook waits again"))
         second = qoslint(*command)
 
-    assert "installing it failed" in " ".join(first.stdout.split())
-    assert "less than an hour ago" in " ".join(second.stdout.split())
+    assert (first.returncode, second.returncode, second.stdout) == (0, 0, first.stdout)
+    assert "Not checked: c (no renderer)\n  help: Run `qoslint fetch`" in first.stdout

@@ -14,7 +14,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from qoslint.core.span import FieldPath, walk_fields
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import HelmCause, RenderError
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.records import ValuesLayer
 
@@ -27,15 +27,15 @@ _NAMED_KEY = re.compile(
 )
 
 
-def find_named_key(message: str, layers: Sequence[ValuesLayer]) -> FieldPath:
-    """Return the first key in an error message that the layers set, or () if there is none."""
+def find_named_key(cause: HelmCause, layers: Sequence[ValuesLayer]) -> FieldPath:
+    """Return the first key in an error that the layers set, or () if there is none."""
     try:
         values = dict(walk_fields(merge_layers(layers)))
     except RenderError:
         return ()
     by_name = {tuple(map(str, key)): key for key in values}
-    in_subcharts = {name[1:]: key for name, key in by_name.items() if f" {name[0]}:" in message}
-    for name in _iter_names(message):
+    in_subcharts = {name[1:]: key for name, key in by_name.items() if f" {name[0]}:" in cause.text}
+    for name in _iter_names(f"{cause.text} {cause.expression}"):
         if key := by_name.get(name) or in_subcharts.get(name):
             return key
         for end in range(len(name) - 1, 0, -1):

@@ -20,6 +20,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
+from qoslint.render.errors import HelmCause
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.templates.data_flow import trace_steps
 from qoslint.render.helm.templates.steps import ANY, Key, Step, walk_steps
@@ -62,7 +63,7 @@ def iter_incomplete_fields(output: str) -> Iterator[str]:
 
 
 def find_missing_values(
-    prepared: PreparedChart, cause: str, position: FileLine
+    prepared: PreparedChart, cause: HelmCause, position: FileLine
 ) -> tuple[HelmParameter, ...]:
     """Return parameters for the unset values that explain a template error, if there are any.
 
@@ -71,20 +72,21 @@ def find_missing_values(
     uses = _UnsetValues(prepared)
     optional = uses.list_keys(step for step in uses.all_steps if step.is_optional)
     required: set[FieldPath] = set()
-    if _NIL_VALUE.search(cause):
+    if _NIL_VALUE.search(cause.text):
         failing = uses.find_at(position)
-        named = _select_quoted_keys(uses.list_keys(failing), cause)
+        named = _select_quoted_keys(uses.list_keys(failing), cause.expression)
         # Creating the parents of a key may be all that the line needs.
         if all(uses.find_unset_parent(key) == key for key in named):
             named = required = _find_blocking_keys(uses, failing, named)
-    elif cause == _EMPTY_IMAGE_ERROR or "yaml: " in cause:  # An empty tag leaves `image: web:`.
+    elif cause.text == _EMPTY_IMAGE_ERROR or "yaml: " in cause.text:
+        # An empty tag leaves `image: web:`.
         images = (step for step in uses.steps if step.action.field_name == "image")
         named = uses.list_keys(walk_steps(images, uses.can_enter)) - optional
-    elif cause == _INCOMPLETE_NAME_ERROR:
+    elif cause.text == _INCOMPLETE_NAME_ERROR:
         joined = _find_hyphenated_keys(uses, position.file)
         named = required = (joined - optional) or joined
     else:
-        named = required = _find_required_keys(uses, cause, position)
+        named = required = _find_required_keys(uses, str(cause), position)
 
     # The defaults of a subchart that is not fetched are no deploy-time values.
     if any(key[0] in prepared.missing_subcharts for key in named):
@@ -184,9 +186,8 @@ def _find_required_keys(uses: _UnsetValues, message: str, position: FileLine) ->
     return keys | {key for key in uses.list_keys(uses.all_steps) if _format_name(key) in words}
 
 
-def _select_quoted_keys(keys: Collection[FieldPath], cause: str) -> set[FieldPath]:
-    """Prefer the keys that have the fields in an error such as `(at {{ $app.image.tag }})`."""
-    expression = cause.partition(" (at {{")[2]
+def _select_quoted_keys(keys: Collection[FieldPath], expression: str) -> set[FieldPath]:
+    """Prefer the keys that have the fields in an expression such as `$app.image.tag`."""
     quoted = [f"{fields}." for fields in _QUOTED_FIELDS.findall(expression) if fields]
     named = [key for key in keys if any(text in f".{_format_name(key)}." for text in quoted)]
     return _list_leaves(named or keys)

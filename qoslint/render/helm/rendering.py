@@ -12,7 +12,7 @@ from pathlib import Path
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.core.span import FileLine
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import HelmCause, RenderError
 from qoslint.render.helm import renderers
 from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
 from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
@@ -72,23 +72,27 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
                 return invalid
     (file, line), preceding = _locate_error(prepared, text)
     cause, stack = _extract_cause(text), _list_call_stack(text)
+    summary = str(cause)
     # Another release may get the same values from a different file, so do not cache this path.
     is_in_rendered_object = any(
         layer.document and layer.file == file for layer in prepared.chart.layers
     )
     cacheable = (
-        response.cacheable and not is_in_rendered_object and not _has_quoted_value(cause, prepared)
+        response.cacheable
+        and not is_in_rendered_object
+        and not _has_quoted_value(summary, prepared)
     )
-    summary = cause if len(cause) <= _MAX_MESSAGE_LENGTH else f"{cause[:_MAX_MESSAGE_LENGTH]}..."
+    if len(summary) > _MAX_MESSAGE_LENGTH:
+        summary = f"{summary[:_MAX_MESSAGE_LENGTH]}..."
     message = f"chart {prepared.tree.name}: {summary}"
     if "parse error at (" in text:
         return RenderError(f"syntax error in {message}", file, line, cacheable=cacheable)
-    error = RenderError(message, file, line, cacheable=cacheable, depends_on_values=True)
+    error = RenderError(message, file, line, cacheable=cacheable, cause=cause)
     if "execution error at" in text and (absent := find_absent_apis(preceding, prepared.chart)):
-        error = MissingApiError(message, file, line, cacheable=cacheable, depends_on_values=True)
+        error = MissingApiError(message, file, line, cacheable=cacheable, cause=cause)
         error.apis = tuple(absent)
     elif placeholders := _find_placeholders(prepared, text, stack[-1]):
-        error = MissingValueError(message, file, line, cacheable=cacheable, depends_on_values=True)
+        error = MissingValueError(message, file, line, cacheable=cacheable, cause=cause)
         error.placeholders = placeholders
     if stack[0].file:  # Otherwise no action failed, but the schema or the YAML of the output.
         merged = coalesce_values(prepared.tree, prepared.values)
@@ -150,13 +154,12 @@ def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:
     return FileLine(position[0], max(1, position[1])), preceding
 
 
-def _extract_cause(text: str) -> str:
+def _extract_cause(text: str) -> HelmCause:
     match = _ERROR_CAUSE.match(text)
     message = text if match is None else match["message"] or match["cause"] or match["yaml"] or text
-    message = " ".join(message.split()).rstrip(".")
-    if match is not None and match["expression"] and "include" not in match["expression"]:
-        message = f"{message} (at {{{{ {match['expression']} }}}})"
-    return message
+    expression = (match and match["expression"]) or ""
+    is_include = "include" in expression
+    return HelmCause(" ".join(message.split()).rstrip("."), "" if is_include else expression)
 
 
 _HOOK_ANNOTATION = "helm.sh/hook"
@@ -317,7 +320,7 @@ def _find_blank_value(
     for cause, (name, file, _, _) in first_templates.items():
         if placeholders := _find_placeholders(prepared, cause, FileLine(name, 1)):
             message = f"chart {prepared.tree.name}: {cause}"
-            error = MissingValueError(message, file, cacheable=True, depends_on_values=True)
+            error = MissingValueError(message, file, cacheable=True, cause=HelmCause(cause))
             error.placeholders = placeholders
             return error
     return None

@@ -5,6 +5,7 @@ from unittest import mock
 
 import pytest
 
+from qoslint.render.errors import HelmCause
 from qoslint.render.helm import rendering
 from qoslint.render.helm.error_keys import find_named_key
 from qoslint.render.helm.sourcemap import trials
@@ -235,7 +236,7 @@ def test_an_upgrade_that_changes_no_pod_needs_no_probe(history, upgrade, values,
         ("db: - (root): Additional property image is not allowed", ("image",)),
         ("db: - auth.legacy: Invalid type. Expected: string", ("auth", "legacy")),
         ("cache: - at '/size': got number, want string", ("cache", "size")),
-        ("can't evaluate field tag in type string (at {{ .Values.image.tag }})", ("image",)),
+        ("can't evaluate field tag in type string|.Values.image.tag", ("image",)),
         ("replicaCount has been removed, set `auth.legacy`", ("replicaCount",)),
         ("auth.password is required", ()),
         ("the image cannot be pulled", ()),
@@ -243,4 +244,5 @@ def test_an_upgrade_that_changes_no_pod_needs_no_probe(history, upgrade, values,
 )
 def test_key_named_by_an_error(message, key):
     text = "{auth: {legacy: true}, image: db, hosts: [a], cache: {size: 1}, replicaCount: 1}"
-    assert find_named_key(f"chart db: {message}", [ValuesLayer("values.yaml", text)]) == key
+    cause = HelmCause(*f"the schema of: {message}".split("|"))
+    assert find_named_key(cause, [ValuesLayer("values.yaml", text)]) == key

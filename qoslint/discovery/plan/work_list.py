@@ -308,12 +308,16 @@ class WorkList:
             next_plan = self._plan_round(current)
 
             # In a cycle, the order of the targets can keep changing.
-            if next_plan == plan or _identify_outputs(current) == _identify_outputs(previous):
-                if not self._update_custom_apis(current, plan.resolutions):
-                    history.append(current)
-                    return current, plan.resolutions
-            elif merged := _merge_cycle(current, history):
-                current, next_plan = merged, self._plan_round(merged)
+            last_outputs = _identify_outputs(previous)
+            is_stable = next_plan == plan or _identify_outputs(current) == last_outputs
+            if not is_stable and (merged := _merge_cycle(current, history)):
+                # If the last round ended in the same merge, the next would be this one again.
+                is_stable = _identify_outputs(merged) == last_outputs
+                if not is_stable:
+                    current, next_plan = merged, self._plan_round(merged)
+            if is_stable and not self._update_custom_apis(current, plan.resolutions):
+                history.append(current)
+                return current, plan.resolutions
 
             if rounds_left == 0:
                 self._is_too_deep = True

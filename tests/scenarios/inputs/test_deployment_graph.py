@@ -588,6 +588,19 @@ def test_applications_that_deploy_each_other(repository, length):
 
 
 @slow
+def test_application_that_deploys_the_rest_of_its_own_kustomization(repository):
+    files = {
+        "argo/kustomization.yaml": "resources: [root.yaml, apps.yaml]\n",
+        "argo/root.yaml": app("root", "argo", source="directory: {exclude: root.yaml}"),
+        "argo/unlisted.yaml": app("c", "c"),
+        "c/pod.yaml": pod("c"),
+    }
+    report = repository.write(FLEET | files).check()
+    assert not any("nested" in notice.message for notice in report.notices)
+    assert list_pods(repository) == {**SPLIT, "in-cluster": "c"}
+
+
+@slow
 def test_numbered_cluster_is_named_with_its_parent(repository):
     sync = flux("flux-system", "clusters/prod/01") + pod("a")
     assert list_pods(repository.write({"clusters/prod/01/sync.yaml": sync})) == {"prod/01": "a"}

@@ -115,7 +115,7 @@ def _iter_lines(
     for entry in proposal.clusters:
         cluster = entry.cluster
         own = [hint for hint in hints if cluster in owners[hint]]
-        yield AnnotatedLine(f"  - name: {format_flow_value(cluster.name)}", cluster.evidence)
+        yield AnnotatedLine(f"  - name: {format_flow_value(cluster.name)}", cluster.evidence.text)
         yield from _iter_path_lines(entry, directory)
         yield f"{_INDENT}complete: false"
         if not cluster.is_environment:

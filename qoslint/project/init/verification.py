@@ -8,7 +8,7 @@ result are commented out, until it is the same as without a configuration.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import partial
@@ -36,7 +36,7 @@ class _Fact:
     """What it is, to follow "this would change"."""
     content: Hashable = None
     entries: tuple[str, ...] = field(default=(), compare=False)
-    """The names of its clusters, and the files that start the routes of its targets."""
+    """The clusters of its objects, and the files that start the routes of its targets."""
 
 
 class _Outcome(NamedTuple):
@@ -87,10 +87,16 @@ def _compare_outcomes(expected: _Outcome, actual: _Outcome) -> list[_Fact]:
 def _describe_outcome(state: ProjectState) -> _Outcome:
     required, others = Counter(_iter_pods(state)), set()
     files = {target.name: target.route.file for target in state.discovery.plan.targets}
+    clusters_by_file: dict[str, set[str]] = defaultdict(set)
+    for item in state.inventory.items:
+        if item.is_supporting:
+            clusters_by_file[item.object.file].update(state.selector.router.find_names(item.route))
     for finding in check_state(state).report.findings:
-        routes = tuple(files[name] for name in finding.targets if name in files)
+        entries = [*finding.clusters, *(files[name] for name in finding.targets if name in files)]
+        for note in finding.related:  # Such as the LimitRange of another variant that may apply.
+            entries += clusters_by_file[note.location.file]
         label = f"{finding.rule} in {finding.location.file}"
-        fact = _Fact(label, finding.location.span, (*finding.clusters, *routes))
+        fact = _Fact(label, finding.location.span, tuple(entries))
         if finding.severity is Severity.ERROR:
             required[fact] += 1
         else:

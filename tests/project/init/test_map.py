@@ -99,6 +99,13 @@ def test_doubtful_entry_is_commented_out_with_its_reason(repository, layout, lin
     assert line in map(str.strip, write_config(repository, LAYOUTS[layout]).splitlines())
 
 
+def test_warning_about_another_variant_comments_out_only_the_two_entries(repository):
+    files = {**overlays(), "platform/prod/limits.yaml": STRICT, "api/api.yaml": deployment("api")}
+    clusters = load_yaml(write_config(repository, files))["clusters"]
+    assert [item["name"] for item in clusters if "paths" in item] == ["staging"]
+    assert "QOS216" in {finding.rule for finding in repository.check().findings}
+
+
 def test_moving_a_path_corrects_the_guess(repository):
     text = write_config(repository, {**overlays(), "sandbox/limits.yaml": STRICT})
     assert list_pods(repository)["prod", "web"] == "Burstable"

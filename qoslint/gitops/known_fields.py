@@ -81,6 +81,24 @@ def check_fields(
         )
 
 
+def match_item_fields(kind: str, value: object) -> object:
+    """Give the fields of list items their listed spelling, as Go's `json.Unmarshal` reads them.
+
+    For example, Argo CD Image Updater writes `forcestring` for the `forceString` of a parameter.
+    """
+    return _match_item_fields(value, _load_schemas().get(kind), {})
+
+
+def _match_item_fields(value: object, schema: _Schema | None, names: Mapping[str, str]) -> object:
+    if schema and isinstance(value, list):
+        spellings = {name.lower(): name for name in schema}
+        return [_match_item_fields(item, schema, spellings) for item in value]
+    if not schema or not isinstance(value, dict):
+        return value
+    fields = {names.get(key.lower(), key): child for key, child in value.items()}
+    return {key: _match_item_fields(child, schema.get(key), {}) for key, child in fields.items()}
+
+
 def drop_consequences(
     problems: Sequence[TargetResolution], resolutions: Iterable[TargetResolution]
 ) -> Iterator[TargetResolution]:

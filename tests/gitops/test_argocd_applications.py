@@ -499,7 +499,19 @@ def test_override_file_has_the_namespace_if_it_is_not_that_of_argocd(
         **{f"{name}.yaml": application("path: chart", name) for name in others},
         **{f"chart/.argocd-source-{name}.yaml": f"helm: {{releaseName: {name}}}" for name in files},
     }
-    assert argo(repository)[0].spec.release == expected
+    resolutions = argo(repository)
+    [target, *_] = (item for item in resolutions if isinstance(item, RenderTarget))
+    assert target.spec.release == expected
+    notices = [item for item in resolutions if isinstance(item, Notice)]
+    is_guessed = any("does not run in the namespace team" in item.message for item in notices)
+    assert is_guessed is (expected != "web")
+
+
+def test_override_file_of_the_image_updater_forces_strings(argo, application):
+    override = "helm: {parameters: [{name: tag, value: '1.10', forcestring: true}]}"
+    files = {"charts/web/.argocd-source.yaml": override, "a.yaml": application("path: charts/web")}
+    (target,) = argo(CHART | files)
+    assert [(item.name, item.force_string) for item in target.spec.parameters] == [("tag", True)]
 
 
 @pytest.mark.parametrize(

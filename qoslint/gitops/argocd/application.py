@@ -9,10 +9,12 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple, NoReturn
 
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_strings
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.applying import list_null_fields
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, is_hub
 from qoslint.gitops.globs import has_wildcard
+from qoslint.gitops.known_fields import match_item_fields
 from qoslint.gitops.objects import (
     GitOpsObject,
     UnresolvedTargetError,
@@ -264,6 +266,7 @@ class MergedSource(NamedTuple):
 
     data: Fields
     files: tuple[OverrideFile, ...]
+    assumptions: tuple[Notice, ...] = ()
 
     def iter_inline_layers(self, source: ApplicationSource) -> Iterator[ValuesLayer]:
         """Yield the inline Helm values: `valuesObject` if set, otherwise `values`."""
@@ -291,19 +294,28 @@ def _deletes_helm_field(patch: Fields, key: str) -> bool:
     return options is None or as_mapping(options).get(key, "") is None
 
 
-def _name_override_file(application: Application, directory: str, context: ArgoContext) -> str:
-    """Return the name of the override file of one Application (v1alpha1 InstanceName).
+def _name_override_file(
+    application: Application, directory: str, context: ArgoContext
+) -> tuple[str, tuple[Notice, ...]]:
+    """Return the name of one Application's override file (v1alpha1 InstanceName), and any guess.
 
     It includes the namespace if that is not Argo CD's own, which no Application states. A file with
-    such a name shows that it is not, and so do other objects in the default namespace.
+    such a name suggests that it is not, and so do other objects in the default namespace.
     """
     namespace = application.object.namespace
+    plain = f".argocd-source-{application.name}.yaml"
+    if namespace in (None, DEFAULT_NAMESPACE):
+        return plain, ()
     qualified = f".argocd-source-{namespace}_{application.name}.yaml"
-    if namespace not in (None, DEFAULT_NAMESPACE):
-        path = join_under_root(directory, qualified)
-        if context.uses_default_namespace or (path and context.repository.is_file(path)):
-            return qualified
-    return f".argocd-source-{application.name}.yaml"
+    paths = {name: join_under_root(directory, name) for name in (plain, qualified)}
+    found = [name for name, path in paths.items() if path and context.repository.is_file(path)]
+    if not found or (qualified not in found and not context.uses_default_namespace):
+        return plain, ()
+    message = (
+        f"Assuming that Argo CD does not run in the namespace {namespace}, so that the override "
+        f"file of this Application is {qualified}, and not {plain}."
+    )
+    return qualified, (Notice(message, paths[found[-1]], kind=NoticeKind.ASSUMPTION),)
 
 
 def apply_overrides(
@@ -316,14 +328,14 @@ def apply_overrides(
     """
     files = []
     merged: Fields = source.data
-    own_name = _name_override_file(source.application, directory, context)
+    own_name, assumptions = _name_override_file(source.application, directory, context)
     for file_name in (".argocd-source.yaml", own_name):
         path = join_under_root(directory, file_name)
         content = None if path is None or "/" in file_name else context.repository.read(path)
         if path is None or content is None:
             continue
         try:
-            data = load_yaml(content)
+            data = match_item_fields("ApplicationSource", load_yaml(content))
         except YamlError as error:
             message = f"'{path}' is not valid YAML: {error.message}"
             source.fail(message, "path", is_certain=source.has_checked_files(context))
@@ -335,4 +347,4 @@ def apply_overrides(
             source.fail(f"'{path}' must contain a mapping", "path", is_certain=is_certain)
     overridable = {key: value for key, value in merged.items() if key not in _PROTECTED_FIELDS}
     protected = {key: source.data[key] for key in _PROTECTED_FIELDS if key in source.data}
-    return MergedSource({**overridable, **protected}, tuple(files))
+    return MergedSource({**overridable, **protected}, tuple(files), assumptions)

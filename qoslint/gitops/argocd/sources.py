@@ -611,6 +611,7 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
         except LimitError as error:
             yield source.build_unresolved(str(error))
         else:
+            yield from merged.assumptions
             for override in merged.files:
                 yield from _check_override(source, override, context)
             yield _build_target(source, spec)

@@ -240,7 +240,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
     """Add the targets of a batch, and their output, to the discovery of the plain files."""
     rendered = [parsed_file for result in batch.results for parsed_file in result.parsed_files]
     discovery = _add_documents(files, rendered)
-    failures = (failure for result in batch.results for failure in result.failures)
+    failures = [failure for result in batch.results for failure in result.failures]
     plan = replace(
         files.plan,
         targets=batch.statuses,
@@ -251,7 +251,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
     )
     return discovery._replace(
         plan=plan,
-        invalid=(*discovery.invalid, *failures, *batch.failures),
+        invalid=(*_drop_reported_errors(discovery.invalid, failures), *failures, *batch.failures),
         assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
         values=(*batch.values, *files.values),
         releases=batch.releases,
@@ -261,6 +261,23 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         helmfile_charts=batch.helmfile_charts,
         has_targets=bool(batch.results or batch.unresolved),
     )
+
+
+def _drop_reported_errors(
+    invalid: Iterable[InvalidDocument], failures: Iterable[InvalidDocument]
+) -> Iterator[InvalidDocument]:
+    """Drop the first syntax error of each file at which a target that must render has failed."""
+    reported: set[str] = set()
+    for failure in failures:
+        is_error = failure.reason is UnreadReason.RENDER_FAILED and not failure.is_optional
+        if is_error and failure.source.rendered:
+            reported.update(failure.source.rendered.inputs)
+    for document in invalid:
+        source = document.source
+        if document.reason is None and not source.rendered and source.path in reported:
+            reported.remove(source.path)
+        else:
+            yield document
 
 
 def _add_documents(discovery: Discovery, parsed_files: Iterable[ParsedFile]) -> Discovery:

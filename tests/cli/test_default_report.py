@@ -145,6 +145,26 @@ def test_quiet_hook_reports_a_gap(qoslint, repository):
     assert "Not checked: jobs.yaml" in qoslint("check", "--staged", "--quiet").stdout
 
 
+@pytest.mark.slow
+def test_quiet_hook_counts_only_the_left_out_files_of_the_change(qoslint, repository):
+    repository.write({"a.yaml": pod("a", GUARANTEED), "tests/old.yaml": pod("old")}).commit()
+    stage(repository.write({"a.yaml": pod("a", GUARANTEED.replace("1Gi", "2Gi"))}))
+    assert qoslint("check", "--staged", "--quiet").stdout == ""
+    stage(repository.write({"tests/app.yaml": APPLICATION.replace("NAME", "db")}))
+    result = qoslint("check", "--staged", "--quiet")
+    assert result.returncode == 0
+    assert result.stdout.startswith("note: Left out 1 file that seems unused or for tests")
+
+
+@pytest.mark.slow
+def test_syntax_error_in_a_kustomization_input_is_one_finding(repository):
+    repository.write({"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": "kind: a: b"})
+    repository.commit()
+    for paths in ((), ("a",), ("a/a.yaml",)):
+        [finding] = repository.check(*paths).findings
+        assert (finding.rule, finding.location.file) == ("QOS901", "a/a.yaml")
+
+
 @pytest.fixture
 def environments(repository):
     return repository.write(

@@ -260,13 +260,13 @@ class Scanner:
         return FileGaps(unchecked, [*left_out, *excluded])
 
     def _iter_default_excluded(self) -> Iterator[str]:
-        """Yield the wanted manifests that are excluded, although the user did not ask for that."""
+        """Yield the manifests that are excluded, although the user did not ask for that."""
         is_excluded_by_user = build_exclude_filter(self._options.exclude, ())
         for item in self._entries:
             is_excluded = isinstance(item, SkippedFile) and item.reason is SkipReason.EXCLUDED
             if not (is_excluded and item.path.endswith(MANIFEST_SUFFIXES)):
                 continue
-            if self._options.wanted.contains(item.path) and not is_excluded_by_user(item.path):
+            if not is_excluded_by_user(item.path):
                 yield item.path
 
     def _iter_parts(

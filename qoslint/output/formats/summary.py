@@ -264,9 +264,12 @@ def _get_notice_limit(report: Report) -> int:
 
 
 def _format_notices(report: Report, style: Style) -> Iterator[Cell]:
-    if style.verbosity == 0:  # with -v, `format_details` lists them all
-        others = _select_notices(report, NoticeKind.INFO)[: _get_notice_limit(report)]
-        for notice in (*_select_notices(report, NoticeKind.HINT), *others):
+    notices = _select_notices(report, NoticeKind.HINT)
+    if style.verbosity == 0:
+        notices += _select_notices(report, NoticeKind.INFO)[: _get_notice_limit(report)]
+    # With -v, `format_details` lists them all. Even a quiet hook says what it left out.
+    if style.verbosity == 0 or (style.verbosity < 0 and report.new_gaps is not None):
+        for notice in notices:
             yield join(styled("note:", "note"), f" {format_notice(notice)}")
 
 

@@ -24,6 +24,7 @@ from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.config.loader import Config
 from qoslint.core.progress import stage
 from qoslint.core.span import split_lines
+from qoslint.discovery.inference.left_out import LeftOutKind
 from qoslint.discovery.targets import Part, Plan
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import find_provided_data, list_data_objects
@@ -245,6 +246,7 @@ def _index_unread_files(revision: RevisionLoader) -> dict[Hashable, str]:
     discovery = revision.discovery
     unread = {
         **discovery.not_understood,
+        "left out": [item.file for item in discovery.left_out if item.kind is LeftOutKind.FILE],
         UnreadReason.VALUES: discovery.skipped.get(UnreadReason.VALUES, ()),
         UnreadReason.CONFIG: discovery.skipped.get(UnreadReason.CONFIG, ()),
         UnreadReason.UNSUPPORTED: discovery.tool_files,

@@ -173,13 +173,7 @@ def summarize_clusters(
         if not (evaluated.workloads or has_gap or (own_targets and cluster.variant is None)):
             continue
         pods = Counter(map(get_pod_status, evaluated.modeled_workloads))
-        if cluster.evidence.startswith("configur"):
-            origin = "the configuration"
-        elif cluster.variant is None:
-            tool, _, path = cluster.evidence.partition(" entry point ")
-            origin = f"{path} ({tool})" if path else cluster.evidence
-        else:
-            origin = _describe_variant_origin(evaluated, own_targets)
+        origin = cluster.evidence.origin or _describe_variant_origin(evaluated, own_targets)
         rows.append(ClusterSummary(cluster.name, pods, origin, cluster.is_guessed, cluster.variant))
     return sorted(rows, key=_rank_cluster)
 

@@ -24,7 +24,7 @@ from qoslint.core.fields import Fields, as_list
 from qoslint.core.findings import UncheckedGroup
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
-from qoslint.discovery.inference.other_tools import ToolFile
+from qoslint.discovery.inference.other_tools import EXCLUSION, ToolFile
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
@@ -230,14 +230,14 @@ def _merge_settings(settings: Iterable[Fields]) -> Fields:
 def _group_tool_files(
     files: set[str], discovery: Discovery, exclusions: Exclusions
 ) -> Iterator[UncheckedGroup]:
-    by_remedy: dict[tuple[str, ...], dict[str, ToolFile]] = defaultdict(dict)
+    by_remedy: dict[str, dict[str, ToolFile]] = defaultdict(dict)
     for file, gap in discovery.tools.items():
         if file in files:
-            by_remedy[tuple(gap.remedy.split(format_exclude_option(file)))][file] = gap
-    for remedy_parts, gaps in by_remedy.items():
+            by_remedy[gap.remedy][file] = gap
+    for advice, gaps in by_remedy.items():
         tools = join_with_or(dict.fromkeys(gap.tool for gap in gaps.values()))
         cause = f"qoslint does not run {tools}"
-        remedy = exclusions.format_options(gaps).join(remedy_parts)
+        remedy = advice.replace(EXCLUSION, exclusions.format_options(gaps))
         setting = _merge_settings(gap.setting for gap in gaps.values())
         yield UncheckedGroup("file", cause, tuple(gaps), remedy, setting=setting)
 

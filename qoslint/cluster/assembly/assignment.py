@@ -29,6 +29,7 @@ from qoslint.core.errors import format_suggestion
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet, iter_parents
@@ -36,6 +37,7 @@ from qoslint.source.worktree import STDIN
 
 STANDALONE = "standalone"
 """The name of the targets without a variant, if there are clusters to tell them from."""
+_CONFIGURATION = "the configuration"
 
 
 class ClusterRouter:
@@ -192,7 +194,8 @@ def assign_members(
             hint = format_suggestion(name, names) or "."
             message = f"Nothing is deployed to the configured cluster {name!r}{hint}"
             notices = (Notice(message, kind=NoticeKind.UNCHECKED),)
-            yield spec, ClusterMembers(spec.name, (), (), notices=notices, evidence="configuration")
+            evidence = ClusterEvidence("configuration", _CONFIGURATION)
+            yield spec, ClusterMembers(spec.name, (), (), notices=notices, evidence=evidence)
 
 
 def _list_option_context(paths: Iterable[str], inventory: Inventory) -> list[InventoryItem]:
@@ -230,7 +233,8 @@ def _collect_by_paths(
         members = collect_members(
             spec, checked, lambda route: spec.name in router.find_configured(route)
         )
-        return members._replace(evidence=f"configured paths {join_truncated(spec.paths)}")
+        text = f"configured paths {join_truncated(spec.paths)}"
+        return members._replace(evidence=ClusterEvidence(text, _CONFIGURATION))
 
     return ((spec, collect(spec)) for spec in specs if spec.declared and spec.paths)
 

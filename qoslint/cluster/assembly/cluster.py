@@ -55,6 +55,7 @@ from qoslint.core.fields import Fields
 from qoslint.core.findings import FieldRef, Notice, NoticeKind
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
+from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.k8s.api.features import Features, resolve_features
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES, PriorityClass
@@ -74,8 +75,7 @@ class Cluster:
     """False for standalone targets next to GitOps clusters, which need not run together."""
     variant: str | None
     """The variant of a group of standalone targets, which may be ""; None for a cluster."""
-    evidence: str
-    """How the cluster was found, such as `Flux entry point clusters/prod`."""
+    evidence: ClusterEvidence
     is_guessed: bool
     """Whether its name or its members rest on the names of files, and not on what they state."""
     contains: Callable[[Route], bool]

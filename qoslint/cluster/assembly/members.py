@@ -21,6 +21,7 @@ from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, Invento
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import Notice
+from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.source.document import Route
 from qoslint.source.worktree import STDIN
 
@@ -53,7 +54,7 @@ class ClusterMembers(NamedTuple):
     is_environment: bool = True
     variant: str | None = None
     """The variant of a group of standalone targets, which may be ""; None for a cluster."""
-    evidence: str = ""
+    evidence: ClusterEvidence = ClusterEvidence()
     is_guessed: bool = False
     contains: Callable[[Route], bool] = lambda _: False
     is_shared: Callable[[KubeObject], bool] = lambda _: False

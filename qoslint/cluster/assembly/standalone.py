@@ -28,6 +28,7 @@ from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.discovery.inference.variants import split_variant
 from qoslint.source.document import Route
 
@@ -91,9 +92,9 @@ class StandaloneTargets:
             ),
             is_environment=not self._graph.evidence,
             variant=variant,
-            evidence=f"paths or values files named {variant}"
-            if variant
-            else "no cluster is stated",
+            evidence=ClusterEvidence(
+                f"paths or values files named {variant}" if variant else "no cluster is stated"
+            ),
             contains=lambda route: (
                 self._is_standalone(route) and self._graph.variants.find(route) == variant
             ),

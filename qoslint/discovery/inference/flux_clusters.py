@@ -17,7 +17,13 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from qoslint.discovery.inference.roots import CLUSTER_DIRECTORY, Entries, GraphCluster, Target
+from qoslint.discovery.inference.roots import (
+    CLUSTER_DIRECTORY,
+    ClusterEvidence,
+    Entries,
+    GraphCluster,
+    Target,
+)
 from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.source.document import Route
 from qoslint.source.paths import is_under_any, iter_parents
@@ -47,7 +53,7 @@ def find_flux_clusters(entries: Entries, variants: VariantIndex) -> FluxClusters
 
     clusters = {}
     for directory, name in _name_directories({*bootstrapped, *assumed}).items():
-        evidence = f"Flux entry point {directory or '.'}"
+        evidence = ClusterEvidence.from_entry_point("Flux", directory or ".")
         is_guessed = directory not in stated or directory in components.values()
         clusters[directory] = GraphCluster(name, evidence, is_guessed)
     for entry, home in components.items():
@@ -109,8 +115,15 @@ def is_bootstrap(target: Target) -> bool:
 
 
 def find_synced(targets: Iterable[Target]) -> str | None:
-    """Return the directory that a bootstrap among the targets syncs; "" is the root."""
-    return min((item.directory or "" for item in targets if is_bootstrap(item)), default=None)
+    """Return the directory that a bootstrap among the targets syncs; "" is the root.
+
+    If Flux's own bootstrap is among them, that is its directory, or one around it.
+    """
+    bootstraps = [target for target in targets if is_bootstrap(target)]
+    directories = {target.directory or "" for target in bootstraps}
+    if own := [target.directory or "" for target in bootstraps if target.name == BOOTSTRAP_NAME]:
+        directories &= {min(own), *iter_parents(min(own))}
+    return min(directories, default=None)
 
 
 def _find_flux_directories(entries: Entries) -> tuple[set[str], set[str]]:

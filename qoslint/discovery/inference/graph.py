@@ -28,6 +28,7 @@ from qoslint.discovery.inference.flux_clusters import (
 )
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.roots import (
+    ClusterEvidence,
     Entries,
     GraphCluster,
     Target,
@@ -51,7 +52,7 @@ _NO_HOME_REASON = "it is outside the directories that the Flux clusters sync"
 class DeploymentGraph(NamedTuple):
     """Where each target is deployed. It has no clusters unless GitOps deploys local files."""
 
-    evidence: Mapping[str, str] = MappingProxyType({})
+    evidence: Mapping[str, ClusterEvidence] = MappingProxyType({})
     """The evidence for each cluster, by name."""
     routes: Mapping[Route, frozenset[str]] = MappingProxyType({})
     """The clusters that each deployed route ends in."""
@@ -179,7 +180,7 @@ def _add_entry_points(
     for entry, name in environments.items():
         homes[entry] = homes[entry]._replace(name=name, is_guessed=True)
 
-    evidence: dict[str, str] = {}
+    evidence: dict[str, ClusterEvidence] = {}
     guessed = set()
     for cluster in (*flux.values(), *homes.values()):
         evidence.setdefault(cluster.name, cluster.evidence)
@@ -233,7 +234,8 @@ def _add_destinations(
             names = (_name_destination(graph, target.destination, home) for home in routes[entry])
             routes[target.route] = frozenset(names)
             for name in routes[target.route]:
-                evidence.setdefault(name, f"destination of {target.name}")
+                text = f"destination of {target.name}"
+                evidence.setdefault(name, ClusterEvidence(text, text))
 
     for entry in graph.routes:
         add_targets(entry)
@@ -314,6 +316,8 @@ def _iter_home_clusters(
         if directory is not None:
             yield entry, flux[directory]
         elif deployers & _ARGO_KINDS:
-            yield entry, GraphCluster(name or hub, f"Argo CD entry point {entry.file}", bool(name))
+            evidence = ClusterEvidence.from_entry_point("Argo CD", entry.file)
+            yield entry, GraphCluster(name or hub, evidence, bool(name))
         elif not flux and ("Kustomization" in deployers or not has_argo):
-            yield entry, GraphCluster(name or "default", f"Flux entry point {entry.file}", True)
+            evidence = ClusterEvidence.from_entry_point("Flux", entry.file)
+            yield entry, GraphCluster(name or "default", evidence, True)

@@ -31,13 +31,14 @@ from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Route, load_yaml
 from qoslint.source.encoding import read_text
-from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import iter_parents, join_path
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.text_fields import find_kinds
 from qoslint.source.worktree import SkipReason, WorkTree
 
+EXCLUSION = "{exclusion}"
+_LAST_STEP = f" for each profile or environment, then pass `{EXCLUSION}`."
 _EXPRESSION = re.compile(r"\{\{[^{}\n]{0,999}\}\}|\$\{[^{}\n]{0,999}\}|%s")
 _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
@@ -54,6 +55,7 @@ class ToolFile(NamedTuple):
 
     tool: str
     remedy: str
+    """The advice, in which `EXCLUSION` stands for the options that exclude the file."""
     named: frozenset[Route] = frozenset()
     """The targets whose chart or values it names."""
     guessed: frozenset[Route] = frozenset()
@@ -170,7 +172,7 @@ def find_tool_files(files: Mapping[str, ParsedFile], checked: CheckedInput) -> d
                 continue
             text, project = read_text(checked.tree, file), projects[file]
             if _is_unreadable(tool, text, files[file]):
-                remedy = f"It cannot be read. Fix it, or pass `{format_exclude_option(file)}`."
+                remedy = f"It cannot be read. Fix it, or pass `{EXCLUSION}`."
                 found[file] = ToolFile(tool.name, remedy)
             elif gap := _examine_file(tool, file, text or "", project, checked):
                 found[file] = gap
@@ -225,7 +227,7 @@ def _examine_file(
         remedy, setting = _build_remedy(tool.remedy, file, project)
     elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
         setting = _build_charts_setting(file, releases, checked)
-        remedy = _CHARTS_ADVICE + _format_last_step(file)
+        remedy = _CHARTS_ADVICE + _LAST_STEP
     else:
         return None
     named = list(_iter_named_charts(file, text, checked.targets))
@@ -353,16 +355,12 @@ def _build_remedy(remedy: Fields, file: str, project: str) -> tuple[str, Fields]
         command = command.format(name=shlex.quote(posixpath.basename(file)))
         if "{name}" in get_str(remedy, "pipe") and "/" in file:
             command = f"(cd {shlex.quote(paths['directory'])} && {command})"
-        return f"Run `{command} | qoslint check -`{_format_last_step(file)}", {}
+        return f"Run `{command} | qoslint check -`{_LAST_STEP}", {}
     if settings := as_mapping(remedy.get("command")):
         entry = {key: _fill_paths(value, paths) for key, value in settings.items()}
         entry.setdefault("file", file)
         return _COMMANDS_ADVICE, {"commands": [entry]}
     return get_str(remedy, "advice"), {}
-
-
-def _format_last_step(file: str) -> str:
-    return f" for each profile or environment, then pass `{format_exclude_option(file)}`."
 
 
 def _fill_paths(value: object, paths: Mapping[str, str]) -> object:

@@ -29,11 +29,24 @@ CLUSTER_DIRECTORY = re.compile(r"(?:.*/)?clusters/(?:overlays/|envs/)?([^/]+)")
 _ARGO_NAMESPACES = frozenset({"argocd", "argo-cd", "openshift-gitops"})
 
 
+class ClusterEvidence(NamedTuple):
+    """How a cluster or variant was found."""
+
+    text: str = ""
+    origin: str = ""
+    """The same in short, for the report. A variant has none, because its paths say more."""
+
+    @classmethod
+    def from_entry_point(cls, tool: str, path: str) -> ClusterEvidence:
+        """Return the evidence for the cluster that an entry point of Argo CD or Flux is in."""
+        return cls(f"{tool} entry point {path}", f"{path} ({tool})")
+
+
 class GraphCluster(NamedTuple):
     """A cluster, with the evidence from which it was detected."""
 
     name: str
-    evidence: str
+    evidence: ClusterEvidence
     is_guessed: bool
 
 

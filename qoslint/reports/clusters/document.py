@@ -60,7 +60,7 @@ def build_clusters_document(
         entry = ClusterEntry(
             name=cluster.name,
             standalone=cluster.variant is not None,
-            evidence=cluster.evidence,
+            evidence=cluster.evidence.text,
             guessed=cluster.is_guessed,
             kubernetes=str(cluster.features.version),
             workloads=len(cluster.workloads),

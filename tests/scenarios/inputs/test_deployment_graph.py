@@ -601,6 +601,16 @@ def test_application_that_deploys_the_rest_of_its_own_kustomization(repository):
 
 
 @slow
+def test_bootstrap_that_an_application_installs_states_the_cluster(repository, run_clusters):
+    files = {
+        "k8s/main/ks.yaml": flux("apps", "k8s/apps"),
+        "k8s/apps/flux.yaml": flux("flux-system", "k8s/main"),
+        "k8s/apps/pod.yaml": pod("a"),
+    }
+    assert run_clusters(repository.write(files)) == {"main": False}
+
+
+@slow
 def test_numbered_cluster_is_named_with_its_parent(repository):
     sync = flux("flux-system", "clusters/prod/01") + pod("a")
     assert list_pods(repository.write({"clusters/prod/01/sync.yaml": sync})) == {"prod/01": "a"}

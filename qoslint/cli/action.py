@@ -129,7 +129,7 @@ def _omit_unrelated_gaps(run: CheckRun, options: CheckOptions) -> CheckRun:
     """Check only what a change affects, if the whole project, which the uploads need, has gaps."""
     if run.change is None or not describe_unchecked(run.result.report):
         return run
-    return run_check(options, replace(options.needs, note_lines=True)) or run
+    return run_check(options, replace(options.needs, all_lines=True)) or run
 
 
 @contextmanager

@@ -81,12 +81,12 @@ class CheckOptions(NamedTuple):
 
     @property
     def needs(self) -> Needs:
-        """What the reports need. The default text only counts some notes."""
+        """What the reports need. The default text only counts some findings."""
         formats = {output.format_name for output in self.list_outputs()}
         is_default_text = formats == {"text"} and self.output.style.verbosity <= 0
         uses_notes = self.fix or self.write_baseline or self.statistics or self.fail_on == "note"
         return Needs(
-            note_lines=bool(uses_notes) or not is_default_text,
+            all_lines=bool(uses_notes) or not is_default_text,
             unchanged=self.require_current_baseline,
         )
 

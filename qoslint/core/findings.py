@@ -244,6 +244,8 @@ class Finding:
     """Among findings of one severity, lower numbers are shown first."""
     is_missing_request: bool = False
     """Whether its rule only recommends requests. Such findings are common, so few are listed."""
+    is_traced: bool = True
+    """False if `location` is only the declaration of its chart, as the output only counts it."""
     entry_text: str = ""
     """See `Problem.entry_text`. It may use `OBJECT`."""
     line_key: str = ""
@@ -270,6 +272,9 @@ class SuppressedFinding:
     reason: str
     """The user's justification; empty for the baseline."""
 
+
+LISTED_MISSING_REQUESTS = 5
+"""The number of entries that the default text has for a rule that recommends requests."""
 
 GAP_NOT_UNDERSTOOD = "file not understood"
 

@@ -7,15 +7,17 @@ across clusters even if their messages differ, as do violations that share a `gr
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import TypeAlias
 
 from qoslint.core.findings import (
+    LISTED_MISSING_REQUESTS,
     OBJECT,
     Edit,
+    FieldRef,
     Finding,
     FindingKey,
     Location,
@@ -24,10 +26,10 @@ from qoslint.core.findings import (
     Severity,
 )
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
-from qoslint.engine.advice import get_list_order, is_left_to_chart_users
+from qoslint.engine.advice import get_list_order
 from qoslint.engine.fixes import compute_fixes
 from qoslint.engine.kinds import DOCUMENT_CHECK
-from qoslint.engine.runner import Violation
+from qoslint.engine.runner import RefLocator, Violation, trace_violations
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
 
@@ -64,8 +66,12 @@ def group_violations(items: Iterable[Violation]) -> ViolationGroups:
         # The aliases of a subchart reach the same line through different keys.
         location = replace(item.location, values_key=())
         identity = (item.group_key,) if item.group_key else (location, item.template, item.help)
-        groups.setdefault((item.rule.page.code, *identity), []).append(item)
+        groups.setdefault((*_identify_subject(item), *identity), []).append(item)
     return sorted(_merge_across_clusters(groups.values()), key=_group_sort_key)
+
+
+def _identify_subject(item: Violation) -> tuple[str, FieldRef | None]:
+    return item.rule.page.code, item.ref if item.is_separate else None
 
 
 def build_findings(groups: ViolationGroups, documents: DocumentIndex) -> tuple[Finding, ...]:
@@ -74,6 +80,36 @@ def build_findings(groups: ViolationGroups, documents: DocumentIndex) -> tuple[F
     return tuple(
         _build_finding(items, fix, documents) for items, fix in zip(groups, fixes, strict=True)
     )
+
+
+def trace_listed(groups: ViolationGroups, locate: RefLocator) -> ViolationGroups:
+    """Locate the untraced violations that the default text lists.
+
+    Those are the warnings of a rule's first releases, and a note that is its rule's only one.
+    """
+    lists: dict[tuple[str, Severity], list[Sequence[Violation]]] = defaultdict(list)
+    for group in sorted(groups, key=_get_group_order):
+        if not _is_chart_default(group):
+            first = _pick_primary(group)
+            lists[first.rule.page.code, first.severity].append(group)
+    listed: list[Violation] = []
+    for (_, severity), members in lists.items():
+        if severity is Severity.NOTE and len(members) > 1:
+            continue
+        entries = list(dict.fromkeys(map(_identify_entry, members)))[:LISTED_MISSING_REQUESTS]
+        listed += (item for group in members if _identify_entry(group) in entries for item in group)
+    traced = trace_violations(listed, locate)
+    if not traced:
+        return groups
+    return group_violations(traced.get(item, item) for item in chain(*groups))
+
+
+def _identify_entry(group: Sequence[Violation]) -> object:
+    """Return what the findings of one entry in a list share: a release, or else a line."""
+    evaluated = group[0].affected.evaluated
+    if evaluated and evaluated.workload.object.is_chart_output:
+        return evaluated.workload.object.target
+    return group[0].location
 
 
 def _merge_across_clusters(
@@ -91,7 +127,7 @@ def _merge_across_clusters(
         path = format_field_path(first.ref.path)
         # Targets that share a declaration can fail for unrelated reasons.
         cause = first.template if first.rule.check.kind is DOCUMENT_CHECK else ""
-        field = (first.rule.page.code, first.location, path, cause, first.details)
+        field = (*_identify_subject(first), first.location, path, cause, first.details)
         clusters = {item.affected.cluster for item in group}
         ordinal = max(counts[*field, cluster] for cluster in clusters)
         for cluster in clusters:
@@ -127,21 +163,25 @@ def _build_finding(
         help=first.help.replace(OBJECT, first.affected.label),
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
         targets=_list_targets(items, documents),
-        is_chart_default=all(map(_is_chart_default, items)),
+        is_chart_default=_is_chart_default(items),
         values_keys=first.values_keys,
         details=first.details,
-        list_order=min(
-            get_list_order(item.rule.page, item.severity, item.affected.evaluated, item.location)
-            for item in items
-        ),
+        list_order=_get_group_order(items),
+        is_traced=not first.untraced,
         is_missing_request=first.rule.page.advice == "sizing",
         entry_text=first.entry_text,
     )
 
 
-def _is_chart_default(item: Violation) -> bool:
-    is_note = item.severity is Severity.NOTE
-    return is_note and is_left_to_chart_users(item.rule.page, item.affected.evaluated)
+def _get_group_order(items: Sequence[Violation]) -> tuple[int, ...]:
+    return min(
+        get_list_order(item.rule.page, item.severity, item.affected.evaluated, item.location)
+        for item in items
+    )
+
+
+def _is_chart_default(items: Sequence[Violation]) -> bool:
+    return all(item.is_chart_default for item in items)
 
 
 def _collect_related(items: Sequence[Violation], primary: Violation) -> tuple[RelatedLocation, ...]:

@@ -12,11 +12,12 @@ Each problem is bound to its objects, adapted to what is known about them, and t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.assumptions import describe_assumptions
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.findings import (
@@ -32,12 +33,12 @@ from qoslint.core.findings import (
     describe_values_keys,
 )
 from qoslint.core.progress import stage
-from qoslint.core.span import FILE_START, FieldPath, format_field_path
+from qoslint.core.span import FieldPath, format_field_path, get_line_span
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
 from qoslint.engine.kinds import CheckKind
 from qoslint.engine.registry import Rule
 from qoslint.engine.subjects import AffectedObject, CheckSubject
-from qoslint.source.document import Document
+from qoslint.engine.tracing import find_separate_refs
 
 _MAX_STATED_ASSUMPTIONS = 2
 
@@ -63,11 +64,21 @@ class Violation:
     is_guessed: bool = False
     """Whether it would be an error, but rests on Helm values that another tool may replace."""
     details: tuple[str, ...] = ()
+    is_separate: bool = False
+    """Whether it is a finding of its own, wherever it is located; see `engine.tracing`."""
+    untraced: Problem | None = None
+    """The problem, if `location` is only the declaration of its chart."""
 
     @property
     def message(self) -> str:
         """The message with the affected object's label filled in."""
         return self.template.replace(OBJECT, self.affected.label)
+
+    @property
+    def is_chart_default(self) -> bool:
+        """Whether it is a note that a published chart leaves its resources to its users."""
+        is_note = self.severity is Severity.NOTE
+        return is_note and is_left_to_chart_users(self.rule.page, self.affected.evaluated)
 
 
 class CheckRun(NamedTuple):
@@ -89,21 +100,42 @@ def run_checks(
     collect: Callable[[CheckKind], Iterable[CheckSubject]],
     locate: RefLocator,
     workloads: Sequence[Workload] = (),
-    needs_lines: Callable[[Document], bool] = lambda _: True,
+    needs_line: Callable[[Violation], bool] = lambda _: True,
 ) -> CheckRun:
     """Run each rule on the subjects that `collect` gives for its kind.
 
     An exception in a check is recorded, and the run continues. `locate` is called once for all
-    fields, because it may render again. It is not asked about a note on a chart's defaults, unless
-    `needs_lines` holds for the document.
+    fields, because it may render again. Unless `needs_line` holds, it is not asked about a missing
+    request that can be counted without its line. `trace_violations` locates such a one later.
     """
     failures: list[str] = []
     problems = _call_checks(rules, collect, failures.append)
     bound = _bind_to_objects(problems, workloads)
-    adapted = _adapt_to_operators(bound, workloads)
-    pending = [_place_at_chart(violation, needs_lines) for violation in adapted]
-    locations = locate(_iter_refs(pending))
-    return CheckRun(tuple(_build_violation(*args, locations) for args in pending), tuple(failures))
+    pending = list(_adapt_to_operators(bound, workloads))
+    separate = find_separate_refs(_iter_missing_requests(pending))
+    untraced = [_build_untraced(item, separate, needs_line) for item in pending]
+    locations = locate(
+        _iter_refs(item for item, built in zip(pending, untraced, strict=True) if not built)
+    )
+    violations = []
+    for item, built in zip(pending, untraced, strict=True):
+        violation = built or _build_violation(*item, locations)
+        if (violation.rule.page.code, violation.ref) in separate:
+            violation = replace(violation, is_separate=True)
+        violations.append(violation)
+    return CheckRun(tuple(violations), tuple(failures))
+
+
+def trace_violations(items: Iterable[Violation], locate: RefLocator) -> dict[Violation, Violation]:
+    """Return a located violation for each of `items` that is untraced."""
+    pending: dict[Violation, _PendingViolation] = {
+        item: (item.rule, item.untraced, item.affected, item.ref) for item in items if item.untraced
+    }
+    locations = locate(_iter_refs(pending.values()))
+    return {
+        item: replace(_build_violation(*args, locations), is_separate=item.is_separate)
+        for item, args in pending.items()
+    }
 
 
 def _bind_to_objects(
@@ -130,20 +162,38 @@ def _is_repeated_warning(rule: Rule, problem: Problem, affected: AffectedObject)
     return (problem.severity or rule.severity) is not Severity.ERROR
 
 
-def _place_at_chart(
-    pending: _PendingViolation, needs_lines: Callable[[Document], bool]
-) -> _PendingViolation:
-    """Put a note on a chart's defaults at its Chart.yaml, if the output only counts such notes."""
+def _iter_missing_requests(
+    pending: Iterable[_PendingViolation],
+) -> Iterator[tuple[str, FieldRef, KubeObject]]:
+    for rule, problem, affected, _ in pending:
+        if rule.page.advice == "sizing" and affected.evaluated and not problem.group_key:
+            yield rule.page.code, problem.ref, affected.evaluated.workload.object
+
+
+def _build_untraced(
+    pending: _PendingViolation,
+    separate: Container[tuple[str, FieldRef]],
+    needs_line: Callable[[Violation], bool],
+) -> Violation | None:
+    """Put a missing request at the declaration of its chart, or return None if it needs its line.
+
+    The notes on the defaults of charts count as one, so they need not be separate.
+    """
     rule, problem, affected, _ = pending
     evaluated = affected.evaluated
-    if evaluated is None or problem.edits or not is_left_to_chart_users(rule.page, evaluated):
-        return pending
-    document = evaluated.workload.object.document
-    chart = Location(document.source.path, FILE_START, exact=False)
-    is_note = _resolve_severity(rule, problem, affected, chart) is Severity.NOTE
-    if needs_lines(document) or not is_note:
-        return pending
-    return rule, replace(problem, related=()), affected, chart
+    if evaluated is None or problem.edits:
+        return None
+    is_separate = (rule.page.code, problem.ref) in separate
+    if not (is_separate or is_left_to_chart_users(rule.page, evaluated)):
+        return None
+    source = evaluated.workload.object.document.source
+    file, line = (source.rendered and source.rendered.declared_at) or (source.path, 1)
+    declaration = Location(file, get_line_span("", line), exact=False)
+    violation = _build_violation(rule, replace(problem, related=()), affected, declaration, {})
+    is_countable = is_separate or violation.is_chart_default
+    if violation.severity is Severity.ERROR or not is_countable or needs_line(violation):
+        return None
+    return replace(violation, untraced=problem)
 
 
 def _iter_refs(pending: Iterable[_PendingViolation]) -> Iterator[FieldRef]:

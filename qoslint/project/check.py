@@ -9,6 +9,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.cluster.admission.summary import summarize_clusters, summarize_pods
+from qoslint.cluster.manifests.suppressions import SuppressionForm
 from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
@@ -17,7 +18,7 @@ from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Report
 from qoslint.core.span import FILE_START
 from qoslint.discovery.result import UnreadValue
 from qoslint.discovery.targets import TargetStatus
-from qoslint.engine.deduplication import build_findings, group_violations
+from qoslint.engine.deduplication import build_findings, group_violations, trace_listed
 from qoslint.engine.kinds import Filter
 from qoslint.engine.locations import add_line_keys, annotate_stdin_findings
 from qoslint.engine.registry import Rule
@@ -41,7 +42,7 @@ from qoslint.project.guessed_values import lower_guessed_rejections
 from qoslint.project.selection.types import Selection, TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.project.undeployed_values import suggest_exclusion
-from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.document import InvalidDocument
 from qoslint.source.locations import DocumentIndex, locate_refs
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
 
@@ -82,7 +83,10 @@ class RuleRun(NamedTuple):
 
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
-    result = build_report(run_rules(state, state.request.rules), state)
+    run = run_rules(state, state.request.rules)
+    groups = trace_listed(run.baseline_match.new, partial(locate_refs, documents=state.documents))
+    run = run._replace(baseline_match=run.baseline_match._replace(new=groups))
+    result = build_report(run, state)
     hints = suggest_exclusion(result.report.findings, state.discovery.plan.targets)
     report = replace(
         result.report,
@@ -108,18 +112,22 @@ def run_rules(
     unread = _iter_unread_values(checked, skipped.values, notices)
     check_input = _build_check_input(checked, _assign_invalid(state), measured, change, unread)
     scanned = _scan_for_suppressions(checked)
+    settings, config_name = config.rules, config.file.name if config.file else ""
+    suppressions = tuple(collect_suppressions(scanned, settings.exceptions, config_name))
+    commented_codes = tuple(
+        item.suppression.code for item in suppressions if item.form is SuppressionForm.COMMENT
+    )
     run = run_checks(
         rules,
         lambda kind: kind.iter_subjects(check_input),
         partial(_locate_refs, documents=documents, skipped=skipped.lines),
         [item.workload for cluster in checked.clusters for item in cluster.workloads],
-        partial(_needs_lines, state, scanned.commented_sources),
+        partial(_needs_line, state, scanned.commented_sources, commented_codes),
     )
 
-    settings, config_name = config.rules, config.file.name if config.file else ""
     filtered = apply_suppressions(
         tuple(lower_guessed_rejections(run.violations, state)),
-        tuple(collect_suppressions(scanned, settings.exceptions, config_name)),
+        suppressions,
         scanned,
         RuleContext(rules, config.plugins.rule_packs, settings.strict),
         partial(locate_project_refs, documents=documents, file=config.file),
@@ -196,18 +204,28 @@ def _iter_unread_values(
             notices.append(item)
 
 
-def _needs_lines(state: ProjectState, commented: frozenset[str], document: Document) -> bool:
-    """Return whether the output or a filter can depend on the line of a summarized finding.
+def _needs_line(
+    state: ProjectState,
+    commented_sources: frozenset[str],
+    commented_codes: tuple[str, ...],
+    violation: Violation,
+) -> bool:
+    """Return whether the output or a filter can depend on the line of a missing request.
 
     A comment suppresses by line, a change selects by line, and a baseline counts distinct lines.
     """
-    selection, source = state.selection, document.source
-    if state.request.needs.note_lines or state.config.rules.baseline:
+    if state.request.needs.all_lines or state.config.rules.baseline:
         return True
-    if state.base and (selection.change is None or selection.change.has_source_of(document)):
+    owner, change = violation.ref.object, state.selection.change
+    document = state.documents[owner.source, owner.document]
+    is_changed = change is None or change.has_source_of(document)
+    # In a comparison, any other finding can turn out to be new, and is then listed.
+    if state.base and (is_changed or not violation.is_chart_default):
         return True
-    inputs = source.rendered.inputs if source.rendered else ()
-    return not commented.isdisjoint((source.id, *inputs))
+    rendered = document.source.rendered
+    if rendered is None or rendered.declared_by:  # A deployer's values can come from any file.
+        return violation.rule.page.code.startswith(commented_codes)
+    return not commented_sources.isdisjoint((document.source.id, *rendered.inputs))
 
 
 def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:

@@ -21,8 +21,8 @@ class Needs:
 
     extent: Extent = Extent.OBJECT
     """How much it reads around the selected objects. A ranking reads their clusters."""
-    note_lines: bool = True
-    """The lines of the notes on chart defaults, which the default text only counts."""
+    all_lines: bool = True
+    """The line of every finding. The default text only counts most missing requests."""
     unchanged: bool = False
     """In a comparison, also the results that the change cannot affect."""
 

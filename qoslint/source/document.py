@@ -13,7 +13,7 @@ from typing import NamedTuple, Protocol, TypeAlias
 
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.parallel import has_worker_processes, map_in_processes
-from qoslint.core.span import FILE_START, FieldPath, Position, Span
+from qoslint.core.span import FILE_START, FieldPath, FileLine, Position, Span
 from qoslint.source import loader
 from qoslint.source.loader import AliasBudget, LoadResult, YamlError
 from qoslint.source.paths import PathSet
@@ -97,6 +97,8 @@ class RenderInfo(NamedTuple):
     """Whether a `${NAME}` in the text may be a Flux variable whose value is not in Git."""
     declared_by: DocumentKey | None = None
     """The GitOps object that deploys the target."""
+    declared_at: FileLine | None = None
+    """The line that declares the target, in a file that can be edited."""
     origins: tuple[str, ...] = ()
     """For a Kustomize build, the file that each document comes from."""
     is_standalone_chart: bool = False

@@ -111,6 +111,7 @@ def _describe_render(
         has_unknown_variables=has_encrypted_variables or not target.all_variables_known,
         uncertainty=target.output_caveat,
         declared_by=target.declared_by,
+        declared_at=target.declared_at,
         origins=() if target.post_renderers else output.origins,
         is_standalone_chart=target.is_standalone_chart,
         assumed_release=target.assumed_release,

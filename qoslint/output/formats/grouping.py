@@ -21,7 +21,15 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from qoslint.core.escaping import sanitize_text
-from qoslint.core.findings import OBJECT, Finding, Location, Report, Severity, describe_values_keys
+from qoslint.core.findings import (
+    LISTED_MISSING_REQUESTS,
+    OBJECT,
+    Finding,
+    Location,
+    Report,
+    Severity,
+    describe_values_keys,
+)
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.inference.variants import is_production
@@ -44,15 +52,16 @@ _SENTENCE = re.compile(r"(?:`[^`]*`|.)+?(?:[.?](?= |$)|$)", re.DOTALL)
 
 @dataclass(frozen=True, slots=True)
 class GroupEntry:
-    """A line of a list: the findings at one place. `text` is sanitized."""
+    """A line of a list: `count` findings at one place. `text` is sanitized."""
 
     location: Location
     text: str
+    count: int
 
 
 @dataclass(frozen=True, slots=True)
 class FindingGroup:
-    """Several findings of one rule and severity. `omitted` counts the entries left out."""
+    """Several findings of one rule and severity. `omitted` counts the findings left out."""
 
     rule: str
     severity: Severity
@@ -84,8 +93,10 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
         elif len(findings) == 1:
             items += findings
         else:
-            share = _MAX_WARNING_ENTRIES // len(sharing) if _shares_entries(findings) else 0
-            items.append(_shorten_list(_build_list(findings, report), max(share, _MIN_ENTRIES)))
+            limit = LISTED_MISSING_REQUESTS
+            if _shares_entries(findings):
+                limit = max(_MAX_WARNING_ENTRIES // len(sharing), _MIN_ENTRIES)
+            items.append(_shorten_list(_build_list(findings, report), limit))
     return items
 
 
@@ -95,7 +106,8 @@ def _shares_entries(findings: Sequence[Finding]) -> bool:
 
 
 def _shorten_list(group: FindingGroup, limit: int) -> FindingGroup:
-    return replace(group, entries=group.entries[:limit], omitted=len(group.entries[limit:]))
+    omitted = group.omitted + sum(entry.count for entry in group.entries[limit:])
+    return replace(group, entries=group.entries[:limit], omitted=omitted)
 
 
 def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:
@@ -162,14 +174,16 @@ def _build_list(findings: Sequence[Finding], report: Report) -> FindingGroup:
         # Releases of different clusters can have the same name.
         release = (row.finding.targets, row.finding.location.file)
         place = release if _is_named_by_keys(row) else row.finding.location
-        by_place[place, row.advice].append(row)
+        if row.finding.is_traced:
+            by_place[place, row.advice].append(row)
     entries, previous_advice = [], ""
     for rows in by_place.values():
         advice = rows[0].advice
         is_repeated = advice == previous_advice and len(advice) > len(_SAME_ADVICE)
         entries.append(_build_entry(rows, _SAME_ADVICE if is_repeated else advice))
         previous_advice = advice
-    return FindingGroup(first.rule, first.severity, title, tuple(entries), shared_advice)
+    omitted = sum(not finding.is_traced for finding in findings)
+    return FindingGroup(first.rule, first.severity, title, tuple(entries), shared_advice, omitted)
 
 
 def _split_messages(findings: Sequence[Finding], report: Report) -> tuple[str, list[str]]:
@@ -254,7 +268,7 @@ def _build_entry(rows: Sequence[_Row], advice: str) -> GroupEntry:
     if clusters := [name for item in findings for name in item.clusters]:
         text += f" ({_join_clusters(clusters)})"
     text = join_sentences(text, *filter(None, dict.fromkeys(sentences)))
-    return GroupEntry(first.location, sanitize_text(text))
+    return GroupEntry(first.location, sanitize_text(text), len(findings))
 
 
 def _describe_rows(rows: Iterable[_Row]) -> str:

@@ -100,7 +100,8 @@ def _format_table(report: Report, lines: LineLookup, style: Style) -> Iterator[s
 
 def _format_row(item: Finding | FindingGroup, names: Mapping[str, str], lines: LineLookup) -> str:
     if isinstance(item, FindingGroup):
-        location = format_count(len(item.entries) + item.omitted, "place") if item.entries else ""
+        count = sum(entry.count for entry in item.entries) + item.omitted
+        location = format_count(count, "finding") if count else ""
         message = "<br>".join(map(_escape, _describe_group(item)))
     else:
         location = _format_line(item.location)

@@ -1,13 +1,15 @@
-"""Notes on chart defaults are mapped to their lines only if something depends on the line."""
+"""Missing requests are traced to their lines only if something depends on the line."""
 
 import json
+import re
 from unittest import mock
 
 import pytest
 
 from qoslint.render.helm.renderers import build_helm_request
 from qoslint.render.helm.sourcemap import trials
-from tests.remote.download.manifests import chart_files
+from tests.remote.download.manifests import application, chart_files, pod
+from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
 
@@ -77,3 +79,62 @@ def test_counts_do_not_depend_on_the_lines(check, repository):
     output, _ = check()
     assert output.startswith(SUMMARY.format("5 pods", "3 charts"))
     assert output == check("--fail-on", "note")[0]
+
+
+NAMES = [f"app{number}" for number in range(8)]
+
+
+@pytest.fixture
+def check_releases(project, server):
+    """Return a function that checks eight releases of a fetched chart with two BestEffort pods.
+
+    The function returns the output and the names of the releases that were probed.
+    """
+    worker = pod("{{ .Release.Name }}-job", "{{ toYaml .Values.job.resources | nindent 8 }}")
+    files = chart_files() | {"web/templates/worker.yaml": worker}
+    files["web/values.yaml"] += "job:\n  resources: {}\n"
+    server.add_chart("web", "1.0.0", pack(files))
+    project.write(
+        {
+            f"{name}.yaml": application(server.url, "1.0.0", "chart: web", name=name)
+            for name in NAMES
+        }
+    )
+
+    def run(*arguments):
+        with mock.patch.object(trials, "build_helm_request", wraps=build_helm_request) as probes:
+            output = project.run("check", "--fetch", "--no-cache", *arguments).stdout
+        return output, sorted({call.args[0].chart.release for call in probes.call_args_list})
+
+    return run
+
+
+def test_text_traces_the_five_releases_that_it_lists(check_releases):
+    output, probed = check_releases()
+    assert probed == NAMES[:5]
+    assert re.findall(r"^  (\w+)\.yaml:\d+:\d+ .*app\.resources", output, re.M) == NAMES[:5]
+    assert "and 6 more" in output
+    assert output.splitlines()[-1].startswith("16 warnings")
+
+
+def test_json_traces_every_release_and_has_the_same_count(check_releases):
+    output, probed = check_releases("--format=json")
+    assert probed == NAMES
+    assert len(json.loads(output)["findings"]) == 16
+
+
+def test_comment_suppresses_a_release_that_is_not_listed(check_releases, project, server):
+    chart = "chart: web # qoslint: ignore[QOS103] a demo"
+    project.write({"app7.yaml": application(server.url, "1.0.0", chart, name="app7")})
+    output, _ = check_releases()
+    assert output.splitlines()[-1].startswith("14 warnings (2 suppressed")
+
+
+def test_releases_that_share_a_line_are_traced_and_counted_once(check, repository):
+    environments = {name: {"namespace": name} for name in NAMES}
+    config = {"charts": [{"path": "web", "environments": environments}], "exclude": ["api"]}
+    repository.write({".qoslint.yaml": json.dumps(config)})
+    output, probed = check()
+    assert probed == {"web"}
+    assert "web/values.yaml:2" in output
+    assert output.splitlines()[-1].startswith("1 warning")

@@ -15,7 +15,7 @@ from xml.etree import ElementTree as ET
 
 import jsonschema
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
@@ -242,7 +242,11 @@ def extract_plain_text(inline) -> str:
     for child in inline.children:
         is_own_tag = re.fullmatch(r"</?(span|code|br)>", child.content)
         assert child.type in ("text", "text_special", "code_inline") or is_own_tag
-    text = "".join(item.content for item in inline.children if item.type != "html_inline")
+    text = "".join(
+        f"`{item.content}`" if item.type == "code_inline" else item.content
+        for item in inline.children
+        if item.type != "html_inline"
+    )
     raw = "".join("\0" if item.type == "html_inline" else item.content for item in inline.children)
     assert not re.search(r"(?<!\w)@\w|#\d", raw), "GitHub would call somebody"
     return text
@@ -364,6 +368,7 @@ FILES = NON_BLANK.filter(lambda text: "\ud83d" not in text and not text.startswi
 
 @pytest.mark.parametrize("name", READERS)
 @given(file=FILES, message=NON_BLANK, other=HOSTILE)
+@example(file="`a`", message="`b`", other="`c`")
 @pytest.mark.slow
 def test_hostile_text_cannot_break_format(name, report, texts, file, message, other):
     related = (RelatedLocation(Location(file, make_span(7)), other),)

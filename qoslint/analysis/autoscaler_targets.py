@@ -11,14 +11,15 @@ The second holds only if the release is fully rendered, and has nothing that may
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import chain
 
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.api_types import is_builtin_kind
-from qoslint.cluster.manifests.autoscalers import VPA_KIND, parse_target_reference
-from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.autoscalers import SCALER_KINDS, VPA_KIND, parse_target_reference
+from qoslint.cluster.manifests.objects import KubeObject, iter_objects, truncate_label
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import FieldRef
@@ -26,6 +27,7 @@ from qoslint.core.span import FieldPath
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
+from qoslint.source.document import Document
 
 _PASSIVE_KINDS = frozenset(
     {"ScaledObject", "TriggerAuthentication", "ClusterTriggerAuthentication", VPA_KIND}
@@ -82,10 +84,9 @@ class AutoscalerTarget:
             if is_related and _may_create_workloads(obj):
                 found.add(f"{obj.kind} {obj.name}")
         for target in self.cluster.inventory.targets:
-            if target.reason and self.cluster.contains(target.route):
-                name = target.name.replace(" ", "/").rpartition("/")[2]
-                if name in self.name or self.name in name:
-                    found.add(target.name)
+            is_failed = target.reason and self.cluster.contains(target.route)
+            if is_failed and is_named_after(target.name, self.name):
+                found.add(target.name)
         return frozenset(found)
 
     def list_release_workloads(self) -> list[KubeObject]:
@@ -160,6 +161,26 @@ def iter_autoscaler_targets(cluster: Cluster) -> Iterator[AutoscalerTarget]:
         path, kind, name = parse_target_reference(obj)
         if kind and name and not any(map(has_placeholder, (kind, name, obj.namespace or ""))):
             yield AutoscalerTarget(cluster, obj, path, kind, name)
+
+
+def list_foreign_workloads(documents: Iterable[Document]) -> set[str]:
+    """Return the names of the workloads that rendered autoscalers need from another release."""
+    needed, declared = set(), set()
+    for obj in chain.from_iterable(map(iter_objects, documents)):
+        place = obj.target, obj.route, obj.namespace
+        declared.add((place, obj.kind, obj.name))
+        if obj.is_rendered and (obj.kind == VPA_KIND or (obj.group, obj.kind) in SCALER_KINDS):
+            needed.add((place, *parse_target_reference(obj)[1:]))
+    return {name for _, _, name in needed - declared if name}
+
+
+def is_named_after(target: str, workload: str) -> bool:
+    """Return whether the name of a target suggests that it has a workload.
+
+    A selection loads such a target, because only rendering it shows whether it fails.
+    """
+    name = target.replace(" ", "/").rpartition("/")[2]
+    return name in workload or workload in name
 
 
 def _is_controller(obj: KubeObject) -> bool:

@@ -281,6 +281,8 @@ class RulePage(NamedTuple):
     advice: str = ""
     """`sizing` or `tuning` if the rule makes a recommendation; see `engine.advice`."""
     traits: frozenset[RuleTrait] = frozenset()
+    explains: tuple[str, ...] = ()
+    """The codes and the kinds of `advice` whose findings can be mere consequences of its own."""
 
     @property
     def file(self) -> str:
@@ -437,6 +439,7 @@ def _parse_page(file: str, text: str, package: str) -> RulePage:
             confidence=front_matter["confidence"],
             advice=front_matter.get("advice", ""),
             traits=frozenset(map(RuleTrait, front_matter.get("traits", ()))),
+            explains=tuple(front_matter.get("explains", ())),
             preset=front_matter["in"],
             check=_resolve_check_module(front_matter.get("check"), name_match["name"], package),
             cites=tuple(front_matter.get("cites", ())),

@@ -89,6 +89,11 @@ class PatchUse(NamedTuple):
         name = f"{self.dropped.label} {self.dropped.part}" if self.dropped else self.patch.target
         return FieldRef(ObjectId(self.target.document.source.id, 0, ()), ("patches", name.strip()))
 
+    @property
+    def settings(self) -> tuple[str, ...]:
+        """The settings that are not in force, such as `limits.memory 2Gi`."""
+        return (self.dropped or self.patch).settings
+
 
 class PatchAudit(NamedTuple):
     """The faulty patches of the selected targets."""

@@ -18,6 +18,7 @@ from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Report
 from qoslint.core.span import FILE_START
 from qoslint.discovery.result import UnreadValue
 from qoslint.discovery.targets import TargetStatus
+from qoslint.engine.consequences import drop_consequences
 from qoslint.engine.deduplication import build_findings, group_violations, trace_listed
 from qoslint.engine.kinds import Filter
 from qoslint.engine.locations import add_line_keys, annotate_stdin_findings
@@ -132,7 +133,7 @@ def run_rules(
         RuleContext(rules, config.plugins.rule_packs, settings.strict),
         partial(locate_project_refs, documents=documents, file=config.file),
     )
-    groups = group_violations(filtered.remaining)
+    groups = group_violations(drop_consequences(filtered.remaining))
     match = match_baseline(
         groups, settings.baseline, settings.strict, documents, state.cluster_names
     )

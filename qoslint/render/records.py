@@ -163,7 +163,7 @@ class DroppedSettings(NamedTuple):
     """The kind and name of the object."""
     part: str
     """Such as `container 'app'`; "" for the pod or the object as a whole."""
-    settings: str
+    settings: tuple[str, ...]
     advice: str
     line: FileLine | None
     """None if a deployer adds the patch."""
@@ -173,20 +173,24 @@ class PatchResult(NamedTuple):
     """What a patch with a setting, or one that drops a setting, does in one build."""
 
     file: str
-    """The kustomization that lists it, or "" if a deployer adds it."""
+    """The kustomization or the file of transformers that has it, or "" if a deployer adds it."""
     field: FieldPath
-    """The list and the index. For a deployer, these follow an index into `patch_fields`."""
+    """The list and the index. For a deployer, these follow an index into `patch_fields`.
+
+    A transformer adds its position in the text. In a file, that follows the document's number.
+    """
     target: str
     """Its `target` on one line."""
-    settings: str
-    """Such as `limits.memory 2Gi`; "" if it only removes settings, or has them in a string."""
+    settings: tuple[str, ...]
+    """Such as `limits.memory 2Gi`; none if it only removes settings, or has them in a string."""
     digest: str
     """It identifies the text of the patch."""
     selects: bool | None
     """Whether it selects an object. None if the build may lack that object."""
     advice: str
     """If it selects nothing, the nearest object and how that differs."""
-    is_in_component: bool
+    is_shared: bool
+    """Whether it is in a component or a file of transformers, whose users supply the objects."""
     dropped: tuple[DroppedSettings, ...]
 
     def at_stage(self, stage: int) -> PatchResult:

@@ -1,6 +1,7 @@
 """Patches that select nothing, lose their object in a change, or drop a setting."""
 
 import json
+import re
 from unittest import mock
 
 import pytest
@@ -131,6 +132,42 @@ def test_patch_that_a_parent_gives_to_all_its_children(repository, name, files):
     assert files or builds.call_count == 3
 
 
+def test_patches_that_clusters_share_need_no_further_build(repository):
+    shared = FLUX.replace("path: %s", f"patches: [{patch_for('web')}, {patch_for('api')}]") % "all"
+    files = {"flux/all.yaml": shared, "flux/kustomization.yaml": "resources: [all.yaml]"}
+    for app in ("web", "api"):
+        operations = json.dumps([{"op": "add", "path": "/spec/path", "value": app}])
+        content = {"resources": ["../../flux"], "patches": [{"target": {}, "patch": operations}]}
+        files[f"clusters/{app}/kustomization.yaml"] = json.dumps(content)
+    repository.write({**shared_component(".*"), **GIT, **files})
+    with mock.patch.object(build, "run_process", wraps=build.run_process) as builds:
+        report = repository.check()
+    assert (list_findings(report, "QOS712"), list_gaps(report), builds.call_count) == ([], [], 4)
+
+
+@pytest.mark.parametrize("paths", [(), ("api",)])
+def test_file_of_transformers_needs_an_object_in_one_build(repository, paths):
+    header = "apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: %s}\n"
+    configs = [
+        f"{header % name}target: {{name: {name}}}\npatch: '{RAISE}'" for name in ("web", "x")
+    ]
+    files = {"size/all.yaml": "\n---\n".join(configs), **GIT}
+    files["size/kustomization.yaml"] = "resources: [all.yaml]"
+    for app in ("web", "api"):
+        files[f"{app}/app.yaml"] = deployment(app)
+        files[f"{app}/kustomization.yaml"] = "resources: [app.yaml]\ntransformers: [../size]"
+    [finding] = list_findings(repository.write(files).check(*paths), "QOS712")
+    assert (finding.location.file, finding.location.span.start.line) == ("size/all.yaml", 10)
+
+
+def test_nearest_object_is_the_namesake_of_another_kind(repository):
+    objects = f"{deployment('alerts')}---\n{deployment('web').replace('Deployment', 'StatefulSet')}"
+    content = f"resources: [all.yaml]\nnamePrefix: production-\npatches: [{patch_for('web')}]"
+    repository.write({"kustomization.yaml": content, "all.yaml": objects})
+    [finding] = list_findings(repository.check(), "QOS712")
+    assert finding.help.startswith("The nearest object is StatefulSet web.")
+
+
 def test_patch_for_the_output_of_a_release(repository):
     release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web}}"
     content = f"resources: [release.yaml]\npatches: [{patch_for('web')}]"
@@ -192,6 +229,14 @@ def test_orphaned_patch_explains_the_new_class(repository, gate):
     status, output = gate({"base/web.yaml": labeled.replace("front", "back")})
     assert (status, [word for word in output.split() if "QOS" in word]) == (1, ["QOS010"]), output
     assert "limits.memory 2Gi" in output
+
+
+def test_dropped_settings_explain_the_new_class(repository, gate):
+    repository.write({**PATCHED, "base/web.yaml": rollout(f"[{APP}]")})
+    repository.write({"prod/kustomization.yaml": "resources: [../base]"}).commit()
+    patch = rollout("[{name: app, image: other}]")
+    _, output = gate({"prod/kustomization.yaml": OVERLAY % "path: a.yaml", "prod/a.yaml": patch})
+    assert re.findall(r"warning: (\w+)", output) == ["QOS713"], output
 
 
 def test_change_is_not_blamed_for_an_old_unmatched_patch(repository, gate):

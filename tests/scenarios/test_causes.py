@@ -11,15 +11,9 @@ pytestmark = pytest.mark.slow
 SIZED = "{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}}"
 
 
-def find_problem(repository, beside=None):
-    """Return the file, the text of the line and the help of the only warning.
-
-    `beside` is a rule that must report the same file too.
-    """
-    warnings = [item for item in repository.check().findings if str(item.severity) != "note"]
-    [finding] = [item for item in warnings if item.rule != beside]
-    others = [item.location.file for item in warnings if item.rule == beside]
-    assert others == ([finding.location.file] if beside else [])
+def find_problem(repository):
+    """Return the file, the text of the line and the help of the only warning."""
+    [finding] = [item for item in repository.check().findings if str(item.severity) != "note"]
     file, line = finding.location.file, finding.location.span.start.line
     return file, (repository.root / file).read_text().splitlines()[line - 1].strip(), finding.help
 
@@ -53,6 +47,7 @@ def json_patch(name, operation):
 
 
 CONTAINER = "/spec/template/spec/containers/0"
+WITHOUT_QOS713 = {".qoslint.yaml": "rules: {ignore: [QOS713]}"}
 HARMLESS = f"{{op: replace, path: {CONTAINER}/image, value: b}}"
 REMOVAL = f"{{op: remove, path: {CONTAINER}/resources}}"
 
@@ -61,7 +56,12 @@ REMOVAL = f"{{op: remove, path: {CONTAINER}/resources}}"
 def test_patch_that_replaces_the_containers_of_a_custom_resource(repository, field):
     repository.write(overlay("Rollout", field % "p.yaml"))
     repository.write({"live/p.yaml": workload("Rollout", "args: [a]")})
-    file, line, advice = find_problem(repository, beside="QOS713")
+    file, line, advice = find_problem(repository)
+    assert (file, line) == ("live/p.yaml", "containers:")
+    assert "Repeat the settings here" in advice
+
+    repository.write(WITHOUT_QOS713)
+    file, line, advice = find_problem(repository)
     assert (file, line) == ("live/p.yaml", "- {name: app, image: app, args: [a]}")
     assert "that base/all.yaml sets, because it replaces the container. Repeat them" in advice
 
@@ -73,7 +73,8 @@ def test_patch_that_drops_what_an_earlier_one_added(repository):
     repository.write(overlay("Rollout", "patches: [{path: size.yaml}, {path: args.yaml}]", ""))
     repository.write({"live/size.yaml": workload("Rollout", f"resources: {SIZED}")})
     repository.write({"live/args.yaml": workload("Rollout", "args: [a]")})
-    file, _, advice = find_problem(repository, beside="QOS713")
+    assert find_problem(repository)[0] == "live/args.yaml"
+    file, _, advice = find_problem(repository.write(WITHOUT_QOS713))
     assert file == "live/args.yaml"
     assert "that live/size.yaml sets" in advice
 

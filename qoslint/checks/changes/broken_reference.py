@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.text import join_truncated
 from qoslint.diff.references import PATH, VARIABLE, BrokenReference
 from qoslint.discovery.result import PatchUse
 
@@ -15,7 +16,7 @@ _MOVED_PATH = "If it is in another repository, refer to it there."
 def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Problem]:
     """Report the reference. The users of one missing object share a finding."""
     if isinstance(broken, PatchUse):
-        target, settings = broken.patch.target, broken.patch.settings or "its settings"
+        target, settings = broken.patch.target, join_truncated(broken.settings or ["its settings"])
         message = (
             f"This patch no longer selects an object ({target}), so it does not apply {settings}."
         )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.text import join_truncated
 from qoslint.discovery.result import PatchUse
 from qoslint.plugin import OBJECT, Problem
 
@@ -13,4 +14,6 @@ def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
     assert use.dropped is not None
     _, part, settings, advice, _ = use.dropped
     owner = f"{part} of {OBJECT}" if part else OBJECT
-    yield Problem(use.ref, f"This patch drops {settings} from {owner}.", help=advice)
+    yield Problem(
+        use.ref, f"This patch drops {join_truncated(settings)} from {owner}.", help=advice
+    )

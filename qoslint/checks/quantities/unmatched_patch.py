@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.text import join_truncated
 from qoslint.discovery.result import PatchUse
 from qoslint.plugin import Problem
 
 
 def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
     """Report the `target`, with the nearest object. All builds share one finding."""
-    target, settings = use.patch.target, use.patch.settings or "its settings"
+    target, settings = use.patch.target, join_truncated(use.settings or ["its settings"])
     message = f"This patch selects no object ({target}), so it does not apply {settings}."
     yield Problem(use.ref, message, help=use.patch.advice, group_key=str(use.location))

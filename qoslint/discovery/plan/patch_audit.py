@@ -22,7 +22,7 @@ from qoslint.gitops.argocd.clusters import has_assumed_value
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.records import Overlay, PatchResult
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import LocationQuery
+from qoslint.source.document import LocationQuery, parse_valid_documents
 from qoslint.source.locations import locate_field, locate_queries
 from qoslint.source.remote import is_mounted
 from qoslint.targets.runner import RenderRunner
@@ -76,7 +76,7 @@ class PatchAuditor:
 
     def _selects_anywhere(self, status: TargetStatus, patch: PatchResult) -> bool | None:
         """Return whether a patch selects an object in any build, or None if that is not known."""
-        if patch.is_in_component:
+        if patch.is_shared:
             key: Hashable = patch.file, patch.field
         else:
             key = patch.file, patch.field, status.name, status.route
@@ -115,10 +115,10 @@ class PatchAuditor:
         yield _User(status, patch.field)
         for item in self._targets:
             spec = item.definition.spec if item.definition else None
-            # Outside a component it sees only its own resources, unless a deployer adds to them.
+            # Unless it is shared, it sees only its own resources, and those that a deployer adds.
             is_extended = isinstance(spec, Overlay) and "components" in spec.additions
             is_owner = is_extended and spec and spec.directory == posixpath.dirname(patch.file)
-            if is_owner or (patch.is_in_component and patch.file in item.inputs):
+            if is_owner or (patch.is_shared and patch.file in item.inputs):
                 yield _User(item, patch.field)
 
     def _iter_declared_users(self, status: TargetStatus, patch: PatchResult) -> Iterator[_User]:
@@ -174,8 +174,14 @@ class PatchAuditor:
         if not patch.file:
             return self._locate_declared([_User(status, patch.field)], key)[0]
         document = self._checkout.load_kustomization(posixpath.dirname(patch.file))
+        field = patch.field
+        if isinstance(field[0], int):  # The file has transformers.
+            documents = parse_valid_documents(
+                patch.file, self._checkout.read_text(patch.file) or ""
+            )
+            document, field = next(item for item in documents if item.number == field[0]), ()
         assert document is not None
-        span, _ = locate_field(document, (*patch.field, key), FieldPart.KEY)
+        span, _ = locate_field(document, (*field, key), FieldPart.KEY)
         return Location(self._checkout.resolve(patch.file) or patch.file, span)
 
     def _locate_line(self, line: FileLine) -> Location:

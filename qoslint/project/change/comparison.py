@@ -105,10 +105,14 @@ class ComparedRevisions:
         return False
 
     def _iter_lost_settings(self) -> Iterator[LostSettings]:
-        """Leave out the workloads of upgrades, whose summary has the amounts."""
+        yield from self.lost_settings  # Only if a rule asks for them.
+
+    @cached_property
+    def lost_settings(self) -> list[LostSettings]:
+        """Those of all workloads but the upgraded ones, whose summary has the amounts."""
         upgraded = {change.after for upgrade in self.upgrades for change in upgrade.changes}
         changes = (item for item in self.comparison.workloads if item.after not in upgraded)
-        return find_lost_settings(changes, self.base, self.head, self.files)
+        return list(find_lost_settings(changes, self.base, self.head, self.files))
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from qoslint.analysis.autoscaler_targets import is_named_after, list_foreign_workloads
 from qoslint.core.progress import stage
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
@@ -84,6 +85,8 @@ class _Demand:
     has_priority_class: bool
     has_operator_pods: bool
     """Whether an operator builds pods in the namespaces of the selection."""
+    foreign_workloads: set[str]
+    """The names that the selected autoscalers do not find in their own releases."""
 
     def is_context(self, part: Part) -> bool:
         """Return whether a skipped part may change the results for the selected objects."""
@@ -93,6 +96,8 @@ class _Demand:
         if not self._can_reach(part):
             return False
         if self.footprint.is_cluster_wide:
+            return True
+        if part.target and any(is_named_after(part.target.name, i) for i in self.foreign_workloads):
             return True
         if self.has_priority_class and self.request.reads(Extent.PRIORITIES, [summary]):
             return True
@@ -151,4 +156,5 @@ def _build_demand(selector: Selector, request: Request, discovery: Discovery) ->
         collect_context_paths(request.config),
         has_priority_class,
         reader.has_operator_pods(frozenset(namespaces)),
+        list_foreign_workloads(selected.documents),
     )

@@ -103,8 +103,8 @@ class BuildInputs(NamedTuple):
     errors: tuple[RenderError, ...]
     omissions: tuple[Omission, ...] = ()
     fetched: tuple[FetchedInput, ...] = ()
-    plugin_files: tuple[str, ...] = ()
-    """The files that Kustomize reads as plugin configurations."""
+    plugin_files: Mapping[str, str] = MappingProxyType({})
+    """The files that Kustomize reads as plugin configurations, and the directory that uses each."""
     build_order: tuple[str, ...] = ()
     """The directories, each after those that it includes."""
 
@@ -151,7 +151,7 @@ def collect_build_inputs(
         tuple(collector.errors),
         tuple(collector.omissions),
         tuple(collector.fetched),
-        tuple(collector.plugin_files),
+        collector.plugin_files,
         tuple(collector.build_order),
     )
 
@@ -214,7 +214,7 @@ class _InputCollector:
         self.errors: list[RenderError] = []
         self.omissions: list[Omission] = []
         self.fetched: list[FetchedInput] = []
-        self.plugin_files: dict[str, None] = {}
+        self.plugin_files: dict[str, str] = {}
         self.build_order: list[str] = []
 
     def visit_directory(self, directory: str, additions: Mapping[str, object]) -> None:
@@ -355,7 +355,7 @@ class _InputCollector:
             if current in self.kustomizations:
                 self._verify_plugin_directory(self.kustomizations[current])
             else:
-                self.plugin_files[current] = None
+                self.plugin_files[current] = directory
                 self._visit_plugin_configs(directory, self._read(current) or "", position, current)
 
     def _verify_plugin_directory(self, kustomization: Document) -> None:

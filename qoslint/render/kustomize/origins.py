@@ -16,7 +16,7 @@ from qoslint.render.kustomize.documents import scan_source_id
 from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import DocumentOrigin
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.stream import split_documents
+from qoslint.source.stream import CRD_KIND, split_documents
 
 _SAMPLE_SIZE = 100
 _MAX_COMPARED = 1000
@@ -42,7 +42,9 @@ class NameAffixes(NamedTuple):
 def iter_source_objects(content: str) -> Iterator[SourceObject]:
     """Yield the objects of a file, replacing each List with its items."""
     for number, chunk in enumerate(split_documents(content)):
-        scanned_id = scan_source_id(chunk.text) if len(chunk.text) > _SCAN_THRESHOLD else None
+        # `parse_valid_documents` would skip a CRD.
+        is_scanned = len(chunk.text) > _SCAN_THRESHOLD or CRD_KIND in chunk.text
+        scanned_id = scan_source_id(chunk.text) if is_scanned else None
         if scanned_id is not None:
             yield SourceObject(scanned_id, number, ())
             continue

@@ -30,7 +30,7 @@ from qoslint.render.kustomize.documents import (
 from qoslint.render.kustomize.inputs import BuildInputs, FetchedInput, Omission
 from qoslint.render.kustomize.kustomization import InputRole, merge_additions
 from qoslint.render.kustomize.omissions import build_placeholders, remove_entries
-from qoslint.render.kustomize.patching.markers import Marker, insert_markers
+from qoslint.render.kustomize.patching.markers import Marker, insert_configs, insert_markers
 from qoslint.render.kustomize.plugin_configs import normalize_configs, normalize_inline_configs
 from qoslint.render.kustomize.spelling import normalize_fields
 from qoslint.render.records import Overlay
@@ -108,7 +108,7 @@ class BuildSandbox:
             self._copy_fetched(item)
         # These come last, because a fetched chart can put any file below its directory.
         self._remove_unverified_kustomizations()
-        self._write_plugin_configs(texts)
+        self._write_plugin_configs(texts, markers)
         for file, kustomization in self._edit_kustomizations(texts, additions, markers).items():
             self._write_text(file, dump_document(normalize_inline_configs(kustomization)))
 
@@ -131,9 +131,11 @@ class BuildSandbox:
                 for name in KUSTOMIZATION_FILE_NAMES:
                     self._remove_file(posixpath.join(path, name))
 
-    def _write_plugin_configs(self, texts: Mapping[str, str]) -> None:
+    def _write_plugin_configs(self, texts: Mapping[str, str], markers: Sequence[Marker]) -> None:
         for file in self._inputs.plugin_files:
             text = texts.get(file) or read_checkout_file(self.checkout, file)
+            if text and (own := [marker for marker in markers if marker.file == file]):
+                text = insert_configs(text, own)
             copies = [item.build_path for item in self._inputs.fetched if item.path == file]
             for path in (file, *copies):
                 if text is None:
@@ -165,7 +167,7 @@ class BuildSandbox:
             path = posixpath.join(posixpath.dirname(file), _PLACEHOLDERS_FILE)
             self._write_text(path, "\n---\n".join(map(dump_document, self._placeholders)))
             contents[file] = merge_additions(contents[file], {"resources": [_PLACEHOLDERS_FILE]})
-        for file in {marker.file for marker in markers} - {""}:
+        for file in {marker.file for marker in markers} & contents.keys():
             contents[file] = insert_markers(contents[file], file, markers)
         if additions:
             top = self._kustomization

@@ -21,6 +21,10 @@ FILES = {
     "base/b.yaml": OBJECT % ("Pod", "b"),
     "base/namespace.yaml": OBJECT % ("Namespace", "system"),
     "prod/other.yaml": OBJECT % ("Pod", "a, namespace: other"),
+    "prod/crd.yaml": (
+        "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\n"
+        "metadata:\n  name: a\n"
+    ),
     "prod/hashed.yaml": OBJECT
     % ("Pod", "c, annotations: {internal.config.kubernetes.io/needsHashSuffix: enabled}"),
 }
@@ -50,6 +54,7 @@ CASES = {
         {"patches": [DELETE_B, {**MERGE_B, "options": {"allowNameChange": True}}]},
         [True],
     ),
+    "definition of a custom resource": ({"resources": ["../base", "crd.yaml"]}, [False]),
     "declared twice": ({"resources": ["../base", "other.yaml"]}, [True]),
     "unforeseen name": ({"resources": ["../base", "hashed.yaml"]}, [False, True]),
 }

@@ -66,6 +66,15 @@ def generate(rng, first, *, is_legacy=False):
     return patches
 
 
+def as_transformers(patches, kind="PatchTransformer", key="patch"):
+    configs = (
+        {"apiVersion": "builtin", "kind": kind, "metadata": {"name": f"{key}-{index}".lower()}}
+        | {"target": patch["target"], key: patch["patch"]}
+        for index, patch in enumerate(patches)
+    )
+    return "\n---\n".join(map(dump, configs))
+
+
 def dump(data):
     """Put each field on a line of its own."""
     return json.dumps(data, indent=1)
@@ -193,6 +202,24 @@ def test_generated_targets_of_post_renderers(seed, repository, kubectl, tmp_path
     )
     expected = {amount for amount in range(1000, 1016) if f"{amount}Mi" not in real}
     assert list_unmatched_amounts(repository) == expected
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_generated_targets_of_transformers(seed, repository, kubectl):
+    rng = random.Random(seed)
+    relabel = operate("replace", "/metadata/labels", {"stage": "overlay"})
+    patches = [*generate(rng, 1000), relabel, *generate(rng, 1008), deletion(target={"name": "x"})]
+    legacy = as_transformers(
+        generate(rng, 1016, is_legacy=True), "PatchJson6902Transformer", "jsonOp"
+    )
+    content = {"resources": ["all.yaml"], "namePrefix": "b-", "transformers": ["a.yaml", legacy]}
+    files = {"a.yaml": as_transformers(patches), "kustomization.yaml": dump(content)}
+    repository.write({"all.yaml": MANIFESTS, **files})
+    real = run_kustomize(kubectl, repository.root)
+    built = build_overlay(repository.root, Overlay(""), kubectl)
+    assert built.text == real
+    verdicts = {item.settings[0].split()[-1]: item.selects for item in built.patches}
+    assert verdicts == {f"{amount}Mi": f"{amount}Mi" in real for amount in range(1000, 1024)}
 
 
 def operate(operation, path, value):

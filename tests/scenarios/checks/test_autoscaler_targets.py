@@ -90,8 +90,9 @@ REMOTE = flux_source("HelmRepository", "https://charts.example")
         (workload("api"), overlay(workload(), "other"), None),
         (workload("api"), {"r.yaml": REMOTE + release(*chart_spec("1.0.0"), name="web")}, None),
         (MONITOR, {}, None),
+        (workload("api"), overlay(workload("db", namespace="data") + "---\n[", "web"), None),
     ],
-    ids=range(10),
+    ids=range(11),
 )
 def test_release_without_the_workload(repository, text, others, advice):
     repository.write({**overlay(text + scaler()), **others}).commit()

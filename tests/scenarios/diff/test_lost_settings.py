@@ -137,6 +137,32 @@ def test_a_dead_patch_does_not_hide_a_moved_container(check):
     assert sorted(item[0] for item in check(KUSTOMIZE, after)) == ["QOS011", "QOS712"]
 
 
+def test_an_orphaned_patch_explains_only_its_own_workload(check):
+    other = pod(app="128Mi").replace("{name: web}", "{name: db}")
+    patch = INDEX_PATCH.replace("kind: Pod", "labelSelector: a=b").replace("2Gi", "1Gi")
+    before = KUSTOMIZE | {
+        "base/db.yaml": other.replace("name: db", "name: db, labels: {a: b}"),
+        "base/kustomization.yaml": "resources: [web.yaml, db.yaml]\n",
+        "prod/kustomization.yaml": f"resources: [../base]\npatches:\n{patch}- path: web.yaml\n",
+        "prod/web.yaml": pod(web="2Gi"),
+    }
+    after = {
+        "base/db.yaml": other,
+        "prod/kustomization.yaml": f"resources: [../base]\npatches:\n{patch}",
+    }
+    findings = [item[:2] for item in check(before, after)]
+    assert findings == [
+        ("QOS010", "prod/kustomization.yaml: - target: {labelSelector: a=b}"),
+        ("QOS011", "prod/web.yaml: memory: 2Gi"),
+    ]
+
+
+def test_an_unread_value_in_another_file_hides_nothing(check):
+    after = application("large.yaml", "shared.yaml", "new.yaml")
+    after["web/new.yaml"] = VALUES.format("1Gi").replace("resources", "resourses")
+    assert {item[0] for item in check(HELM, after)} == {"QOS011", "QOS711"}
+
+
 @pytest.mark.parametrize(("options", "rule"), [((), "QOS711"), (("--ignore=QOS711",), "QOS011")])
 def test_a_renamed_key_is_one_finding(check, options, rule):
     renamed = {"web/large.yaml": VALUES.format("2Gi").replace("resources", "webResources")}

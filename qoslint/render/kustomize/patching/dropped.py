@@ -19,7 +19,7 @@ from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FileLine
-from qoslint.core.text import join_truncated, truncate
+from qoslint.core.text import truncate
 from qoslint.render.kustomize.patching.markers import Patch
 from qoslint.render.kustomize.patching.writes import (
     Effect,
@@ -77,7 +77,7 @@ def iter_dropped_settings(
             DroppedSettings(
                 truncate(label, _MAX_LENGTH),
                 _describe_owner(owner, built),
-                join_truncated(names),
+                tuple(names),
                 _advise(owner, write, built),
                 _locate_write(patch, write),
             ),
@@ -144,8 +144,6 @@ def _locate_write(patch: Patch, write: Write) -> FileLine | None:
     if not source.file:
         if patch.owner is None:
             return None
-        is_plain = patch.field[0] == "patchesStrategicMerge"
-        field = patch.field if is_plain else (*patch.field, "patch")
-        source = InputDocument(patch.document, (InputDocument(patch.owner), field))
+        source = InputDocument(patch.document, (InputDocument(patch.owner), patch.text_field))
     location = locate_input_field(source, write.field, FieldPart.KEY)
     return FileLine(location.file, location.span.start.line)

@@ -10,6 +10,8 @@ kustomization gets a second patch with the same target, directly before it:
 The objects with the top-level field `MARKER-0` are those that `memory.yaml` was applied to. An
 annotation would not do, because patches often replace all of them.
 
+A `PatchTransformer` gets another one before it, in the same file.
+
 A marker is the same type of patch as the original, and so has no side effect that the original
 lacks. It disappears if its object is deleted later. A *tripwire* settles that case: it is a marker
 that fails the build if it selects anything.
@@ -19,6 +21,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import count
 from typing import NamedTuple
 from uuid import uuid4
 
@@ -26,8 +29,9 @@ from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath
 from qoslint.render.kustomize.documents import dump_document
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader
-from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
+from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole, is_inline_config
 from qoslint.render.kustomize.patching.writes import Effect, Write, is_custom_resource, iter_writes
+from qoslint.render.kustomize.plugin_configs import parse_plugin_configs
 from qoslint.render.parsing import has_setting
 from qoslint.render.records import Overlay
 from qoslint.source.document import Document, parse_valid_documents
@@ -45,20 +49,25 @@ _KEYS_WITHOUT_SETTINGS = frozenset(
     }
 )
 """Patches often replace these, and need no marker for it."""
+_TRANSFORMER_TEXT_KEYS = {"PatchTransformer": "patch", "PatchJson6902Transformer": "jsonOp"}
 
 
 class Patch(NamedTuple):
     """An entry of a list of patches or, if that has no `target`, one of its documents."""
 
     owner: Document | None
-    """The kustomization, or None if a GitOps controller adds the entry."""
+    """The kustomization or the transformer, or None if a GitOps controller adds the entry."""
     field: FieldPath
-    """The list and the index in it."""
+    """See `PatchResult.field`."""
     target: Fields | None
     text: str
     document: Document | None
     """None if the text does not parse. Its source is the file, or "" if it is inline."""
     writes: Sequence[Write]
+    text_field: FieldPath
+    """Where `owner` has the text, if that is inline."""
+    transformer: str = ""
+    """The kind of the plugin, if it is listed under `transformers`."""
 
     @property
     def data(self) -> object:
@@ -102,6 +111,8 @@ def list_patches(overlay: Overlay, inputs: BuildInputs, read: TextReader) -> lis
                 patches += _iter_patches(owner, key, get_field(owner.data, key), directory, read)
             if directory == overlay.directory:
                 patches += _iter_patches(None, key, overlay.additions.get(key), directory, read)
+        if owner:
+            patches += _iter_transformers(owner, directory, inputs, read)
     return patches
 
 
@@ -109,21 +120,52 @@ def _iter_patches(
     owner: Document | None, key: str, entries: object, directory: str, read: TextReader
 ) -> Iterator[Patch]:
     for index, entry in enumerate(as_list(entries)):
+        text_field: FieldPath = (key, index, "patch")
         if isinstance(entry, str):
-            entry = {"patch" if "\n" in entry else "path": entry}
-        file = join_path(directory, get_str(entry, "path")) if get_str(entry, "path") else ""
-        text = (read(file) or "") if file else get_str(entry, "patch")
-        documents = [item for item in parse_valid_documents(file, text) if item.data]
-        target = get_field(entry, "target")
-        if isinstance(target, dict):
-            document = documents[0] if documents else None
-            writes = [*iter_writes(document.data)] if document else []
-            yield Patch(owner, (key, index), target, text, document, writes)
-        elif not get_field(entry, "options"):  # One document may rename the object of the next.
-            for item in documents:
-                if get_str(item.data, "metadata", "name"):
-                    writes = [*iter_writes(item.data)]
-                    yield Patch(owner, (key, index), None, item.text, item, writes)
+            entry, text_field = {"patch" if "\n" in entry else "path": entry}, (key, index)
+        for parsed in _parse_entry(entry, "patch", directory, read):
+            yield Patch(owner, (key, index), *parsed, text_field)
+
+
+def _iter_transformers(
+    kustomization: Document, directory: str, inputs: BuildInputs, read: TextReader
+) -> Iterator[Patch]:
+    """Yield the transformers that are patches with a `target`. The inline ones run first."""
+    configs: list[tuple[Document, FieldPath, Fields]] = []
+    for index, text in enumerate(as_list(get_field(kustomization.data, "transformers"))):
+        for number, config in enumerate(
+            parse_plugin_configs(text) if is_inline_config(text) else ()
+        ):
+            configs.append((kustomization, ("transformers", index, number), config))
+    for file in (file for file, user in inputs.plugin_files.items() if user == directory):
+        numbers = count()
+        for document in parse_valid_documents(file, read(file) or ""):
+            for config in parse_plugin_configs(document.text):
+                configs.append((document, (document.number, next(numbers)), config))
+    for owner, field, config in configs:
+        kind = get_str(config, "kind")
+        if (key := _TRANSFORMER_TEXT_KEYS.get(kind)) and isinstance(config.get("target"), dict):
+            for parsed in _parse_entry(config, key, directory, read):
+                yield Patch(
+                    owner, field, *parsed, field if owner is kustomization else (key,), kind
+                )
+
+
+def _parse_entry(
+    entry: object, text_key: str, directory: str, read: TextReader
+) -> Iterator[tuple[Fields | None, str, Document | None, list[Write]]]:
+    """Yield the `target`, `text`, `document` and `writes` of each patch in an entry."""
+    file = join_path(directory, get_str(entry, "path")) if get_str(entry, "path") else ""
+    text = (read(file) or "") if file else get_str(entry, text_key)
+    documents = [item for item in parse_valid_documents(file, text) if item.data]
+    target = get_field(entry, "target")
+    if isinstance(target, dict):
+        document = documents[0] if documents else None
+        yield target, text, document, [*iter_writes(document.data)] if document else []
+    elif not get_field(entry, "options"):  # One document may rename the object of the next.
+        for item in documents:
+            if get_str(item.data, "metadata", "name"):
+                yield None, item.text, item, [*iter_writes(item.data)]
 
 
 def select_marked(patches: Sequence[Patch], inputs: BuildInputs, read: TextReader) -> list[Patch]:
@@ -163,7 +205,7 @@ def may_lose_markers(patches: Iterable[Patch], inputs: BuildInputs, read: TextRe
     for patch in patches:
         if any(not write.path and write.effect is not Effect.KEEP for write in patch.writes):
             return True
-    # Transformers and remote patches are not among `patches`.
+    # Other transformers and remote patches are not among `patches`.
     others = [read(file) for file in (*inputs.plugin_files, *(i.path for i in inputs.fetched))]
     inline = [get_field(item.data, "transformers") for item in inputs.kustomizations.values()]
     if "$patch" in f"{others} {inline}":
@@ -193,18 +235,23 @@ def build_marker(patch: Patch, number: int) -> Marker:
         }
     elif isinstance(patch.data, dict):
         body = {"kind": "Marker", "metadata": {"name": "marker"}, name: "x"}
-    return _build_entry(patch, body)
+    return _build_entry(patch, name, body)
 
 
 def build_tripwire(patch: Patch, number: int) -> Marker:
     """Return a marker that fails the build, with its name in the error, if it selects anything."""
-    return _build_entry(patch, [{"op": "remove", "path": f"/{_PREFIX}{number}"}])
+    name = f"{_PREFIX}{number}"
+    return _build_entry(patch, name, [{"op": "remove", "path": f"/{name}"}])
 
 
-def _build_entry(patch: Patch, body: object) -> Marker:
+def _build_entry(patch: Patch, name: str, body: object) -> Marker:
     text = f"{dump_document(body)}\n"
-    is_plain = patch.field[0] == "patchesStrategicMerge"
-    entry = text if is_plain else {"patch": text, "target": patch.target}
+    entry: object = {"patch": text, "target": patch.target}
+    if kind := patch.transformer:
+        identity = {"apiVersion": "builtin", "kind": kind, "metadata": {"name": name}}
+        entry = {**identity, _TRANSFORMER_TEXT_KEYS[kind]: text, "target": patch.target}
+    elif patch.field[0] == "patchesStrategicMerge":
+        entry = text
     return Marker(patch.owner.source.path if patch.owner else "", patch.field, entry)
 
 
@@ -215,9 +262,20 @@ def insert_markers(
     result = dict(content)
     for marker in reversed([item for item in markers if item.file == file]):
         key, index = str(marker.field[0]), int(marker.field[1])
-        entries = as_list(result[key])
-        result[key] = [*entries[:index], marker.entry, *entries[index:]]
+        result[key] = entries = list(as_list(result[key]))
+        if key in PATCH_FIELDS:
+            entries.insert(index, marker.entry)
+        else:
+            entries[index] = insert_configs(str(entries[index]), [marker])
     return result
+
+
+def insert_configs(text: str, markers: Sequence[Marker]) -> str:
+    """Return verified plugin configurations with their markers, which are in the same order."""
+    configs: list[object] = [*parse_plugin_configs(text)]
+    for marker in reversed(markers):
+        configs.insert(int(marker.field[-1]), marker.entry)
+    return "\n---\n".join(map(dump_document, configs))
 
 
 def find_markers(text: str) -> list[int]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 from difflib import SequenceMatcher
+from functools import partial
 
 from qoslint.core.fields import Fields, get_str
 from qoslint.core.text import truncate
@@ -32,7 +33,8 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
     """
     if not texts:
         return "The build has no objects."
-    index = max(range(len(texts[:_MAX_OBJECTS])), key=lambda index: _rank(target, texts[index]))
+    indexes = range(len(texts[:_MAX_OBJECTS]))
+    index = max(indexes, key=lambda index: _rank(target, texts[index], partial(read_source, index)))
     built = _read_built_fields(texts[index])
     written = _read_written_fields(read_source(index)) or built
     label = truncate(f"{written['kind']} {written['name']}", _MAX_LENGTH)
@@ -48,8 +50,9 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
             actual = truncate(written[key], _MAX_LENGTH)
             if not actual:
                 return f"{nearest}, which has no {key} here. Remove `{key}` from `target`."
-            difference = "differs" if key in ("kind", "name") else f"is '{actual}'"
-            return f"{nearest}, whose {key} {difference}. Correct `{key}` in `target`."
+            if key in ("kind", "name"):  # It may be an unrelated workload.
+                return f"{nearest}. If the patch is meant for it, correct `{key}` in `target`."
+            return f"{nearest}, whose {key} is '{actual}'. Correct `{key}` in `target`."
     for key in (*(key for key in wanted if key not in literal), *_SELECTOR_FIELDS):
         if get_str(target, key):
             return f"{nearest}. Compare it, as it is before this patch, with `{key}` in `target`."
@@ -62,13 +65,16 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
     return f"{nearest}, which is added or renamed at another stage of the build. Move the patch."
 
 
-def _rank(target: Fields, text: str) -> float:
+def _rank(target: Fields, text: str, read_source: Callable[[], object]) -> float:
     """Prefer a similar name, the same kind, an object with pods, and the wanted labels."""
     identity = scan_built_id(text)
     name = get_str(target, "name")[:_MAX_LENGTH]
     score = SequenceMatcher(a=name, b=identity.name[:_MAX_LENGTH]).ratio()
     score += 0.6 * (identity.kind == get_str(target, "kind"))
-    score += 0.5 * ("containers:" in text or identity.kind in _RELEASE_KINDS)
+    if "containers:" in text or identity.kind in _RELEASE_KINDS:
+        score += 0.5
+        if name and name in identity.name:  # A namesake outranks any workload of the right kind.
+            score += name in (identity.name, get_str(read_source(), "metadata", "name"))
     score += 0.1 * (identity.namespace == get_str(target, "namespace"))
     label = get_str(target, "labelSelector").partition(",")[0].replace("=", ": ")
     return score + 0.3 * (label in text)

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from qoslint.core.fields import get_str
 from qoslint.core.serialization import compute_digest
-from qoslint.core.text import join_truncated
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.patching.dropped import iter_dropped_settings
 from qoslint.render.kustomize.patching.markers import (
@@ -86,14 +85,15 @@ def iter_patch_results(
             digest=compute_digest(patch.text),
             selects=selects,
             advice=explain_miss(target, texts, read_source) if selects is False else "",
-            is_in_component=get_str(patch.owner and patch.owner.data, "kind") == "Component",
+            is_shared=get_str(patch.owner and patch.owner.data, "kind")
+            not in ("", "Kustomization"),
             dropped=tuple(dropped[number]),
         )
 
 
-def _describe_settings(patch: Patch) -> str:
+def _describe_settings(patch: Patch) -> tuple[str, ...]:
     found = (item for write in patch.writes for item in iter_settings(write.value, write.path))
-    return join_truncated(dict.fromkeys(format_setting(*item) for item in found))
+    return tuple(dict.fromkeys(format_setting(*item) for item in found))
 
 
 def _parse(text: str) -> object:

@@ -1,1 +1,1 @@
-"""Resolution of Argo CD and Flux objects to render targets."""
+"""Resolution of Argo CD, Flux, helmfile, Fleet and k3s deployers to render targets."""

@@ -1,10 +1,10 @@
 """What a GitOps controller does to the rendered objects on their way to the API server.
 
-It leaves some out. Those are not checked, and must not hide another definition of the same object.
+A controller skips some objects, which are not checked and must not hide another definition.
 
-It may also remove nulls. `limits: {cpu: null}` is a limit of 0 to the API server, but kubectl's
-client-side apply, which is Argo CD's default, sends `limits: {}` (kubectl apply.go
-pruneNullsFromMap). The same happens to an Application that another one deploys, so a null in its
+A controller may also remove nulls. `limits: {cpu: null}` is a limit of 0 to the API server, but
+kubectl's client-side apply, which is Argo CD's default, sends `limits: {}` (kubectl apply.go
+pruneNullsFromMap). The same happens to an Application that a parent deploys, so a null in its
 `valuesObject` never reaches Helm.
 """
 
@@ -54,7 +54,7 @@ def _is_skipped_by_flux(annotations: Fields) -> bool:
     return as_str(annotations.get("kustomize.toolkit.fluxcd.io/ssa")).lower() == "ignore"
 
 
-_SKIP_TESTS: dict[str, Callable[[Fields], bool]] = {
+_SKIP_PREDICATES: dict[str, Callable[[Fields], bool]] = {
     "Application": _is_skipped_by_argocd,
     "ApplicationSet": _is_skipped_by_argocd,
     "Kustomization": _is_skipped_by_flux,
@@ -94,12 +94,13 @@ def list_null_fields(value: object) -> tuple[FieldPath, ...]:
 
 
 def apply_as_deployer(parsed: ParsedFile, target: RenderTarget) -> ParsedFile:
-    """Return the objects of a target as its deployer sends them. Their text stays as rendered."""
-    if target.deployer not in _SKIP_TESTS:
+    """Return a target's objects as the deployer sends them. Only `data` changes, not `text`."""
+    if target.deployer not in _SKIP_PREDICATES:
         return parsed
 
     def convert(data: object, source: Source) -> object:
-        if _SKIP_TESTS[target.deployer](as_mapping(get_field(data, "metadata", "annotations"))):
+        annotations = as_mapping(get_field(data, "metadata", "annotations"))
+        if _SKIP_PREDICATES[target.deployer](annotations):
             return None
         if find_apply_method(source, data) is ApplyMethod.CLIENT_SIDE and _has_null(data):
             return omit_fields(data, list_null_fields(data))
@@ -120,7 +121,7 @@ def apply_as_deployer(parsed: ParsedFile, target: RenderTarget) -> ParsedFile:
 
 
 def _has_null(value: object) -> bool:
-    """Answer for most objects without building the path of every field."""
+    """Return whether a value contains a null. This is faster than `list_null_fields`."""
     if isinstance(value, dict):
         return any(map(_has_null, value.values()))
     return any(map(_has_null, value)) if isinstance(value, list) else value is None

@@ -1,19 +1,20 @@
 """The rows of the stored plan that say which targets a deployer has.
 
 The plan holds no document data, so such a row has only the *outline* of each target: the target
-with a digest in place of its values, patches and variables. That is enough to find its cluster and
-to tell whether it changed. To render it, the deployer is resolved again, which *completes* it.
+with a digest in place of its values, patches and variables. An outline is enough to find the
+cluster and to detect a change. Before a render, the deployer is resolved again to *complete* the
+outline.
 
-Resolving loads objects, and loading an object completes the target that renders it. A target can
-also render the objects that it is resolved from, as with the Flux Operator:
+Resolving loads objects, and loading an object completes the object's own target. A target can also
+render the objects that define it, as with the Flux Operator:
 
     round 1   Kustomization apps has a source that is not in Git
     round 2   its output has the HelmRelease flux-instance
     round 3   that chart renders the source of apps, which resolves to the same outline as before
 
-So an outline is always completed as in the first round that gave it. That round saw only the output
-of earlier rounds, and its row names the objects that it used. Each step of a completion therefore
-goes back at least one round, and the last one reads a file.
+So an outline is always completed as in its first round. That round saw only the output of earlier
+rounds, and its row names the objects used. Each step of a completion therefore goes back at least
+one round, and the last step reads a file.
 """
 
 from __future__ import annotations
@@ -52,17 +53,17 @@ register_types(ApplyMethod)
 
 
 class DeployerRows:
-    """The outlines of the targets of one revision, and the means to complete them."""
+    """The outlines of the targets of one revision, and the jobs that complete them."""
 
     def __init__(self, recorder: Recorder, templates: GoTemplateEngine) -> None:
         """Store the arguments. The functions of jobs may render with `templates`."""
         self.recorder = recorder
         self._templates = templates
         self._origins: dict[object, tuple[Callable[[], Sequence[object]], int]] = {}
-        """For each outline, the first job that gave it, and its position in what the job yields."""
+        """For each outline, the first job that yielded it, and the index in that job's output."""
 
     def resolve(self, jobs: Sequence[Job]) -> list[Any]:
-        """Return what the jobs yield, with an outline for each target. Few of them need to run."""
+        """Return the jobs' output, with outlines for targets. Only jobs with stale rows run."""
         rows = self._templates.run(self._get_row, jobs)
         if not self._templates.is_reliable:
             self.recorder.store.is_reliable = False
@@ -71,14 +72,14 @@ class DeployerRows:
     def _get_row(self, job: Job) -> Sequence[object]:
         key, resolve = job
         list_items = cache(lambda: list(resolve()))
-        row = self.recorder.get_row(key, lambda: [*map(_outline, list_items())])
+        row = self.recorder.get_row(key, lambda: [*map(_to_outline, list_items())])
         for position, item in enumerate(row):
             if isinstance(item, RenderTarget | UnresolvedTarget):
-                self._origins.setdefault(_identify(item), (list_items, position))
+                self._origins.setdefault(_build_outline_key(item), (list_items, position))
         return row
 
     def complete(self, targets: Sequence[_Target]) -> list[_Target]:
-        """Return the targets with their data. One that is no outline is returned as it is.
+        """Return the targets with their data. A target that is complete is returned unchanged.
 
         Raises:
             StalePlanError: A deployer no longer has the target.
@@ -89,7 +90,7 @@ class DeployerRows:
     def _complete_target(self, outline: Any) -> Any:  # noqa: ANN401 - either type of target
         if not outline.digest:
             return outline
-        list_items, position = self._origins[_identify(outline)]
+        list_items, position = self._origins[_build_outline_key(outline)]
         full = next(iter(list_items()[position:]), None)
         if isinstance(full, UnresolvedTarget) and isinstance(outline, UnresolvedTarget):
             return _restore_unresolved(outline, full)
@@ -99,10 +100,10 @@ class DeployerRows:
 
 
 def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
-    """Undo `_outline`. The other fields, such as a caveat, may have changed in a later round."""
+    """Undo `_to_outline`. The other fields, such as a caveat, may have changed in a later round."""
     spec = full.spec
     if isinstance(spec, ChartSpec) and isinstance(outline.spec, ChartSpec):
-        # These depend on the cluster, and are set after resolution.
+        # The version and the APIs depend on the cluster, and are set after resolution.
         kubernetes, apis = outline.spec.kubernetes, outline.spec.api_versions
         spec = spec._replace(kubernetes=kubernetes, api_versions=apis)
     return outline._replace(
@@ -126,12 +127,12 @@ def _restore_unresolved(outline: UnresolvedTarget, full: UnresolvedTarget) -> Un
     )
 
 
-def _identify(outline: RenderTarget | UnresolvedTarget) -> object:
+def _build_outline_key(outline: RenderTarget | UnresolvedTarget) -> object:
     namespace = outline.namespace if isinstance(outline, RenderTarget) else None
     return outline.name, outline.route, outline.line, outline.declared_by, namespace, outline.digest
 
 
-def _outline(item: object) -> object:
+def _to_outline(item: object) -> object:
     if isinstance(item, RenderTarget):
         spec, data = _outline_spec(item.spec)
         digest = compute_digest(spec, data, item.post_renderers, item.variables)
@@ -176,5 +177,5 @@ def _outline_spec(spec: TargetSpec) -> tuple[TargetSpec, object]:
 
 def _outline_layer(layer: ValuesLayer) -> ValuesLayer:
     layer = layer._replace(text=compute_digest(layer.text, layer.omitted), omitted=())
-    # The line in a rendered text changes with the objects before it, and locates nothing.
+    # The line in a rendered text changes with the preceding objects, and locates nothing.
     return layer._replace(document=_OMITTED_DOCUMENT, line=0) if layer.document else layer

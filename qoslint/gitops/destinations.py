@@ -10,7 +10,7 @@ from qoslint.render.target import RenderTarget
 from qoslint.source.document import ApplyMethod
 
 IN_CLUSTER = "in-cluster"
-"""Argo CD's name for the cluster that it runs in."""
+"""Argo CD's name for its own cluster."""
 
 _GENERIC_NAMES = ("admin", "cluster", "kubeconfig", "remote", "spoke", "target", "vcluster")
 _LOCAL_HOSTS = ("kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
@@ -27,7 +27,7 @@ def add_destination(
 ) -> TargetResolution:
     """Record where `owner`, or the Application `generated` from it, deploys a target.
 
-    An object that names no other cluster deploys to the one that it was itself deployed to.
+    An owner that names no other cluster deploys to its own cluster.
     """
     if isinstance(resolution, Notice):
         return resolution
@@ -50,7 +50,7 @@ def add_destination(
 
 
 def _name_remote_cluster(kube_config: object, namespace: str | None) -> str:
-    """Name a cluster after its kubeconfig, or after the namespace of one with a generic name."""
+    """Name a cluster after its kubeconfig Secret, or its namespace if the name is generic."""
     name = get_str(kube_config, "secretRef", "name") or get_str(kube_config, "configMapRef", "name")
     name = name.removesuffix("-kubeconfig").removeprefix("kubeconfig-")
     return namespace if name in _GENERIC_NAMES and namespace else name

@@ -1,9 +1,9 @@
 """The glob dialects of Argo CD and Flux.
 
-wcmatch does the matching, without catastrophic backtracking. It follows Bash, so two things are
-first rewritten as the Go libraries read them. Braces have no ranges and need no comma: `{*.yaml}`
-is `*.yaml`. And most dialects negate a class with only one of `!` and `^`: for `path.Match`, `[!a]`
-matches `!` and `a`. As in Go, a malformed pattern matches nothing.
+wcmatch does the matching, without catastrophic backtracking. Its syntax is Bash's, so braces and
+negations are first rewritten. Braces have no ranges and need no comma: `{*.yaml}` is `*.yaml`. And
+most dialects negate a class with only one of `!` and `^`: for `path.Match`, `[!a]` matches `!` and
+`a`. As in Go, a malformed pattern matches nothing.
 """
 
 from __future__ import annotations
@@ -96,7 +96,7 @@ def _compile_patterns(
 
 
 def _convert_pattern(pattern: str, negation: str) -> str:
-    """Return the pattern in Bash's syntax, or "" if it is malformed or too long."""
+    """Return the pattern in Bash's syntax, or "" for a malformed or overlong pattern."""
     if len(pattern) > _MAX_PATTERN_LENGTH or _TOKEN.sub("", pattern):
         return ""
     parts = []
@@ -161,8 +161,8 @@ def _find_braces(pattern: str) -> tuple[int, list[int], int] | None:
 def sort_doublestar_matches(paths: Iterable[str], pattern: str) -> list[str]:
     """Order paths as doublestar's `Glob` finds them.
 
-    It expands `**` to a directory and then its subdirectories, and matches the rest of the pattern
-    in each. So with `**/*.yaml`, the files of a directory come before those of its subdirectories.
+    `**` expands to a directory before its subdirectories. So with `**/*.yaml`, `z.yaml` comes
+    before `a/b.yaml`.
     """
     steps = pattern.split("/")
     tail_length = steps[::-1].index("**") if "**" in steps else 0

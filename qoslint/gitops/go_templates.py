@@ -5,8 +5,8 @@ token by token and written to a temporary chart. For example, `{{ .app.replicas 
 `{{ (.app).replicas }}`, so that a missing `app` is no error.
 
 Values can only give Helm a `map[string]any`, but Argo CD's labels are a `map[string]string`:
-`index` gives "" for a missing one, and `hasKey` fails. Such a map is passed as the annotations of a
-subchart, which have that type.
+`index` gives "" for a missing label, and `hasKey` fails. Such a map is passed as the annotations of
+a subchart, which have that type.
 
 A template that only prints string fields needs no Helm, and is evaluated here.
 """
@@ -61,7 +61,7 @@ class Dialect(NamedTuple):
     In a replacement such as `f | g`, the arguments of the function go to `f`.
     """
     function_names: tuple[str, ...] = ()
-    """All its functions, apart from those built into Go. If there are none, Helm's are accepted."""
+    """The controller's functions, except Go's built-ins. If empty, Helm's are accepted."""
     is_cacheable: bool = False
     """Whether output may be written to disk, because the controller never templates Secrets."""
 
@@ -88,8 +88,8 @@ def _reject_helm() -> HelmRenderer:
 class GoTemplateEngine:
     """An evaluator that batches templates, because starting Helm costs more than rendering.
 
-    `render` must be called below `run`. It aborts its caller if the output is not known yet, and
-    `run` repeats the call after evaluating the queued templates.
+    `render` must be called inside `run`. If the output is not known yet, `render` queues the
+    templates and raises. `run` evaluates the queue, and then calls the interrupted function again.
     """
 
     def __init__(
@@ -148,7 +148,7 @@ class GoTemplateEngine:
         job = _Job(_Program(tuple(templates), dialect), json.dumps(data, default=dict), maps)
         if job not in self._outputs:
             self._length += len(job.data)
-            if self._is_spent:
+            if self._is_over_budget:
                 self.is_reliable = False
                 raise TemplateError("the Go templates of this repository exceed 60 s or 200 MB")
             self._queue[job] = None
@@ -159,13 +159,13 @@ class GoTemplateEngine:
         return output
 
     @property
-    def _is_spent(self) -> bool:
+    def _is_over_budget(self) -> bool:
         return self._seconds > _MAX_TOTAL_SECONDS or self._length > _MAX_TOTAL_LENGTH
 
     def _evaluate_queue(self) -> None:
         batches = _split_into_batches(self._take_uncached_jobs())
         try:
-            while batches and not self._is_spent:
+            while batches and not self._is_over_budget:
                 failed = self._evaluate_batches(batches, self._find_helm())
                 batches = [[job] for job in failed]
         except RendererUnavailableError as error:
@@ -177,7 +177,7 @@ class GoTemplateEngine:
         """Empty the queue. Record the output of cached jobs, and return the others."""
         uncached = []
         for job in self._queue:
-            if self._is_spent:
+            if self._is_over_budget:
                 break
             cached = self._cache.get(self._build_key(job))
             if cached is None:
@@ -200,12 +200,12 @@ class GoTemplateEngine:
             for jobs, response in zip(batches, responses, strict=True):
                 self._seconds += response.seconds
                 failed += self._record_response(jobs, response)
-                if self._is_spent:
+                if self._is_over_budget:
                     break
         return failed
 
     def _record_response(self, jobs: Sequence[_Job], response: HelmResponse) -> Sequence[_Job]:
-        """Record the result of a batch. Return its jobs if it is unclear which of them failed."""
+        """Record the result of a batch. Return the jobs to retry if several failed as one."""
         program = jobs[0].program
         count = len(program.templates)
         output = _parse_response(response, count * len(jobs))
@@ -236,7 +236,7 @@ def _encode_string_maps(
 ) -> Iterator[tuple[tuple[str, ...], str]]:
     for path in paths:
         value = get_field(data, *path)
-        # Each one costs a subchart, so those that no template names are left out.
+        # Each map costs a subchart, so a map that no template names is left out.
         if path[-1] in templates and value == as_string_map(value):
             yield path, json.dumps(value, ensure_ascii=False)
 
@@ -267,7 +267,7 @@ def gather(function: Callable[[_Item], _Result], items: Iterable[_Item]) -> list
 
 
 def _substitute_fields(template: str, data: Fields, dialect: Dialect) -> str:
-    """Evaluate a template that only prints string fields. Raise LookupError for any other."""
+    """Evaluate a template that only prints string fields. Otherwise raise LookupError."""
     left, right = dialect.delimiters
     first, *chunks = template.split(left)
     parts = [first]
@@ -283,7 +283,7 @@ def _substitute_fields(template: str, data: Fields, dialect: Dialect) -> str:
 
 
 def join_output(parts: Sequence[str]) -> str:
-    """Concatenate the output of a template, or raise TemplateError if it is too long."""
+    """Concatenate the output of a template, or raise TemplateError above the length limit."""
     if sum(map(len, parts)) > MAX_OUTPUT_LENGTH:
         raise TemplateError(f"the output of a template exceeds {MAX_OUTPUT_LENGTH:,} characters")
     return "".join(parts)
@@ -367,7 +367,7 @@ def _split_actions(template: str, dialect: Dialect) -> Iterator[str | list[re.Ma
 
 @lru_cache(maxsize=1024)  # A template is rendered for each parameter set.
 def _check_functions(template: str, dialect: Dialect) -> None:
-    """Raise TemplateError for a function that the controller lacks, even if it is never called."""
+    """Raise TemplateError for a function that the controller lacks, even in a dead branch."""
     known = {*dialect.function_names, *_GO_WORDS.split()}
     for part in _split_actions(template, dialect) if dialect.function_names else ():
         for token in () if isinstance(part, str) else part:
@@ -383,7 +383,7 @@ def _translate(template: str, dialect: Dialect) -> str:
     parts: list[str] = []
     for part in _split_actions(template, dialect):
         if isinstance(part, str):
-            # Only a text closes the action before it, so Helm reports an unclosed one.
+            # Only literal text closes the preceding action, so Helm reports an unclosed action.
             parts += ["}}" if parts else "", _escape_text(part)]
         else:
             parts += ["{{", *_translate_action(part, dialect)]
@@ -432,7 +432,7 @@ def _translate_token(token: re.Match[str], functions: Mapping[str, str], strict:
 def _write_chart(directory: Path, templates: Sequence[str], dialect: Dialect) -> None:
     """Write a chart that prints `output: x,A,B,...`: each template, for each item of `data`."""
     files = {f"_{number}": _translate(text, dialect) for number, text in enumerate(templates)}
-    # Base64 protects the output from Helm, which parses it as YAML and removes "<no value>".
+    # Base64 protects the output from Helm, which parses YAML and removes "<no value>".
     outputs = "".join(f',{{{{ include "t/templates/{name}" $data | b64enc }}}}' for name in files)
     files["_helpers"] = _HELPERS + "".join(
         f'{{{{ define "{name}" }}}}'
@@ -466,7 +466,7 @@ def _build_request(chart: Path, jobs: Sequence[_Job]) -> HelmRequest:
 
 _ERROR_CONTEXT = re.compile(r".*(?:error at \([^()\s]+\)|>):\s+", re.DOTALL)
 _HELM_FUNCTION = re.compile(r"\b(?:for|calling) (?:include|tpl)\b")
-"""Matches an error in a function that only stands in for one of the controller."""
+"""Matches an error in a Helm function that stands in for a function of the controller."""
 
 
 def _parse_response(response: HelmResponse, count: int) -> list[str] | _Failure:

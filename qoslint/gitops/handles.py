@@ -20,7 +20,7 @@ from qoslint.source.document import Document
 
 
 class ObjectOutline(NamedTuple):
-    """What is needed of a GitOps object to resolve the others."""
+    """The facts about a GitOps object that are needed to resolve other objects."""
 
     group: str
     kind: str
@@ -28,11 +28,11 @@ class ObjectOutline(NamedTuple):
     namespace: str
     """The declared namespace, or ""."""
     digest: str
-    """It identifies the content of the object, and the file and line that it comes from."""
+    """A digest of the object's content and of its position in the source."""
     data_references: tuple[DataReference, ...] = ()
     is_cluster_secret: bool = False
     exported_owners: tuple[tuple[str, str], ...] | None = None
-    """If it is saved `kubectl get` output, the kind and name of each owner."""
+    """The kind and name of each owner if the object is saved `kubectl get` output, else None."""
 
 
 register_types(ObjectOutline)
@@ -47,7 +47,7 @@ class ObjectHandle:
     namespace: str | None
     """As `GitOpsObject.namespace`."""
     key: str
-    """It identifies all that `load` returns, for the keys of rows."""
+    """The identity of the object that `load` returns, for the keys of rows."""
     load: Callable[[], GitOpsObject]
 
     @property
@@ -62,7 +62,7 @@ class ObjectHandle:
 
 
 def list_objects(documents: Iterable[Document]) -> list[GitOpsObject]:
-    """Return the objects in the documents, and those that the Flux Operator creates for them."""
+    """Return the objects in the documents, and the objects that each FluxInstance creates."""
     declared = list(iter_gitops_objects(documents))
     return [*declared, *(item for obj in declared for item in _expand_flux_instance(obj))]
 

@@ -1,6 +1,6 @@
 """The fields of Argo CD, Flux and helmfile that qoslint does not apply, or that are malformed.
 
-data/deployers/fields.yaml lists the known fields rather than the unsupported ones, so that a new
+data/deployers/fields.yaml lists the known fields rather than the unsupported fields, so that a new
 upstream feature cannot change a result silently.
 """
 
@@ -22,7 +22,7 @@ from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 
 _Schema: TypeAlias = Mapping[str, "_Schema | None"]
-"""The schema of each known field, or None if everything below it is known.
+"""The schema of each known field, or None if all its subfields are known.
 
 A field with a required type also has an entry with `[]` or one of `_TYPES` after its name.
 """
@@ -32,10 +32,10 @@ _PLACEHOLDER = re.compile(r"\$\{|\{\{")
 _SUFFIX = re.compile(r"(?:\[\]|<\w+>)$")
 
 
-def _are_all(items: Iterable[object], item_type: type) -> bool:
-    """Return whether the items that are set have a type. A placeholder may stand for any."""
-    is_set = (item for item in items if item is not None and not _PLACEHOLDER.search(as_str(item)))
-    return all(isinstance(item, item_type) for item in is_set)
+def _has_only(items: Iterable[object], item_type: type) -> bool:
+    """Return whether every item has the type, apart from nulls and placeholders."""
+    known = (item for item in items if item is not None and not _PLACEHOLDER.search(as_str(item)))
+    return all(isinstance(item, item_type) for item in known)
 
 
 _TYPES: Mapping[str, tuple[str, Callable[[object], bool]]] = {
@@ -43,15 +43,15 @@ _TYPES: Mapping[str, tuple[str, Callable[[object], bool]]] = {
     "<mapping>": ("a mapping", lambda value: isinstance(value, dict)),
     "<strings>": (
         "a list of strings",
-        lambda value: isinstance(value, list) and _are_all(value, str),
+        lambda value: isinstance(value, list) and _has_only(value, str),
     ),
     "<mappings>": (
         "a list of mappings",
-        lambda value: isinstance(value, list) and _are_all(value, dict),
+        lambda value: isinstance(value, list) and _has_only(value, dict),
     ),
     "<labels>": (
         "a mapping of strings",
-        lambda value: isinstance(value, dict) and _are_all(value.values(), str),
+        lambda value: isinstance(value, dict) and _has_only(value.values(), str),
     ),
 }
 
@@ -62,8 +62,8 @@ def check_fields(
     """Yield a notice for each field of `value` that is set, but not listed under `kind`.
 
     The first field that has the wrong type gives an error.
-    `value` is written at the path `root` in `owner`, or generated from it. `title` replaces the
-    title of `owner`. Nothing is reported for a kind that has no list.
+    `value` is written at the path `root` in `owner`, or is generated from that field. `title`
+    replaces the title of `owner`. Nothing is reported for a kind that has no list.
     """
     schema = _load_schemas().get(kind)
     for path, expected in islice(_iter_malformed_fields(value, schema, ()), 1):
@@ -104,8 +104,8 @@ def drop_consequences(
 ) -> Iterator[TargetResolution]:
     """Yield the `problems` from `check_fields`, and then the resolutions of the same object.
 
-    A malformed object is not rendered, because its pods would lack what the field sets. It would
-    also only be a second message that the field seems to be missing.
+    A malformed object is not rendered, because its pods would lack what the field sets. Its other
+    failures are dropped as consequences, except for remote sources and missing paths.
     """
     yield from problems
     is_malformed = any(isinstance(item, UnresolvedTarget) for item in problems)
@@ -130,7 +130,9 @@ def _iter_malformed_fields(
         if f"{key}[]" in schema:
             if not isinstance(child, list):
                 yield (*path, key), "a list"
-            elif (fields := schema[key]) and "<string>" not in fields and not _are_all(child, dict):
+            elif (
+                (fields := schema[key]) and "<string>" not in fields and not _has_only(child, dict)
+            ):
                 yield (*path, key), "a list of mappings"
             for index, item in enumerate(as_list(child)):
                 yield from _iter_malformed_fields(item, schema[key], (*path, key, index))

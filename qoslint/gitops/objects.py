@@ -41,12 +41,12 @@ class UnresolvedTargetError(Exception):
 
 
 def collect_layers(items: Iterable[ValuesLayer | UnresolvedTarget]) -> tuple[ValuesLayer, ...]:
-    """Return the values of a release, among which an unavailable file is an UnresolvedTarget.
+    """Return the layers of a release. In `items`, an unavailable file is an UnresolvedTarget.
 
     Raises:
-        UnresolvedTargetError: The first file that is certainly missing, or else the first that is
-            unavailable. It also lists every other file, so that a change cannot remove one of them
-            unnoticed.
+        UnresolvedTargetError: A file is unavailable. The error describes the first certain failure,
+            or else the first failure. The error also lists every other file, so that a change
+            cannot remove a file unnoticed.
     """
     layers, failures = [], []
     for item in items:
@@ -82,7 +82,7 @@ def parse_selector(value: object) -> LabelSelector:
 
 
 class Place(NamedTuple):
-    """Where an object is declared. The last two fields are set only if it is rendered."""
+    """Where an object is declared. Only a rendered object has `source_id` and `route`."""
 
     file: str
     """As `GitOpsObject.file`."""
@@ -99,7 +99,7 @@ class GitOpsObject(NamedTuple):
     assumption: str = ""
     """An assumption under which the object is resolved, without a final period."""
     fleet_reason: str = ""
-    """As `RenderInfo.fleet_reason`, for the targets that it declares."""
+    """As `RenderInfo.fleet_reason`, for the targets that the object declares."""
 
     @property
     def kind(self) -> str:
@@ -118,7 +118,7 @@ class GitOpsObject(NamedTuple):
 
     @property
     def namespace(self) -> str | None:
-        """The declared namespace, else that of the target that rendered the object."""
+        """The declared namespace, or else the namespace of the object's target."""
         declared = get_str(self.data, "metadata", "namespace")
         rendered = self.document.source.rendered
         return declared or (rendered.namespace if rendered else None) or None
@@ -130,7 +130,7 @@ class GitOpsObject(NamedTuple):
 
     @property
     def file(self) -> str:
-        """The file that contains the object, or declares the target that rendered it."""
+        """The file that contains the object or, for a rendered object, declares its target."""
         return self.document.source.path
 
     @property
@@ -149,11 +149,11 @@ class GitOpsObject(NamedTuple):
 
     @property
     def apply_method(self) -> ApplyMethod:
-        """How the object itself reaches the API server. `data` is as it was before that."""
+        """How the object itself reaches the API server. `data` still has any nulls."""
         return find_apply_method(self.document.source, self.data)
 
     def is_certain(self, error: TemplateError, *, has_exact_parameters: bool) -> bool:
-        """Return whether the controller fails on the object's templates too."""
+        """Return whether the controller would also get `error` from the object's templates."""
         if error.is_syntax_error:
             return True
         return error.is_certain and has_exact_parameters and "${" not in self.document.text
@@ -168,7 +168,7 @@ class GitOpsObject(NamedTuple):
         return FileLine(location.file, location.span.start.line)
 
     def build_query(self, *path: str | int) -> LocationQuery:
-        """Refer to a field, to locate it later. Unlike `locate`, that follows patches."""
+        """Return a query for locating a field later. Unlike `locate`, a query follows patches."""
         return LocationQuery(self.document, (*self.root, *path), FieldPart.ENTRY)
 
     def build_target(self, spec: TargetSpec, *path: str | int) -> RenderTarget:
@@ -326,14 +326,14 @@ DEPLOYING_KINDS = frozenset(_DEPLOYING_GROUPS)
 
 
 def is_deploying_object(data: object) -> bool:
-    """Return whether an object deploys a chart or directory. Other operators use its kind too."""
+    """Return whether an object deploys a chart or directory. The API group must match too."""
     group = _DEPLOYING_GROUPS.get(get_str(data, "kind"))
     return group == get_str(data, "apiVersion").rpartition("/")[0]
 
 
 def find_deploying_kinds(text: str) -> frozenset[str]:
     """Return the `DEPLOYING_KINDS` that a text, even a template or invalid YAML, states."""
-    kinds = (find_kinds(text) & DEPLOYING_KINDS) - {"Kustomization"}  # It is also Kustomize's.
+    kinds = (find_kinds(text) & DEPLOYING_KINDS) - {"Kustomization"}  # Kustomize has it too.
     is_flux = f"{_DEPLOYING_GROUPS['Kustomization']}/v" in text
     return kinds | {"Kustomization"} if is_flux else kinds
 
@@ -353,7 +353,7 @@ GITOPS_KINDS = frozenset(
         "ResourceSetInputProvider",
     }
 )
-"""The deploying kinds and the kinds that they refer to."""
+"""The deploying kinds, and the kinds of their sources and inputs."""
 
 
 SECRET_GENERATORS = {
@@ -367,7 +367,7 @@ SECRET_GENERATORS = {
     "VaultDynamicSecret": ("spec", "destination", "name"),
     "VaultStaticSecret": ("spec", "destination", "name"),
 }
-"""The field that names the Secret which an object generates. It defaults to the object's name."""
+"""By kind, the field that names the generated Secret. The default is the object's name."""
 
 
 def find_provided_data(data: object) -> tuple[str, str] | None:
@@ -375,7 +375,7 @@ def find_provided_data(data: object) -> tuple[str, str] | None:
     kind, name = get_str(data, "kind"), get_str(data, "metadata", "name")
     if kind in SECRET_GENERATORS:
         return "Secret", get_str(data, *SECRET_GENERATORS[kind]) or name
-    return (kind, name) if kind in ("ConfigMap", "Secret") else None
+    return (kind, name) if kind in DATA_KINDS else None
 
 
 class DataReference(NamedTuple):
@@ -384,7 +384,7 @@ class DataReference(NamedTuple):
     kind: str
     name: str
     key: str | None = None
-    """The only key that is read, or None if any may be."""
+    """The only key that is read, or None if every key may be read."""
 
 
 register_types(DataReference)

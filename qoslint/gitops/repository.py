@@ -1,9 +1,9 @@
 """The local repository, and the mapping of repository and chart URLs to its directories.
 
-A GitOps object names its source by URL, even if that is the repository that it is in. The URL is
-looked up in `remotes` of the configuration, then among the Git remotes. Failing that, its paths are
-evidence: in a fork whose origin is github.com/me/infra, the URL github.com/acme/infra is taken for
-this repository if most of the paths that are deployed from it exist here.
+A GitOps object names its source by URL, even if the source is the object's own repository. The URL
+is looked up in `remotes` of the configuration, then among the Git remotes. Failing that, the paths
+are evidence: in a fork whose origin is github.com/me/infra, the URL github.com/acme/infra is taken
+for this repository if most paths deployed from that URL exist here.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class LimitError(Exception):
 
 
 class ScanBudget:
-    """A limit on the file names that all GitOps objects together may scan."""
+    """A limit on the work of all GitOps objects together. One unit is about one file name."""
 
     def __init__(self, limit: int = 20_000_000) -> None:
         """Set the limit. The default takes about half a minute to use up."""
@@ -56,7 +56,7 @@ class ScanBudget:
         self.is_exceeded = False
 
     def spend(self, count: int) -> None:
-        """Deduct `count` file names, or raise LimitError if too few remain."""
+        """Deduct `count` units, or raise LimitError if too few remain."""
         if count > self._remaining:
             self.is_exceeded = True
             raise LimitError("the GitOps objects of this repository scan too many files")
@@ -64,7 +64,7 @@ class ScanBudget:
 
 
 def limit_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetResolution]:
-    """Yield at most `MAX_TARGETS` targets, then an unresolved one that represents the rest.
+    """Yield at most `MAX_TARGETS` targets, then one unresolved target for the rest.
 
     Of the notices with the same message, only the first is kept.
     """
@@ -87,7 +87,7 @@ class LocalRepository(NamedTuple):
     """The repository being checked. Paths are relative to its root, which is ""."""
 
     files: Sequence[str]
-    """All files, sorted. A row that uses them directly would not record that."""
+    """All files, sorted. Rows must use the methods, which record their reads."""
     read: ReadText
     remotes: Mapping[str, str] = MappingProxyType({})
     """The directories of vendored repositories and charts, by URL."""
@@ -101,7 +101,7 @@ class LocalRepository(NamedTuple):
     has_argocd_option: Callable[[str], bool] = lambda _: False
     """Whether Argo CD runs with one of the options in `argocd.options`."""
     find_plugin_command: Callable[[str], str] = lambda _: ""
-    """A function from the name of a config management plugin to its command, if it is known."""
+    """A function from the name of a config management plugin to its command, or "" if unknown."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
     may_be_unlisted: Callable[[str], bool] = lambda _: False
@@ -117,7 +117,7 @@ class LocalRepository(NamedTuple):
         return self._replace(record=recorder.record)
 
     def find_fetched(self, source: RemoteSource | None) -> str | None:
-        """Return the path of a remote source, or None if it has not been fetched."""
+        """Return the path of a remote source, or None if the source is not fetched."""
         return source.path if source and self.list_mount(source.id) else None
 
     def _get_listing(self, path: str) -> Sequence[str]:
@@ -151,7 +151,7 @@ class LocalRepository(NamedTuple):
         return roots.get(normalize_repo_url(url)) in ("", ".")
 
     def is_certainly_missing(self, path: str) -> bool:
-        """Return whether a path has no placeholder, and no checkout of this revision has it."""
+        """Return whether a path has no placeholder, and is in no checkout of this revision."""
         submodules = _LITERAL_PATH.findall(self.read(".gitmodules") or "")
         return (
             _LITERAL_PATH.fullmatch(path) is not None
@@ -182,7 +182,7 @@ class LocalRepository(NamedTuple):
             name, slash, _ = self.files[index].partition("/")
             if slash:
                 names.append(name)
-                index = bisect_left(self.files, f"{name}0")  # Skip the files in it.
+                index = bisect_left(self.files, f"{name}0")  # Skip the directory's files.
             else:
                 index += 1
         return []
@@ -230,12 +230,12 @@ register_types(ReferencedPath)
 
 
 def redact_paths(paths: Iterable[ReferencedPath]) -> list[ReferencedPath]:
-    """Return the distinct paths without credentials, so that they can be stored.
+    """Return the distinct paths without credentials, as the stored plan needs them.
 
-    A path such as `envs//web` is left out: its absence says nothing about which repository it is.
+    A path such as `envs//web` is left out: its absence does not help to identify the repository.
     """
-    meant = (item for item in dict.fromkeys(paths) if not has_blank_word(item.path))
-    return [ReferencedPath(redact_url(url), path) for url, path in meant]
+    complete = (item for item in dict.fromkeys(paths) if not has_blank_word(item.path))
+    return [ReferencedPath(redact_url(url), path) for url, path in complete]
 
 
 class SourceRoots(NamedTuple):
@@ -248,7 +248,7 @@ class SourceRoots(NamedTuple):
     find_fetched: Callable[[RemoteSource | None], str | None] = lambda _: None
 
     def find_root(self, url: str, source: RemoteSource | None = None) -> str | None:
-        """Return the local root of a repository: "" for this one, None if it has no copy.
+        """Return the local root of a repository: "" for this repository, None without a copy.
 
         A local copy takes precedence over the fetched `source`.
         """
@@ -266,7 +266,7 @@ class SourceRoots(NamedTuple):
 
 
 class _ReferencedSource(NamedTuple):
-    """A source as it is first written, and all paths that are deployed from it."""
+    """The first spelling of a source's URL, and all paths that are deployed from the source."""
 
     url: str
     paths: set[str]
@@ -426,7 +426,7 @@ def find_vendored_chart(
 ) -> str | None:
     """Return the directory that `remotes` maps the chart to, or else its fetched copy, or None.
 
-    A local chart with the same name and version is not used: the controller would not read it.
+    A local chart with the same name and version is not used: the controller never reads that chart.
     """
     mapped = sources.find_root(chart.url)
     candidates = [sources.find_root(f"{chart.url.rstrip('/')}/{chart.name}")]

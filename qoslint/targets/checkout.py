@@ -1,7 +1,7 @@
 """A temporary copy of the files that renderers read.
 
 Files are read through the work tree, which resolves symlinks and excludes paths outside the root.
-The copy has no links, and a renderer that is tricked into reading other files finds none.
+The copy has no links, so a renderer cannot be tricked into reading other files.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ class Checkout:
         self._digests: dict[str, str | None] = {}
         self._hashed_bytes = 0
         self._truncated_listings: set[str] = set()
-        # A row of the plan must record its reads even if another has made them before.
+        # With `tree.memoize`, a row records its reads even if another row made them first.
         self._hash_files = tree.memoize(self._combine_digests)
         self._find_chart_directories = tree.memoize(self._list_chart_directories)
         self._find_readable_prefixes = tree.memoize(self._scan_file_access)
@@ -86,7 +86,7 @@ class Checkout:
         self._additions: dict[str, Mapping[str, object]] = {}
         self._kustomizations = KustomizationLoader(self.read_text, tree.memoize)
         self.hash_file = tree.memoize(self._hash_file)
-        """Returns the SHA-256 digest of a file, or None if it is unreadable. Raises like `add`."""
+        """Returns the SHA-256 digest of a file, or None if unreadable. Raises CopyLimitError."""
         self.list_files = tree.memoize(self._list_files)
         """Returns the sorted paths of all files under a directory, YAML or not."""
         self.list_chart_files = tree.memoize(self._list_chart_files)
@@ -105,7 +105,7 @@ class Checkout:
         return self._scratch.path
 
     def add(self, files: Iterable[str]) -> None:
-        """Copy the files that are not copied yet, skipping unreadable ones.
+        """Copy the files that are not copied yet, skipping unreadable files.
 
         Raises:
             CopyLimitError: The files are too many or too large.
@@ -136,7 +136,7 @@ class Checkout:
             self._added[file] = True
 
     def add_chart(self, directory: str, hidden: Container[str] = ()) -> tuple[str, ...]:
-        """Copy `list_chart_inputs`, and return the chart files.
+        """Copy the files of `list_chart_inputs`, and return the copied `list_chart_files`.
 
         Other files remain ordinary manifests: a chart at the root contains the whole repository.
         """
@@ -155,7 +155,7 @@ class Checkout:
     def list_chart_inputs(self, directory: str, hidden: Container[str] = ()) -> list[str]:
         """Return what Helm sees: all files under a chart and its dependencies, except `hidden`.
 
-        These are the files to copy, and the files to hash.
+        The same list is copied for a render and hashed for its cache key.
 
         Raises:
             CopyLimitError: Symlinks lead to too many files.
@@ -167,7 +167,7 @@ class Checkout:
         return files
 
     def find_hidden_files(self, chart: ChartSpec) -> frozenset[str]:
-        """Return the values files in a chart that no template asks for, to keep from Helm.
+        """Return the values files in a chart that no template reads, to be hidden from Helm.
 
         Otherwise an edit to `values-prod.yaml` would render every environment again.
         """
@@ -179,7 +179,7 @@ class Checkout:
         return candidates.difference(self.list_readable_inputs(chart)) if candidates else candidates
 
     def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
-        """Return the chart files, and the others that this release may ask `.Files` for."""
+        """Return the chart files, and any other file that the release may read with `.Files`."""
         files = self.list_chart_inputs(chart.directory)
         prefixes = [*self._find_readable_prefixes(chart.directory)]
         # `tpl` makes a template of any value.
@@ -196,7 +196,7 @@ class Checkout:
         return tuple(posixpath.join(chart, prefix) for chart in charts for prefix in prefixes)
 
     def _scan_file_access(self, directory: str) -> set[str]:
-        """Return the prefixes of the paths that the files of a chart ask `.Files` for."""
+        """Return the prefixes of the paths that the files of a chart read with `.Files`."""
         prefixes: set[str] = set()
         files = set(self.list_chart_files(directory))
         unread = set(self.list_chart_inputs(directory)) - files
@@ -241,7 +241,7 @@ class Checkout:
         return self._digests[file]
 
     def hash_files(self, *files: str) -> str:
-        """Return one digest of the paths and their contents. Raises like `add`."""
+        """Return one digest of the paths and their contents, or raise CopyLimitError."""
         return self._hash_files(files)  # Many targets have the same inputs.
 
     def _combine_digests(self, files: tuple[str, ...]) -> str:
@@ -261,15 +261,15 @@ class Checkout:
         return collect_build_inputs(directory, self._kustomizations, self._additions[additions])
 
     def load_kustomization(self, directory: str) -> Document | None:
-        """Return the kustomization of a directory, or None if it is missing or invalid."""
+        """Return the kustomization of a directory, or None if missing or invalid."""
         return self._kustomizations.load(directory)[1]
 
     def find_reference(
         self, target: RenderTarget, location: FileLine, *, at_version: bool = False
     ) -> FileLine:
-        """Map a line of a fetched input to the line of the repository that refers to its source.
+        """Map a line of a fetched file to the repository line that refers to the file's source.
 
-        Any other line is returned unchanged.
+        Any other line is returned unchanged. `at_version` prefers the deployer's version field.
         """
         if not is_mounted(location.file):
             return location
@@ -297,15 +297,15 @@ class Checkout:
                         yield path, FileLine(file, find_field_line(document, field))
 
     def resolve(self, file: str) -> str | None:
-        """Return the path behind any symlinks, or None if it is not in the work tree."""
+        """Return the path behind any symlinks, or None if the path leaves the work tree."""
         return self._tree.resolve(file)
 
     def filter_copied(self, files: Iterable[str]) -> tuple[str, ...]:
-        """Return those of `files` that were copied successfully."""
+        """Return the `files` that were copied successfully."""
         return tuple(file for file in files if self._added.get(file, False))
 
     def read_text(self, file: str) -> str | None:
-        """Return the text of a file in the work tree, or None if it is unreadable."""
+        """Return the text of a file in the work tree, or None if the file is unreadable."""
         try:
             return decode_text(self._read(file))
         except (UnreadableFileError, NotTextError):

@@ -43,7 +43,7 @@ class _CommandSourceMap(NamedTuple):
 def render_command_target(
     target: RenderTarget, context: RenderContext, *, is_allowed: bool
 ) -> RenderResult:
-    """Run a command under the renderer limits, and parse what it prints."""
+    """Run a command under the renderer limits, and parse its standard output."""
     spec = target.spec
     assert isinstance(spec, CommandSpec)
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from qoslint.core.findings import OBJECT, FieldPart, Location, Notice
 from qoslint.core.span import FieldPath, FileLine, format_field_path, get_line_span
-from qoslint.gitops.argocd.clusters import has_assumed_value
+from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.gitops.argocd.options import RESTRICTION_ERROR, RESTRICTION_HELP
 from qoslint.remote.store import FetchFailure
 from qoslint.render.errors import RendererDownloadError, RenderError, RendererUnavailableError
@@ -74,7 +74,7 @@ class RenderContext(NamedTuple):
         return replace(location, file=self.tree.resolve(location.file) or location.file)
 
     def relocate_notice(self, target: RenderTarget, notice: Notice) -> Notice:
-        """Move a notice about a fetched file to the reference to its source."""
+        """Move a notice about a fetched file to the line that refers to the remote source."""
         if notice.file is None or not is_mounted(notice.file):
             return notice
         file, line = self.checkout.find_reference(target, FileLine(notice.file, 1))
@@ -100,11 +100,11 @@ class RenderContext(NamedTuple):
     def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
         """Represent a dependency that a partial render left out as an invalid document."""
         [invalid] = self._iter_failures(target, [error])
-        message, _ = self._describe(error.message, error.remote)
+        message, _ = self._describe_failure(error.message, error.remote)
         return replace(invalid, message=f"{OBJECT} is only partly rendered: {message}")
 
     def explain_fetch_failures(self, result: RenderResult) -> RenderResult:
-        """Report the failures of a result again if a source that it lacks could not be fetched."""
+        """Return the result with the download error in each failure that lacks a remote source."""
         sources = (item.remote.source for item in result.failures if item.remote)
         if not any(source and source.id in self.fetch_errors for source in sources):
             return result
@@ -128,15 +128,15 @@ class RenderContext(NamedTuple):
         fields = [*dict.fromkeys(target.field for target in targets if target.field)]
         traced = dict(zip(fields, self.source_map.locate(fields), strict=True))
         for target in targets:
-            message, remote = self._describe(target.message, target.remote)
+            message, remote = self._describe_failure(target.message, target.remote)
             if target.layers and remote:
                 message += ". Only the quantities and PriorityClass names in its values are checked"
             location = FileLine(target.file, target.line)
             if target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
-            reason = self._classify(target, remote) if remote else target.failure_kind
-            if error := _find_values_error(target):  # It fails with any chart.
-                message, remote = self._describe(error.message, None)
+            reason = self._classify_remote(target, remote) if remote else target.failure_kind
+            if error := _find_values_error(target):  # The values fail with any chart.
+                message, remote = self._describe_failure(error.message, None)
                 location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
             files = tuple(dict.fromkeys((*target.files, location.file)))
             invalid = self._build_invalid_document(target, message, location, reason, files)
@@ -148,12 +148,12 @@ class RenderContext(NamedTuple):
         self, target: RenderTarget, errors: Iterable[RenderError]
     ) -> Iterable[InvalidDocument]:
         for error in errors:
-            caveat = "" if _fails_despite_placeholders(target, error) else target.caveat
+            caveat = "" if _is_independent_of_placeholders(target, error) else target.caveat
             if error.depends_on_lookup and target.deployer not in _DEPLOYERS_WITHOUT_LOOKUP:
                 caveat = _LOOKUP_CAVEAT
             local_reason = UnreadReason.UNSUPPORTED if caveat else UnreadReason.RENDER_FAILED
-            reason = self._classify(target, error.remote) if error.remote else local_reason
-            message, remote = self._describe(error.message, error.remote)
+            reason = self._classify_remote(target, error.remote) if error.remote else local_reason
+            message, remote = self._describe_failure(error.message, error.remote)
             source_id, inner = split_mount(error.file)
             if source_id:
                 message += f" (remote file {inner}:{error.line})"
@@ -180,9 +180,9 @@ class RenderContext(NamedTuple):
     def _locate_named_key(
         self, target: RenderTarget, error: RenderError
     ) -> tuple[FieldPath, FileLine | None]:
-        """Return the key that an error names, and the line of the release's values that sets it.
+        """Return the key that an error names, and the line of the values that sets the key.
 
-        An expression that fails in a template of the repository may itself be what to edit.
+        No key is returned for an expression in the repository's own template, which may be wrong.
         """
         if not (isinstance(target.spec, ChartSpec) and error.cause):
             return (), None
@@ -197,21 +197,21 @@ class RenderContext(NamedTuple):
         found = locate_query(step) if isinstance(step, LocationQuery) else step
         return key, None if is_mounted(found.file) else FileLine(found.file, found.span.start.line)
 
-    def _classify(
+    def _classify_remote(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
     ) -> UnreadReason:
         failure = self.fetch_errors.get(remote.source.id) if remote.source else None
         if failure is None:
             return UnreadReason.REMOTE
-        # Whatever installs it gets the same answer.
+        # The real installer would not find the source either.
         if failure.is_missing and (target.deployer or target.is_configured):
             return UnreadReason.RENDER_FAILED
         return UnreadReason.FETCH_FAILED
 
-    def _describe(
+    def _describe_failure(
         self, message: str, remote: RemoteDependency | None
     ) -> tuple[str, RemoteDependency | None]:
-        """Replace the advice to fetch a source if fetching did not help."""
+        """Return the message and source to report. After a fetch, the advice to fetch is gone."""
         if remote and (source := remote.source):
             name = f"{source.title} {source.ref or source.range}".rstrip()
             failed = RemoteDependency(name, source=source)
@@ -242,8 +242,8 @@ class RenderContext(NamedTuple):
         )
 
 
-def _fails_despite_placeholders(target: RenderTarget, error: RenderError) -> bool:
-    """Return whether a target has unknown parameters or values, which cannot avoid an error."""
+def _is_independent_of_placeholders(target: RenderTarget, error: RenderError) -> bool:
+    """Return whether the target has placeholders, but would get `error` with any values."""
     if error.remote or error.cause:
         return False
     if error.file in (target.file, target.declared_at.file):
@@ -252,12 +252,12 @@ def _fails_despite_placeholders(target: RenderTarget, error: RenderError) -> boo
     if isinstance(spec, ChartSpec):
         is_template = any(item.file == error.file and "${" in item.text for item in spec.layers)
         return bool(target.fleet_reason or spec.has_unknown_values) and not is_template
-    is_literal = isinstance(spec, Overlay) and not has_assumed_value(str(spec.additions))
+    is_literal = isinstance(spec, Overlay) and not has_placeholder_word(str(spec.additions))
     return bool(target.fleet_reason) and is_literal
 
 
 def _find_values_error(target: UnresolvedTarget) -> RenderError | None:
-    """Return the syntax error in a local values file of a remote chart, if there is one."""
+    """Return the syntax error in a local values file of a remote chart, or None."""
     files = [item for item in target.layers if item.is_file]
     try:
         merge_layers([item for item in files if not item.file.endswith(".gotmpl")])

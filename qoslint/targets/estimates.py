@@ -8,7 +8,7 @@ The bound holds if the renderer only copies each `kind` and `namespace` from the
       labels:
         {{- include "labels" . | nindent 4 }}
 
-This module lists the constructs that are known to do so. Anything else, such as a packaged
+This module lists the constructs that are known to only copy. Anything else, such as a packaged
 subchart, `{{ tpl .Values.extra . }}` at the top level or a Kustomize replacement, makes the output
 unknown, so that the target is rendered. Names and labels are never estimated.
 """
@@ -49,13 +49,13 @@ _COPYING_FIELDS = frozenset(
         *PATCH_FIELDS,
     }
 )
-"""The fields of a kustomization that set a kind or namespace only to one that an input states."""
+"""The fields of a kustomization that give objects only the kinds and namespaces of its inputs."""
 _PATCH_OPERATION = re.compile(r"""(?:\b|\\n)op\\?["']? *:""")
 _PATCH_PATH = re.compile(
     r"""path\\?["']? *+:(?![ \\"']*+(?:/(?:spec|data|stringData|rules|subjects|webhooks)\b"""
     r"|/metadata/(?:labels|annotations)\b|[\w.][\w./-]*\.(?:ya?ml|json)\b))"
 )
-"""Matches a `path` other than a file, or a field that does not identify an object."""
+"""Matches a patch `path` that may change an object's identity, unlike `/spec` or a file name."""
 _RELEASE_NAMESPACE = re.compile(r"\{\{ *+\$?\.Release\.Namespace *+(?:\| *+quote *+)?\}\}")
 _RELEASE_MARKER = "RELEASE_NAMESPACE"
 _FIELD_ARGUMENT = re.compile(r"""["`](?:kind|[nN]amespace)["`] +[^\s:]""")
@@ -69,7 +69,7 @@ class _UnknownOutputError(Exception):
 
 
 def list_existing_inputs(target: RenderTarget, checkout: Checkout) -> list[str]:
-    """Return the inputs that a render would report: with values files, but no missing ones."""
+    """Return the inputs that a render would report: the existing files, with values files."""
     spec = target.spec
     files: list[str] = []
     if isinstance(spec, Overlay):
@@ -84,7 +84,7 @@ def list_existing_inputs(target: RenderTarget, checkout: Checkout) -> list[str]:
 
 
 def estimate_output(target: RenderTarget, context: RenderContext) -> TargetSummary:
-    """Return a summary that claims at least what a render would contain."""
+    """Return a summary with at least the kinds, namespaces and keywords of a real render."""
     keywords = context.kind_filter.keywords
     try:
         return merge_summaries(_iter_estimates(target, context.checkout, keywords))
@@ -122,7 +122,10 @@ def _iter_estimates(
 
 
 def _assemble_keywords(keywords: frozenset[str], texts: Iterable[str]) -> frozenset[str]:
-    """Return the keywords that pieces of the texts may add up to: any, but ours only by name."""
+    """Return the keywords that a template could join together from pieces of the texts.
+
+    Any keyword qualifies, except that qoslint's annotations need the word "qoslint" in a text.
+    """
     if any("qoslint" in text for text in texts):
         return keywords
     return frozenset(word for word in keywords if "qoslint" not in word)
@@ -130,7 +133,7 @@ def _assemble_keywords(keywords: frozenset[str], texts: Iterable[str]) -> frozen
 
 def _read(file: str, checkout: Checkout) -> str:
     text = checkout.read_text(file)
-    if text is None:  # It may be a packaged subchart.
+    if text is None:  # A binary file may be a packaged subchart.
         raise _UnknownOutputError
     return text
 
@@ -156,7 +159,7 @@ def _estimate_chart(
             continue
         texts.append(_read(file, checkout))
         is_manifest = "/templates/" in f"/{file}" and not name.startswith(("_", "NOTES.txt"))
-        if is_manifest and _may_compute_objects(texts[-1]):
+        if is_manifest and _has_top_level_output(texts[-1]):
             raise _UnknownOutputError
     summary = merge_summaries(map(_estimate_template, texts))
     stated = summary.namespaces - {_RELEASE_MARKER}
@@ -175,7 +178,7 @@ def _estimate_template(text: str) -> TargetSummary:
 
 
 @lru_cache(maxsize=8192)
-def _may_compute_objects(template: str) -> bool:
+def _has_top_level_output(template: str) -> bool:
     """Return whether an action may write at the top level of a document."""
     lines = template.split("\n")
     for action in _iter_writing_actions(parse_template(template).actions):

@@ -1,15 +1,15 @@
-"""The place to write a field of a rendered object, whether or not anything sets it yet.
+"""The place to write a field of a rendered object, whether or not the field exists yet.
 
-Source maps locate fields that exist. A missing one is placed in one of two ways:
+Source maps locate fields that exist. A missing field is placed in one of two ways:
 
-- If a Helm value controls it, it goes into the values that the fewest releases share.
-- Otherwise it goes next to its nearest relative. If a patch sets `resources.limits.memory`, then
-  `resources.requests.memory` is added to that patch.
+- A field that a Helm value controls goes into the values that the fewest releases share.
+- Any other field goes next to its nearest relative. If a patch sets `resources.limits.memory`,
+  then `resources.requests.memory` is added to that patch.
 
-If other targets read that place too, an environment's own values or patch is preferred to it.
+If other targets read that place too, the environment's own values or patch is preferred.
 Inline values never override a values file.
 These steps repeat if the values are themselves rendered, as in a HelmRelease that Kustomize builds.
-The result is a proposal: only rendering again shows that it has the intended effect.
+The result is a proposal: only another render shows that an edit has the intended effect.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ class FieldSources:
         return sources
 
     def _find_override(self, query: LocationQuery, found: list[SourceField]) -> list[SourceField]:
-        """Return a place that fewer targets read than the one that was found, if there is one."""
+        """Return a place that fewer targets read than the first of `found`, or nothing."""
         target = get_document_target(query.document)
         if target is None:
             return []
@@ -104,7 +104,7 @@ class FieldSources:
         narrower = []
         for field in iter_patch_fields(query, target, self._files, is_only_user):
             own = self._file_readers[field.file] | {source}
-            # A component may have fewer readers than a base, but others.
+            # Compare sets: a component may have fewer readers than a base, but different ones.
             if self._can_edit(field.file) and (own < readers if is_editable else own <= readers):
                 narrower.append((len(own), field))
         if not narrower:
@@ -127,10 +127,11 @@ class FieldSources:
         return Counter((item.source.id, get_kind(item.data)) for item in self._documents.values())
 
     def _find_copied_values(self, query: LocationQuery, target: RenderTarget) -> SourceField | None:
-        """Find a release's own values in those of the chart that declares it, as an app of apps.
+        """Find a release's values in the app-of-apps chart that declares the release.
 
-        They are a mapping under the release's name, which the rendered values contain. A release
-        that has none yet gets one under the key that the others use.
+        For the release `web`, the chart has a mapping such as `apps.web.values`, whose entries
+        are all in the rendered values. If `web` has none yet, the last key is taken from a
+        sibling.
         """
         depth = next((n for n, step in enumerate(query.path, 1) if step in _VALUES_KEYS), 0)
         if not depth or not isinstance(target.spec, ChartSpec):
@@ -149,7 +150,7 @@ class FieldSources:
         return None
 
     def _translate_to_chart(self, query: LocationQuery) -> LocationQuery | None:
-        """Return the field as a chart in `helmCharts` renders it, unless a patch changes it."""
+        """Return the field as a chart in `helmCharts` renders it, or None if patched."""
         assert isinstance(query.document, Document), "only a valid document has fields"
         original = self._find_inflated(query.document)
         built_value = get_at_path(query.data, query.path)
@@ -203,7 +204,7 @@ class FieldSources:
         return sources
 
     def _find_existing(self, query: LocationQuery, location: Location) -> SourceField | None:
-        """Return the field at a location, if the rendered value is written there literally."""
+        """Return the field at a location, if the rendered value is written there verbatim."""
         value = _get_nested(query.data, query.path)
         if value is None or not self._is_in_repository(location):
             return None
@@ -250,16 +251,16 @@ class FieldSources:
         if target is None or not isinstance(chart := target.spec, ChartSpec):
             return [self._find_existing(query, location)]
         if any(parse_parameter_path(item.name) == key for item in chart.parameters):
-            return [self._find_parameter(target, key)]  # It overrides all values.
+            return [self._find_parameter(target, key)]  # A parameter overrides all values.
         current = None
         if not (location.remote_file or _is_chart_file(chart, location.file)):
             current = self._find_existing(query, location)
             current = current or self._find_in_parent_chart(chart, location)
         depths = [_count_steps(_get_nested(item.text, item.path), key) for item in chart.layers]
         if current and len(key) not in depths:
-            return [current]  # The key is one of the parent chart, and means nothing in this one.
+            return [current]  # The key belongs to the parent chart, not to this chart.
         layers = self._list_layers(chart)
-        # Inline values take precedence, so they would silently override later edits of a file.
+        # New inline values would silently override later edits of the values file.
         is_set_in_file = self._is_set_in_file(chart, key)
         if is_set_in_file:
             layers = list(filter(self._is_values_file, layers))
@@ -272,7 +273,7 @@ class FieldSources:
         return places
 
     def _is_set_in_file(self, chart: ChartSpec, key: FieldPath) -> bool:
-        """Return whether a values file sets a key, or is the release's own and sets its block."""
+        """Return whether a values file sets the key, or an unshared file sets its block."""
         for layer in reversed(chart.layers):
             is_own = self._layer_readers[layer] == 1 and self._is_values_file(layer)
             path = (*layer.path, *(key[:-2] if is_own and key[2:] else key))
@@ -295,7 +296,7 @@ class FieldSources:
         return None
 
     def _find_in_parent_chart(self, chart: ChartSpec, location: Location) -> SourceField | None:
-        """Handle a key of the chart that rendered the release, as in an app of apps."""
+        """Return the field of a key in the chart that rendered the release (an app of apps)."""
         if any(layer.file == location.file for layer in chart.layers):
             return None
         key, field = location.values_key, self._files.find_at(location.file, location.span.start)
@@ -311,7 +312,7 @@ class FieldSources:
             if not any(isinstance(step, int) for step in key[depth:]):
                 candidates.append(((*self._rank_layer(layer), -depth), layer))
             if depth == len(key):
-                break  # It overrides the remaining layers.
+                break  # This layer overrides the remaining layers.
         return min(candidates, key=lambda candidate: candidate[0])[1] if candidates else None
 
     def _rank_layer(self, layer: ValuesLayer) -> tuple[bool, int]:
@@ -339,22 +340,22 @@ class FieldSources:
     def _find_in_declaration(
         self, target: RenderTarget, key: FieldPath
     ) -> list[SourceField | LocationQuery | None]:
-        """Return the key in the inline values of a release, which it may not have yet."""
+        """Return the key in the inline values of a release, even if neither exists yet."""
         root = self._files.find_document(*target.declared_at)
         data = self._files.get_value(root)
         kind = get_str(data, "kind")
         path: FieldPath
         if any(isinstance(step, int) for step in key):
-            return []  # A new list would replace the existing one.
+            return []  # A new list would replace the existing list.
         if kind == "HelmRelease":
             path = ("spec", "values", *key)
         elif kind == "Application":
             helm = (*_find_source_path(data, target), "helm")
-            has_text = get_at_path(data, (*helm, "values"))  # valuesObject would hide it.
+            has_text = get_at_path(data, (*helm, "values"))  # valuesObject would hide `values`.
             path = (*helm, "values" if has_text else "valuesObject", *key)
         else:
             return []
-        # If an overlay builds the release, that may have a patch for it.
+        # An overlay that builds the release may have a patch for the release.
         built = self._documents.get(target.declared_by) if target.declared_by else None
         return [LocationQuery(built, path) if built else None, self._files.descend(root, path)]
 
@@ -362,7 +363,7 @@ class FieldSources:
 def enter_layer(
     files: SourceFiles, layer: ValuesLayer, key: FieldPath
 ) -> SourceField | LocationQuery | None:
-    """Return the field of a key in a layer or, if the layer was rendered, the query for it."""
+    """Return the field of a key in a layer or, for a rendered layer, a query for the key."""
     if layer.is_generated:
         start = get_line_span(files.read_text(layer.file), layer.line).start
         template = files.find_at(layer.file, start)
@@ -392,7 +393,7 @@ def _list_found(field: SourceField | None) -> list[SourceField]:
 
 
 def _find_copy(values: object, release: object, values_path: FieldPath) -> FieldPath:
-    """Return the path of the mapping in `values` that a rendered release has in its own, or ()."""
+    """Return the path of the mapping in `values` that was copied into the release, or ()."""
     rendered = as_mapping(parse_if_text(get_at_path(release, values_path)))
     for path, mapping in _iter_named_mappings(values, get_resource_id(release).name):
         if mapping and all(rendered.get(key) == value for key, value in mapping.items()):

@@ -28,7 +28,7 @@ DEPENDENCY_FILES = ("Chart.yaml", "requirements.yaml")
 
 
 def redirect_dependencies(file: str, remotes: Mapping[str, str], read: ReadText) -> str | None:
-    """Return the new text of one of the `DEPENDENCY_FILES`, or None if nothing in it is mapped."""
+    """Return the new text of one of the `DEPENDENCY_FILES`, or None if no entry is mapped."""
     text = read(file) or ""
     documents = parse_valid_documents(file, text)
     metadata = as_mapping(documents[0].data) if documents else {}

@@ -68,7 +68,7 @@ class CachedSourceMap:
         return text_ref.target if text_ref else None
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
-        """Return the location to edit for each field, and save new ones to the cache."""
+        """Return the location to edit for each field, and cache the new locations."""
         locations = self._look_up(queries, "exact")
         self.save()
         return locations

@@ -31,7 +31,7 @@ def iter_patch_fields(
     files: SourceFiles,
     is_only_user: Callable[[str], bool],
 ) -> Iterator[SourceField]:
-    """Yield the field in each patch that is for this object alone. Later ones take precedence.
+    """Yield the field in each patch for this object alone. Later patches take precedence.
 
     `is_only_user` says whether a patch in a file can reach no other object of the same kind.
     """
@@ -45,7 +45,7 @@ def iter_patch_fields(
     ]
     identity = get_resource_id(query.data)
     names = {identity.name}
-    for _ in kustomizations:  # Their order is not known, and each may rename the object.
+    for _ in kustomizations:  # Each may rename the object, in an unknown order.
         names |= {strip_affixes(name, files.get_value(k)) for name in names for k in kustomizations}
     lists = []
     for root in kustomizations:

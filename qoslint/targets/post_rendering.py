@@ -125,7 +125,7 @@ def _build_source(
     rendered: RenderedText, target: RenderTarget, render_info: RenderInfo, context: RenderContext
 ) -> Source:
     name, text = rendered
-    if isinstance(target.spec, DirectorySpec):  # Its files do not affect each other.
+    if isinstance(target.spec, DirectorySpec):  # The files do not affect each other.
         own_inputs = dict.fromkeys((name, context.tree.resolve(name) or name))
         render_info = render_info._replace(inputs=tuple(own_inputs))
     return Source(target.get_source_id(name), target.file, text, render_info, name)
@@ -147,7 +147,7 @@ def _locate_expression(
 
 
 def _is_in_chart_collection(target: RenderTarget, context: RenderContext) -> bool:
-    """Return whether a standalone chart without a variant has other charts beside it."""
+    """Return whether a standalone chart without a variant has sibling charts."""
     if not target.is_standalone_chart or target.variant or not target.directory:
         return False
     parent, name = posixpath.split(target.directory)
@@ -193,7 +193,7 @@ def _substitute_in_stream(text: str, target: RenderTarget) -> str:
 
 
 def _is_exempt(text: str) -> bool:
-    """Return whether an object opts out of substitution. Most can be ruled out without parsing."""
+    """Return whether an object opts out of substitution. Few objects need parsing."""
     if "disabled" not in text or "/substitute" not in text:
         return False
     try:

@@ -1,7 +1,7 @@
 """Keys and entries of the render cache.
 
-The data of Secrets, that of ConfigMaps apart from heap settings, and the schemas of CRDs are never
-stored. Fresh renders are redacted in the same way, so a cache hit cannot change a result.
+Secret data, ConfigMap data other than heap settings, and CRD schemas are never stored. Fresh
+renders are redacted in the same way, so a cache hit cannot change a result.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from qoslint.core.heap_flags import HEAP_SETTINGS_FIELD, read_heap_settings
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.serialization import decode_record, encode_record
 from qoslint.core.span import FileLine
-from qoslint.gitops.argocd.clusters import read_cluster_secret, strip_credentials
+from qoslint.gitops.argocd.clusters import read_cluster_secret, redact_cluster_secret
 from qoslint.gitops.objects import DATA_KINDS
 from qoslint.render.errors import HelmCause, RenderError
 from qoslint.render.helm.capabilities import list_builtin_apis, strip_crd_schemas
@@ -59,7 +59,7 @@ from qoslint.targets.secret_references import hide_secrets, restore_secrets
 def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | None:
     """Hash everything that affects the target's output. Return None if uncacheable.
 
-    The target's name and declaration count only if they affect the result, so that targets can
+    The target's name and declaration count only with a post renderer, so that equal targets can
     share a render.
     """
     spec = target.spec
@@ -117,17 +117,17 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
 
 
 def _encode_key_part(value: Location | Mapping[str, object]) -> object:
-    """Convert what JSON lacks: the location of a Helm parameter, or a read-only mapping."""
+    """Convert a type that JSON lacks: the location of a Helm parameter, or a read-only mapping."""
     return astuple(value) if isinstance(value, Location) else dict(value)
 
 
 def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
-    """Leave out a file with inline values. Only their own document counts, which is in the key."""
+    """Yield the values files. Inline values are hashed as a document, without their file."""
     return (layer.file for layer in chart.layers if layer.is_file or layer.is_generated)
 
 
 def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
-    """Leave out where a rendered layer comes from; see `RenderKey.origin`."""
+    """Return a layer without the origin of rendered values; see `RenderKey.origin`."""
     return layer._replace(file="", line=0, document=None) if layer.document else layer
 
 
@@ -146,14 +146,13 @@ class _UncacheableError(Exception):
 
 
 def build_cache_entry(result: RenderResult, context: RenderContext) -> RenderOutput | None:
-    """Return the redacted cache entry for a result, or None if it must not be cached.
+    """Return the redacted cache entry for a result, or None if caching is unsafe.
 
-    A result is not cached if it uses `valuesFrom`, was not fully parsed, failed in a way that may
-    not recur, or repeats the value of a Secret in a form that none of its inputs has.
+    Caching is unsafe if the target uses `valuesFrom`, was not fully parsed, failed in a way that
+    may not recur, or repeats the value of a Secret in a form that none of its inputs has.
     """
-    if result.target.has_values_from or not _CACHEABLE_REASONS.issuperset(
-        _iter_unread_reasons(result)
-    ):
+    reasons = {parsed_file.reason for parsed_file in result.parsed_files}
+    if result.target.has_values_from or not reasons <= _CACHEABLE_REASONS:
         return None
     remotes = (error.remote for error in (*result.errors, *result.output.omitted))
     if any(remote and remote.source and "?" in remote.source.url for remote in remotes):
@@ -255,12 +254,8 @@ def _decode_error(data: CachedJson) -> RenderError:
     )
 
 
-def _iter_unread_reasons(result: RenderResult) -> Iterator[object]:
-    return (parsed_file.reason for parsed_file in result.parsed_files)
-
-
 def _find_heap_keys(result: RenderResult) -> set[str]:
-    """Return the keys that have a heap setting. An empty value can override it, so is kept too."""
+    """Return the ConfigMap keys with a heap setting. Empty overrides of these are kept too."""
     keys: set[str] = set()
     for parsed_file in result.parsed_files:
         for document in parsed_file.documents:
@@ -315,9 +310,9 @@ def _redact_document(
     if not data_objects:
         return content
     redacted += data_objects
-    # Argo CD finds cluster Secrets by label, so no reference would cause them to be restored.
+    # Argo CD finds cluster Secrets by label, so no reference would restore their data.
     if read_cluster_secret(data):
-        return _dump_document(strip_credentials(as_mapping(data)))
+        return _dump_document(redact_cluster_secret(as_mapping(data)))
     if any(map(read_cluster_secret, data_objects)):
         raise _UncacheableError
     if not kind_filter.may_affect_pods(get_kind(data), content):
@@ -333,7 +328,7 @@ def _dump_document(data: object) -> str:
 
 
 def _is_data_object(value: object) -> bool:
-    """Return whether a value is a ConfigMap or Secret, as opposed to a reference to one."""
+    """Return whether a value is a ConfigMap or Secret, and not only a reference."""
     if get_kind(value) not in DATA_KINDS:
         return False
     # In a Kyverno `generate` rule, `data` is the object to create.
@@ -353,7 +348,7 @@ def _iter_data_objects(value: object) -> Iterator[Fields]:
 
 
 def _strip_data(value: object, heap_keys: Set[str]) -> object:
-    """Remove the data of a ConfigMap or Secret, or of those in a List."""
+    """Remove the data of a ConfigMap or Secret, or of each such item of a List."""
     if not isinstance(value, dict) or not any(_iter_data_objects(value)):
         return value
     if get_kind(value).endswith("List") and not any(_iter_data_objects({**value, "items": None})):

@@ -63,10 +63,10 @@ class Renderers:
 
     @cached_property
     def helm_fingerprint(self) -> str:
-        """The identity of Helm for cache keys. It is run only while fetching."""
+        """The identity of Helm for cache keys. Helm is started only while fetching."""
         if self._options.mounts.install:
             with suppress(RendererUnavailableError):
-                _ = self.helm  # Installing it changes the identity.
+                _ = self.helm  # Installing Helm changes the identity.
         found = helm_renderers.fingerprint_helm(self._mode, self._root)
         return (
             f"{found} {self._options.helm_version} {bool(self._find_package(self._helm_package))}"
@@ -74,7 +74,7 @@ class Renderers:
 
     @cached_property
     def kustomize_fingerprint(self) -> str:
-        """The identity of Kustomize for cache keys. It is run only while fetching."""
+        """The identity of Kustomize for cache keys. Kustomize is started only while fetching."""
         if self._options.mounts.install:
             with suppress(RendererUnavailableError):
                 _ = self.kustomize
@@ -91,7 +91,7 @@ class Renderers:
         return None
 
     def _require_package(self, package: RendererPackage, error: RendererUnavailableError) -> str:
-        """Return a program from the cache, installing it if allowed, or extend `error`."""
+        """Return a program from the cache, after installing it if allowed, or raise."""
         if self._mode != "auto":
             raise error
         if path := self._find_package(package):
@@ -105,7 +105,7 @@ class Renderers:
 
 
 class RendererStatus(NamedTuple):
-    """The renderer for one kind of target. `problem` is non-empty if there is none."""
+    """The renderer for one kind of target. `problem` says why none is available, or is ""."""
 
     what: str
     """`charts` or `kustomizations`."""
@@ -119,7 +119,7 @@ class RendererStatus(NamedTuple):
 
 
 class ProgramStatus(NamedTuple):
-    """A program on the PATH. `problem` is non-empty if it cannot be used."""
+    """A program on the PATH. `problem` says why the program is unusable, or is ""."""
 
     path: str
     version: str

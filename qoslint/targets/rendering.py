@@ -82,7 +82,7 @@ def _build_overlays(
             builds[key] = next(outputs)
         output = builds[key]
         if isinstance(output, RenderError):
-            # The failure may be due to the omitted objects, so it proves nothing.
+            # The failure may be due to the omitted objects, so report the omissions.
             errors = job.omission_errors or (output,)
             for error in errors:
                 error.cacheable = output.cacheable
@@ -155,7 +155,7 @@ def _parse_overlay_output(
         for item in prepared.omissions
         if item.is_secret
     )
-    # The patches of a deployer are those of its first and only `patch_fields`.
+    # A patch without a file is the deployer's, which has one entry in `patch_fields`.
     patches = (item if item.file else item.at_stage(0) for item in built.patches)
     output = RenderOutput(
         prepared.inputs,
@@ -217,7 +217,7 @@ class _PreparedChart(NamedTuple):
         return None
 
     def explain_failure(self, error: RenderError) -> RenderError:
-        """Return the error to report: that of a value which no placeholder solves, or `error`."""
+        """Return the error of the missing value whose placeholder caused `error`, or `error`."""
         if error.remote or not self.value_errors:
             return error
         if culprit := self.find_culprit(error.message):
@@ -229,7 +229,7 @@ class _PreparedChart(NamedTuple):
         return next((item for item in reversed(earlier) if item.line == error.line), error)
 
     def assume_apis(self, error: MissingApiError) -> _PreparedChart:
-        """Add the APIs that the chart insists on. Their CRDs usually come from a remote chart."""
+        """Add the APIs that the chart insists on. Another chart usually has the CRDs."""
         message = (
             f"The cluster is assumed to serve {', '.join(error.apis)}, which a chart requires."
         )
@@ -307,7 +307,7 @@ def _parse_chart_output(
         ),
     )
     result = post_render_and_parse(target, output, source_map, context)
-    # Placeholders can break the YAML, and in an Application they would invent clusters.
+    # Placeholders can break the YAML, or invent a cluster for an Application.
     for parsed, source in zip(result.parsed_files, result.sources, strict=True):
         if prepared.value_errors and (parsed.invalid or has_any_kind(parsed, DEPLOYING_KINDS)):
             culprit = prepared.find_culprit(source.text) or prepared.value_errors[-1]
@@ -351,7 +351,7 @@ def render_overlay_targets(
         else:
             buildable.append(target)
     if not buildable:
-        return  # Finding Kustomize starts it, which a warm run must not.
+        return  # Finding Kustomize starts the program, which a warm run must avoid.
     try:
         renderer = context.renderers.kustomize
     except RendererUnavailableError as error:

@@ -39,7 +39,7 @@ RenderFunction: TypeAlias = Callable[
 
 
 class RenderRunner:
-    """A runner that renders each distinct input once, unless it is already cached.
+    """A runner that renders each distinct input once, unless the output is cached.
 
     A fresh render becomes a cache entry first, even if the cache is disabled, and the result is
     parsed from that entry. Cold and warm runs therefore read the same data.
@@ -68,7 +68,7 @@ class RenderRunner:
         recorder.define_question("renderer", lambda name: getattr(renderers, f"{name}_fingerprint"))
 
     def hash_inputs(self, target: RenderTarget) -> str | None:
-        """Return the digest of all that affects the output, or None if there is none."""
+        """Return the digest of all that affects the output, or None if uncacheable."""
         spec = target.spec
         has_charts = isinstance(spec, Overlay) and self.context.checkout.find_inputs(spec).charts
         if isinstance(spec, ChartSpec) or has_charts:
@@ -82,7 +82,7 @@ class RenderRunner:
     ) -> list[RenderResult]:
         """Return the result of each target, in order. ConfigMaps and Secrets may be redacted.
 
-        `digests` has the `hash_inputs` of each, if the plan knows them.
+        `digests` has the `hash_inputs` of each target, if the plan has stored these.
         """
         keyed = [
             (self.compute_key(target, digest), target)
@@ -92,7 +92,7 @@ class RenderRunner:
         self._load_entries(cacheable)
         missing = {key: target for key, target in cacheable if key.id not in self._entries}
         fresh = self._render_and_store(missing)
-        # An uncacheable failure may be located at its target, so it is not shared either.
+        # An uncacheable failure may be located at its target, so the failure is not shared either.
         unshared = [
             target
             for key, target in keyed
@@ -116,7 +116,7 @@ class RenderRunner:
             if not self._load_entry(key.id):
                 continue
             for _, text in self._entries[key.id].texts:
-                if target.variables is None or "$" not in text:  # Substitution changes the others.
+                if target.variables is None or "$" not in text:  # Otherwise the text changes.
                     texts.append(text)
         preload_texts(texts)
 
@@ -133,7 +133,7 @@ class RenderRunner:
         return [parse_output(target, results[key].output, self.context) for key, target in keyed]
 
     def find_releases(self, targets: Sequence[RenderTarget]) -> list[RenderedRelease | None]:
-        """Return the complete output of each chart target, or None if it does not render."""
+        """Return the complete output of each chart target, or None for a failed render."""
         keys = [self.compute_key(target) for target in targets]
         # A cached failure must not start the renderer.
         results = zip(keys, self.render(targets), strict=True)
@@ -156,12 +156,12 @@ class RenderRunner:
         return self._results
 
     def _relocate(self, target: RenderTarget, location: Location, at_version: bool) -> Location:
-        # A location may come from the cache. A row that holds it depends on the file all the same.
+        # A row that holds a location depends on the file, even if the location is cached.
         self.context.tree.identify(location.file)
         return self.context.relocate(target, location, at_version)
 
     def compute_key(self, target: RenderTarget, digest: str | None = None) -> RenderKey:
-        """Return the identity of a target's render. A cached `digest` spares reading its inputs."""
+        """Return the identity of a target's render. A known `digest` avoids hashing inputs."""
         # Inputs are hashed before any render, to notice a file that changes before it is copied.
         if not (digest and self._load_entry(digest)):
             digest = compute_cache_key(target, self.context)
@@ -196,7 +196,7 @@ class RenderRunner:
                 else "no entry has these inputs"
             )
             _LOGGER.debug("cache miss for %s: %s", target.name, reason)
-        # A warm run skips this step, so it must not count toward the budget of the run.
+        # A warm run skips this step, so its aliases must not count toward the budget of the run.
         context = self.context._replace(alias_budget=AliasBudget())
         results = {
             result.target.id: result for result in self._render([*targets.values()], context)
@@ -212,7 +212,7 @@ class RenderRunner:
         if entry is not None:
             data = encode_cache_entry(entry)
             self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_text)
-            # The copied files may be newer than those that the key was computed from.
+            # The copied files may be newer than the files that were hashed for the key.
             if self.context.checkout.has_changed_files:
                 self._recorder.store.is_reliable = False
             else:

@@ -5,7 +5,7 @@ a coincidence from a password in an `env` entry. The cache therefore stores neit
 
     image: qoslint-secret-0-:16        references: [["db/secret.yaml", 84, 92]]
 
-A reference names characters of an input file. The cache key covers the inputs, so reading them
+A reference names characters of an input file. The cache key covers the inputs, so reading the range
 again restores the exact output.
 """
 
@@ -20,11 +20,11 @@ from qoslint.render.target import InputRange, RenderedText, RenderOutput
 _PREFIX = "qoslint-secret-"
 _REFERENCE = re.compile(rf"{_PREFIX}(\d+)-")
 _MAX_REFERENCES = 200
-"""Limited because each one searches all inputs."""
+"""Limited because all inputs are searched for each reference."""
 
 
 def hide_secrets(output: RenderOutput, secrets: Collection[str], read: TextReader) -> RenderOutput:
-    """Replace the `secrets` that an input has verbatim. The caller must look for others."""
+    """Replace the `secrets` that an input has verbatim. The caller must look for the rest."""
     content = "\n".join(text for _, text in output.texts)
     if _PREFIX in content:
         return output

@@ -17,20 +17,20 @@ if TYPE_CHECKING:
 
 
 class RenderKey(NamedTuple):
-    """The identity of a render: a digest of its inputs, or a serial number if it has none."""
+    """The identity of a render: a digest of its inputs, or a serial number if uncacheable."""
 
     id: str
     is_cacheable: bool
     origin: str = ""
-    """For values that were rendered themselves, a digest of the renders that they come from.
+    """A digest of the renders that produced the values, if the values were rendered.
 
-    It affects source locations, but not the output. So an edit to the values of an app-of-apps
-    chart invalidates only the output of the Applications that it changes.
+    The origin affects source locations, but not the output. So an edit to the values of an
+    app-of-apps chart invalidates only the output of the changed Applications.
     """
 
     @property
     def digest(self) -> str:
-        """What identifies the output and its source locations across runs. Empty if nothing."""
+        """The identity of the output and its source locations across runs, or "" if uncacheable."""
         return self.id + self.origin if self.is_cacheable else ""
 
 
@@ -44,7 +44,7 @@ class SharedRenders:
     results: dict[RenderKey, RenderResult] = field(default_factory=dict)
     """The unredacted results of this process, by cache key."""
     entries: dict[str, RenderOutput] = field(default_factory=dict)
-    """The outputs that the rules read, by `RenderKey.id`. Cacheable ones are redacted."""
+    """The outputs that the rules read, by `RenderKey.id`. Cacheable outputs are redacted."""
     locations: dict[RenderKey, dict[str, Location]] = field(default_factory=dict)
     """Source locations by cache key and then by field."""
     plans: dict[str, PlanStore] = field(default_factory=dict)

@@ -43,7 +43,7 @@ class InlineSourceMap:
         return [self.guess_location(query) for query in queries]
 
     def guess_location(self, query: LocationQuery) -> Location:
-        """Return the location of one field. It is not exact, because templates are shared."""
+        """Return the location of one field, marked inexact because templates are shared."""
         source = self.document.source
         outer = (
             source.rendered.source_map
@@ -57,7 +57,7 @@ class InlineSourceMap:
 
 
 class TemplateOutput(NamedTuple):
-    """The output of one chart template, with the render that produced it."""
+    """The output of one chart template, with the whole release."""
 
     release: RenderedRelease
     template: RenderedTemplate
@@ -107,7 +107,7 @@ class ChartSourceMap:
         outer = locate_queries(step for step in steps if isinstance(step, LocationQuery))
         for step, (_, origin) in zip(steps, origins, strict=True):
             location = outer[step] if isinstance(step, LocationQuery) else step
-            # The key of a parent chart takes precedence, because that is where the value is set.
+            # The key of a parent chart takes precedence, because the parent sets the value.
             key = location.values_key or origin.key or ()
             if location.remote_file:  # The line of the reference must not be cached.
                 location = Location(location.remote_file, FILE_START, exact=False)
@@ -125,7 +125,7 @@ class ChartSourceMap:
 def follow_layer(
     layer: ValuesLayer, key: FieldPath, read_text: SourceTextLookup
 ) -> Location | LocationQuery:
-    """Return the location of a key in a layer or, if the layer was rendered, the query for it."""
+    """Return the location of a key in a layer or, for a rendered layer, a query for the key."""
     if layer.is_generated:
         span = get_line_span(read_text(layer.file) or "", layer.line)
         return Location(layer.file, span, exact=False)

@@ -31,13 +31,13 @@ from qoslint.targets.runner import RenderRunner
 
 
 class ValueUse(NamedTuple):
-    """What is known about the settings of a release. It has keys, but never values."""
+    """What is known about the settings of a release. Only keys are stored, never values."""
 
     defaults: Sequence[ChartDefaults] = ()
     unread: Sequence[UnreadKey] = ()
     """The settings that are in force, and have no effect."""
     inactive: Sequence[FieldPath] = ()
-    """Other settings that no template reads: overridden ones, and those of disabled components."""
+    """The unread settings that are overridden, or belong to a disabled component."""
     failed: Sequence[FieldPath] = ()
     """The settings whose effect could not be determined."""
 
@@ -60,7 +60,7 @@ class ValueUseFinder:
     def __init__(
         self, runner: RenderRunner, store: Cache, is_third_party: Callable[[str], bool]
     ) -> None:
-        """Store the arguments. `is_third_party` tells by its directory that a chart is a copy."""
+        """Store the arguments. `is_third_party` says whether a chart directory is a copy."""
         self._runner = runner
         self._checkout = runner.context.checkout
         self._store = store
@@ -96,7 +96,7 @@ class ValueUseFinder:
         yield from iter_release_settings(chart)
 
     def _analyze(self, targets: Mapping[str, RenderTarget]) -> Iterator[tuple[str, ValueUse]]:
-        """Yield the results by name, except for releases that must be rendered and cannot."""
+        """Yield the results by name, except for releases whose required render fails."""
         # Releases of one chart are analyzed together, so that only one chart is held in memory.
         by_chart: dict[str, list[str]] = {}
         for name, target in targets.items():
@@ -118,7 +118,7 @@ class ValueUseFinder:
                 yield name, pending[name].use._replace(unread=result.unread, failed=result.failed)
 
     def load_tree(self, directory: str) -> ChartTree | None:
-        """Return the chart in a directory with its subcharts, or None if it cannot be read."""
+        """Return the chart in a directory with its subcharts, or None if unreadable."""
         try:
             hidden = self._checkout.find_hidden_files(ChartSpec(directory, "", "", ""))
             self._checkout.add_chart(directory, hidden)
@@ -175,7 +175,7 @@ class ValueUseFinder:
 
     def _confirm(self, estimates: Mapping[RenderedRelease, _Estimate]) -> list[SearchResult | None]:
         if not estimates:
-            return []  # Finding Helm starts it, which a warm run must not.
+            return []  # Finding Helm starts the program, which a warm run must avoid.
         return search_releases(
             self._checkout.directory,
             self._runner.context.renderers.helm,
@@ -189,9 +189,9 @@ def _find_unindented_key(
 ) -> FieldPath | None:
     """Return the key one level higher, if an unread setting seems to be indented too far.
 
-    `autoscaling.resources` seems so if the templates read `autoscaling` and `resources`, its file
-    does not set `resources`, and `autoscaling` is no container. The setting is then lost whether or
-    not autoscaling is enabled.
+    For `autoscaling.resources`, the result is `resources` if the templates read both top-level
+    keys, the same file does not set `resources`, and `autoscaling` is not a container. The setting
+    is then lost whether or not autoscaling is enabled.
     """
     key = setting.key
     depth = len(find_block(key)) - 1

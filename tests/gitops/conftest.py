@@ -11,7 +11,7 @@ from textwrap import dedent
 import pytest
 
 from qoslint.core.findings import Notice
-from qoslint.gitops.argocd.options import has_argocd_option, may_set_argocd_option
+from qoslint.gitops.argocd.options import has_argocd_option, is_searched_for_options
 from qoslint.gitops.argocd.plugins import find_plugin_commands
 from qoslint.gitops.flux import resolver as flux_resolver
 from qoslint.gitops.go_templates import GoTemplateEngine
@@ -48,7 +48,7 @@ def _build_inputs(
         has_argocd_option=lambda option: any(
             has_argocd_option(text, option)
             for path, text in texts.items()
-            if may_set_argocd_option(path)
+            if is_searched_for_options(path)
         ),
     )
 

@@ -9,7 +9,7 @@ from qoslint.plugin import OBJECT, PodView, Problem, RelatedField, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
-    """Report each such object once, with all the workloads that it would affect."""
+    """Report each uncertain object once, with all the workloads that the object would affect."""
     for obj, alternative in workload.evaluated.alternatives:
         name = f"{obj.kind} {obj.name}"
         yield Problem(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from itertools import groupby
+from operator import attrgetter
 
 from qoslint.analysis.limit_ranges import (
     LimitRangeProbe,
@@ -41,7 +42,7 @@ def _report_rejected_default(scope: LimitRangeProbe, default: RejectedDefault) -
     rejection, steps = default.rejection, default.steps
     sources = [
         f"{name} sets default {describe_defaults(list(group))}"
-        for name, group in groupby(steps, _get_step_source)
+        for name, group in groupby(steps, attrgetter("actor"))
     ]
     related = list(_iter_related(steps))
     rejecter = "the API server"
@@ -68,7 +69,7 @@ def _check_conflicting_defaults(scope: LimitRangeProbe) -> Iterator[Problem]:
     steps = [step for conflicting in conflicts.values() for step in conflicting]
     if not steps:
         return
-    first, *others = dict.fromkeys(map(_get_step_source, steps))
+    first, *others = dict.fromkeys(step.actor for step in steps)
     other = others[0] if len(others) == 1 else f"{len(others)} more"
     values = [
         f"{field}.{name} {' or '.join(step.after for step in conflicting)}"
@@ -86,10 +87,6 @@ def _check_conflicting_defaults(scope: LimitRangeProbe) -> Iterator[Problem]:
         related,
         None if rejected else Severity.WARNING,
     )
-
-
-def _get_step_source(step: AdmissionStep) -> str:
-    return step.actor
 
 
 def _iter_related(steps: list[AdmissionStep] | tuple[AdmissionStep, ...]) -> Iterator[RelatedField]:

@@ -15,7 +15,7 @@ from qoslint.core.findings import FieldPart, FieldRef, Problem
 def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each max or min that becomes a default request.
 
-    Skip LimitRanges that conflict or reject their defaults: they have no single outcome.
+    QOS204 covers LimitRanges that conflict or reject their own defaults.
     """
     checked = frozenset(obj.id for obj in cluster.cluster.objects)
     for scope in probe_limit_ranges(cluster.cluster):

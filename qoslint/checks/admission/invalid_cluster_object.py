@@ -14,8 +14,8 @@ _TYPE_FIELDS = (("apiVersion",), ("kind",))
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report one API validation error for each invalid field.
 
-    QOS702 covers quantities and QOS310 reserved priorities. Errors in derived defaults are dropped
-    when explicit fields have errors, because they repeat those.
+    QOS702 covers quantities and QOS310 reserved priorities. An error in a derived default only
+    repeats an error in an explicit field, so explicit fields are preferred.
     """
     unreadable = {authored.path for authored in declared.invalid}
     errors = [

@@ -26,7 +26,7 @@ from qoslint.plugin import (
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
-    """Report pod-level rejections, and container values that defeat the pod-level ones."""
+    """Report pod-level rejections, and container values that defeat pod-level resources."""
     defaults = list(_iter_container_defaults(workload))
     for rejection in workload.find_rejections(RejectionReason.POD_LEVEL):
         steps = (step for step in defaults if step.path[-1] == rejection.path[-1])
@@ -39,7 +39,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         yield Problem(
             workload.spec_ref("resources", part=FieldPart.KEY),
             f"Container limits let {OBJECT} use only {unusable}.",
-            help=_advise(workload.pod),
+            help=_suggest_fix(workload.pod),
         )
     if not defaults:
         return
@@ -60,7 +60,7 @@ def _has_one_container(pod: PodView) -> bool:
     return sum(not item.is_init for item in pod.containers) == 1
 
 
-def _advise(pod: PodView) -> str:
+def _suggest_fix(pod: PodView) -> str:
     if _has_one_container(pod):
         return f"Move `resources` into {pod.main_container.label}, in place of its own."
     return "Raise the limits of the containers, or lower the pod-level request."
@@ -71,7 +71,7 @@ def _iter_unusable_amounts(pod: PodView) -> Iterator[str]:
     effective, block = pod.effective, pod.effective.authored.resources
     if block is None or effective.pod.resources is None or effective.has_unknown_containers:
         return
-    # A limit reserves nothing, so a generous one around several containers is only a ceiling.
+    # A limit reserves nothing, so a generous limit around several containers is only a ceiling.
     amounts = block.requests.with_items(block.limits if _has_one_container(pod) else {})
     for resource, total in aggregate_container_limits(effective.pod).items():
         amount = amounts.get(resource, ZERO)

@@ -36,7 +36,7 @@ def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:
 
 
 def _suggest_container(obj: KubeObject, path: FieldPath) -> str:
-    """A patch that names no existing container adds one. Giving it an image would hide that."""
+    """Suggest the container that a patch meant. A patch with another name adds a container."""
     container = get_at_path(obj.data, path)
     if not obj.is_rendered or get_field(container, "image") is not None:
         return ""

@@ -26,11 +26,11 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         limit = (*block, "limits", resource)
         problem = workload.report_rejection(rejection)
         if workload.get(*limit) is None:
-            problem = replace(problem, help=_advise_on_null(workload))
+            problem = replace(problem, help=_suggest_null_fix(workload))
         yield replace(problem, related=(RelatedField(workload.ref(*limit), "limit set here"),))
 
 
-def _advise_on_null(workload: WorkloadView) -> str:
+def _suggest_null_fix(workload: WorkloadView) -> str:
     obj = workload.evaluated.workload.object
     is_unknown = find_apply_method(obj.document.source, obj.data) is ApplyMethod.UNKNOWN
     return f"{_NULL_HELP} {_UNKNOWN_METHOD_HELP}" if is_unknown else _NULL_HELP

@@ -9,6 +9,6 @@ from qoslint.core.findings import Problem
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
-    """Report each request above the limit beside it."""
+    """Report each request above the limit in the same `resources` block."""
     if declared.is_unread_values:
         yield from declared.report_requests_above_limits()

@@ -9,7 +9,7 @@ from qoslint.core.findings import OBJECT, Problem
 
 
 def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
-    """Report the scope objects that are members only because of the configured paths."""
+    """Report each object that is in the cluster only because of the configured paths."""
     cluster = evaluated.cluster
     for obj in cluster.objects:
         if obj in cluster.undeployed:

@@ -32,7 +32,7 @@ _PER_WORKLOAD_CAUSES = (
     CauseKind.UNKNOWN,
     CauseKind.INJECTION,
 )
-"""The causes that are no surprise if they change only one service."""
+"""The causes that are not reported if only one service changes."""
 
 
 def check_changes(changes: ChangeSet) -> Iterator[Problem]:
@@ -50,7 +50,7 @@ def check_changes(changes: ChangeSet) -> Iterator[Problem]:
 def _is_one_service(changes: list[WorkloadChange]) -> bool:
     """Return whether the changes are to one workload, or to one chart of one Helm release.
 
-    Either counts once if it runs in several clusters. Each subchart is a service of its own.
+    Copies in several clusters count once. Each subchart is a separate service.
     """
     labels = {change.subject.label for change in changes}
     releases: dict[tuple[str, str, str], set[str]] = defaultdict(set)
@@ -83,7 +83,7 @@ def _report_cause(
 
 
 def _is_improvement(change: WorkloadChange) -> bool:
-    """Return whether a new object admits the pod, or its template gives it a stronger class."""
+    """Return whether a new object admits the pod, or a template edit strengthens its class."""
     if (admission := change.find_difference("admitted")) and admission.after:
         return all(cause.change_type is InputChangeType.ADDED for cause in change.causes)
     before, after = (side.qos if side else None for side in (change.before, change.after))
@@ -95,7 +95,7 @@ def _is_improvement(change: WorkloadChange) -> bool:
 def _get_subject_label(
     impact: CauseImpact, affected: list[WorkloadChange], ref: FieldRef | None
 ) -> str:
-    """Return the edited object's label if it still exists, else the first workload's."""
+    """Return the label of the edited object or, if none exists, of the first workload."""
     is_object = impact.cause.kind not in (CauseKind.TEMPLATE, CauseKind.CLUSTER, CauseKind.NODE)
     return impact.cause.name if is_object and ref else affected[0].subject.label
 
@@ -104,12 +104,8 @@ def _describe_immutable_fields(impact: CauseImpact) -> str:
     """Describe edits that `ValidatePriorityClassUpdate` rejects; empty if there are none."""
     fields = {edit.field for edit in impact.cause.edits}
     immutable = fields & {"value", "preemptionPolicy"}
-    if (
-        impact.cause.kind is not CauseKind.PRIORITY_CLASS
-        or impact.cause.change_type is not InputChangeType.CHANGED
-    ):
-        return ""
-    if not immutable:
+    is_updated = impact.cause.change_type is InputChangeType.CHANGED
+    if impact.cause.kind is not CauseKind.PRIORITY_CLASS or not is_updated or not immutable:
         return ""
     return (
         f"Delete and recreate the PriorityClass: {join_with_and(sorted(immutable))} cannot be "

@@ -30,7 +30,7 @@ def check_change(change: WorkloadChange, options: RuleOptions) -> Iterator[Probl
         change.primary_ref if change.causes else change.after.workload.field_ref((), FieldPart.KEY),
         f"{OBJECT} can now be evicted before {overtaken} on node {worst.node} (earliest rank "
         f"{worst.before.earliest} → {worst.after.earliest} of {worst.pods}): {reason}.",
-        # Ranks are relative, so giving one pod the request that it lacked moves the others up.
+        # Ranks are relative: adding a missing request to one pod moves the other pods up.
         severity=None if change.causes else Severity.NOTE,
     )
 

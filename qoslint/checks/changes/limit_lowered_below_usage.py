@@ -11,7 +11,7 @@ from qoslint.usage.sizing import MeasuredRequest, get_amount, index_resources
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:
-    """Report a new or lower memory limit that the container is known to need more than."""
+    """Report a new or lower memory limit that is below the peak, or has caused an OOM kill."""
     if change.before is None or change.before.effective is None:
         return
     blocks = index_resources(change.before.effective.pod)

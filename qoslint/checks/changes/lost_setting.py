@@ -11,7 +11,7 @@ from qoslint.diff.records import LostSettings
 
 
 def check_lost_settings(lost: LostSettings) -> Iterator[Problem]:
-    """Report the settings of one file that a workload loses, and where the new value is from."""
+    """Report the settings of one file that a workload loses, with the new value's source."""
     first = lost.edits[0]
     assert first.head_ref is not None
     edits = (f"{edit.field} {format_transition(edit.before, edit.after)}" for edit in lost.edits)

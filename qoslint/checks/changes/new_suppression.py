@@ -13,7 +13,7 @@ _MAX_TEXT_LENGTH = 200
 
 
 def check_new_suppression(new: NewSuppression) -> Iterator[Problem]:
-    """Report a new suppression once, with the findings that it is known to hide."""
+    """Report a new suppression once, with the findings that are known to be hidden."""
     hidden = f" {_describe_findings(new.findings)}" if new.findings else ""
     justification = _describe_justification(new.suppression) if new.suppression else ""
     message = f"Since {new.base}, {new.description}{hidden}.{justification}"

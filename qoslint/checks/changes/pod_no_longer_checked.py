@@ -12,7 +12,7 @@ from qoslint.diff.coverage import CoverageLoss
 
 
 def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
-    """Report the object. Those that one entry point or one mutator affects share a finding."""
+    """Report the object. Objects with the same entry point or mutator share a finding."""
     if loss.after is None:
         yield Problem(
             loss.before.field_ref(("kind",)),

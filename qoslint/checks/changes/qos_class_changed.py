@@ -13,20 +13,20 @@ from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:
-    """Report a QoS class change: an error if it violates an expectation, a note if no weaker."""
+    """Report a new QoS class: an error if an expectation is violated, a note if no weaker."""
     difference = change.find_difference("qosClass")
     if difference is None or change.after is None or change.change_type is WorkloadChangeType.MOVED:
         return
     if not isinstance(difference.before, str) or not isinstance(difference.after, str):
         return  # Rejected and unknown pods are reported separately.
-    violated = _is_expectation_newly_violated(change)
-    weaker = _get_min_strength(change.after) < _get_min_strength(change.before)
+    is_violated = _is_expectation_newly_violated(change)
+    is_weaker = _get_min_strength(change.after) < _get_min_strength(change.before)
     severity, advice = None, ""
-    if violated:
+    if is_violated:
         severity = Severity.ERROR
-    elif not weaker:
+    elif not is_weaker:
         severity, advice = Severity.NOTE, "No action is needed: the new QoS class is no weaker."
-    expectation_clause = ", violating its expected QoS class" if violated else ""
+    expectation_clause = ", violating its expected QoS class" if is_violated else ""
     yield Problem(
         change.primary_ref,
         f"{OBJECT} changes from {difference.before} to {difference.after}{expectation_clause}: "

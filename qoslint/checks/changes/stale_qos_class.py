@@ -36,7 +36,7 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
         return
     workload = change.after.workload
     if workload.built and change.before and change.before.workload.pod_spec != workload.pod_spec:
-        return  # the operator decides when to replace its pods
+        return  # The operator decides when to replace its pods.
     yield Problem(
         change.after.workload.field_ref(),
         f"Running pods of {OBJECT} stay {difference.before} until they are replaced by "

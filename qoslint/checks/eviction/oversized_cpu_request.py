@@ -9,7 +9,7 @@ from qoslint.usage.sizing import MeasuredRequest
 
 
 def check_usage(measured: MeasuredRequest, options: RuleOptions) -> Iterator[Problem]:
-    """Report a request that the usage leaves mostly unused."""
+    """Report a CPU request that is mostly unused, according to the rule's options."""
     if measured.resource == CPU:
         min_saving = options["min-saving"].milli_value()
         yield from measured.report_oversized(options["min-utilization"], min_saving)

@@ -30,8 +30,8 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
     placement = PlacementContext(cluster)
     allowed_graces = [_get_max_eviction_grace(kubelet) for kubelet in cluster.kubelets]
     for evaluated in candidates:
-        significance, requested = infer_importance(evaluated), _get_requested_grace(evaluated)
-        if evaluated not in placement.known or not (significance or options["pods"] == "all"):
+        importance, requested = infer_importance(evaluated), _get_requested_grace(evaluated)
+        if evaluated not in placement.known or not (importance or options["pods"] == "all"):
             continue
         nodes_by_reason: dict[str, list[str]] = {}
         for index, (seconds, reason) in enumerate(allowed_graces):
@@ -47,9 +47,9 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
             )
             yield Problem(
                 evaluated.field_ref((_FIELD,)),
-                f"{OBJECT}{significance.label if significance else ''} has a {requested}s grace "
+                f"{OBJECT}{importance.label if importance else ''} has a {requested}s grace "
                 f"period, but eviction allows {nodes}.",
-                severity=None if significance and significance.strong else Severity.NOTE,
+                severity=None if importance and importance.strong else Severity.NOTE,
                 object_label=evaluated.label,
             )
 

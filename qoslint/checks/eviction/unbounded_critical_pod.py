@@ -12,7 +12,7 @@ from qoslint.plugin.workloads import AdmittedWorkload
 def check_amounts(workload: AdmittedWorkload) -> Iterator[Problem]:
     """Report the first container without a memory limit in a pod of critical priority.
 
-    Static pods are exempt: they run node components, which are risky to limit.
+    Static pods are exempt, because a limit on a node component is risky.
     """
     pod = workload.pod
     if pod.is_static or not pod.is_critical:

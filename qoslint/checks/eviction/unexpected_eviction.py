@@ -11,7 +11,7 @@ from qoslint.core.findings import Problem
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
-    """Report each violated expectation, with the usage on one node that violates it."""
+    """Report each violated expectation, with a counterexample on one node."""
     if not has_expectations(cluster, ExpectOutlives, ExpectProtected):
         return
 

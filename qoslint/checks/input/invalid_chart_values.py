@@ -13,7 +13,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each request above its limit and each unknown PriorityClass in the values."""
     if not declared.is_values:
         return
-    if not declared.is_unread_values:  # QOS217 reports those.
+    if not declared.is_unread_values:  # QOS217 covers unread values.
         yield from declared.report_requests_above_limits()
     for entry in declared.unknown_classes:
         yield Problem(

@@ -14,7 +14,7 @@ _EXAMPLES = {
 
 
 def check_suppression(evaluated: EvaluatedSuppression) -> Iterator[Problem]:
-    """Report the most serious defect of a suppression, if it has any."""
+    """Report the most serious defect of a suppression, if any."""
     message, fix = _describe_defect(evaluated)
     if message:
         yield Problem(FieldRef(HERE, ()), f"Suppression {evaluated.form} {message}", help=fix)

@@ -52,7 +52,7 @@ def _check_soft_thresholds(node: NodeConfiguration) -> Iterator[Problem]:
 
 
 def _is_shadowed_by_hard(node: NodeConfiguration, pair: SoftThreshold) -> bool:
-    """Return whether the hard threshold is known to be met no later than the soft one."""
+    """Return whether the hard threshold is known to be met no later than the soft threshold."""
     soft, hard = pair.soft.value, pair.hard.value
     if soft.quantity is not None and hard.quantity is not None:
         return soft.quantity.nanos <= hard.quantity.nanos

@@ -48,7 +48,7 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
         is_near = options["percent"] is not None and percent >= options["percent"]
         if size <= limit.value() and not is_near:
             continue
-        if source.name and _is_copied(workload, container, pod.main_container, heap):
+        if source.name and _has_main_heap(workload, container, pod.main_container, heap):
             continue
         if _is_meant_for_another_program(workload, container, heap, source):
             continue
@@ -86,10 +86,10 @@ def _find_heap(
     return find_heap_limit(iter_used_inputs(inputs, get_str(fields, "image")))
 
 
-def _is_copied(
+def _has_main_heap(
     workload: WorkloadView, container: ContainerView, main: ContainerView, heap: HeapLimit
 ) -> bool:
-    """Return whether a helper only shares the environment of the main container, as charts do."""
+    """Return whether a helper container has the same heap setting as the main container."""
     found = _find_heap(workload, main) if container.path != main.path else None
     return found is not None and found[0].setting == heap.setting
 
@@ -97,9 +97,9 @@ def _is_copied(
 def _is_meant_for_another_program(
     workload: WorkloadView, container: ContainerView, heap: HeapLimit, source: ProgramInput
 ) -> bool:
-    """Return whether another program gets the same heap from `envFrom`, and has more room for it.
+    """Return whether another program gets the same heap from `envFrom`, and has a higher limit.
 
-    A program without a limit counts only against a container that cannot hold half of the heap.
+    A program without a limit is assumed to have a limit of half the heap.
     """
     own, evaluated = workload.get_container_fields(container), workload.evaluated
     is_named = any(get_str(item, "name") == source.name for item in as_list(own.get("env")))
@@ -113,13 +113,13 @@ def _is_meant_for_another_program(
         for other in map(as_mapping, as_list(peer.pod_spec.get("containers"))):
             if all(other.get(field) == own.get(field) for field in _PROGRAM_FIELDS):
                 continue
-            room = _read_limit(other) or heap.resolve_bytes(limit) // 2
+            room = _parse_memory_limit(other) or heap.resolve_bytes(limit) // 2
             if room > limit and source in resolve_program_inputs(other, evaluated.find_config_maps):
                 return True
     return False
 
 
-def _read_limit(container: Fields) -> int:
+def _parse_memory_limit(container: Fields) -> int:
     try:
         written = get_field(container, "resources", "limits", MEMORY)
         return parse_amount(written, UsageResource.MEMORY)

@@ -9,7 +9,7 @@ from qoslint.usage.sizing import MeasuredRequest
 
 
 def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
-    """Report the limit if it is below the recommendation, and otherwise the request."""
+    """Report a limit below the recommendation, or else a request below the recommendation."""
     recommended = measured.usage.recommended
     if measured.resource != MEMORY or recommended <= measured.request:
         return

@@ -14,7 +14,7 @@ from qoslint.k8s.api.quantity import format_bytes
 
 
 def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
-    """Report each limit that is too large, or the largest one if only their sum is."""
+    """Report each limit that is too large. If only the sum is, report the largest limit."""
     if not cluster.kubelets:
         return
 

@@ -30,7 +30,7 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
         limit = container.limit(MEMORY)
         if not _KIB.nanos <= limit.nanos < floor.nanos:
             continue
-        # Containers without a limit of their own share the pod-level one.
+        # Containers without a limit of their own share the pod-level limit.
         own_limit = container.limits.get(MEMORY)
         owner = container.path if own_limit and own_limit.nanos else ()
         field = (*owner, "resources", "limits", MEMORY)

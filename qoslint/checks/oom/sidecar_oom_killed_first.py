@@ -21,7 +21,7 @@ from qoslint.plugin import (
 def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
     """Report the sidecar with the highest oom_score_adj, on the node with the widest gap.
 
-    The gap to the lowest-scoring regular container must be at least `margin`.
+    No regular container may score higher, and the lowest must score at least `margin` less.
     """
     if len(pod.containers) < 2:
         return

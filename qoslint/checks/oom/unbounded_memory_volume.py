@@ -31,8 +31,8 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             yield _report_unbounded(
                 pod.ref("volumes", index, "emptyDir", "medium"), subject, writers
             )
-        elif all(0 < _get_limit(writer) <= size.nanos for writer in writers):
-            largest = max(writers, key=_get_limit)
+        elif all(0 < _get_limit_nanos(writer) <= size.nanos for writer in writers):
+            largest = max(writers, key=_get_limit_nanos)
             yield Problem(
                 pod.ref("volumes", index, "emptyDir", "sizeLimit"),
                 f"{subject} has sizeLimit {size}, but container {largest.name!r} is OOM-killed at "
@@ -41,8 +41,8 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
 
 
 def _report_unbounded(ref: FieldRef, subject: str, writers: list[ContainerView]) -> Problem:
-    smallest = min(writers, key=_get_limit)
-    if _get_limit(smallest) == 0:
+    smallest = min(writers, key=_get_limit_nanos)
+    if _get_limit_nanos(smallest) == 0:
         return Problem(
             ref,
             f"{subject} has no sizeLimit, and container {smallest.name!r} writes to it without a "
@@ -56,5 +56,5 @@ def _report_unbounded(ref: FieldRef, subject: str, writers: list[ContainerView])
     )
 
 
-def _get_limit(container: ContainerView) -> int:
+def _get_limit_nanos(container: ContainerView) -> int:
     return container.limit(MEMORY).nanos

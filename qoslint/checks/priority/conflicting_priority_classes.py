@@ -38,7 +38,7 @@ def _check_global_defaults(cluster: EvaluatedCluster) -> Iterator[Problem]:
     ]
     checked = frozenset(cluster.cluster.objects)
     outcome = "either may apply" if len(default_indexes) > 1 else f"{winner.record.name} applies"
-    # If all other defaults are context, the winner is the only one the user can edit.
+    # If all other defaults are context, the user can edit only the winner.
     reported = [definition for definition in losers if definition.object in checked]
     if not reported and winner.object in checked:
         reported = [winner] if losers else []
@@ -58,7 +58,7 @@ def _check_global_defaults(cluster: EvaluatedCluster) -> Iterator[Problem]:
 
 
 def _check_duplicate_definitions(definitions: Sequence[KubeObject]) -> Iterator[Problem]:
-    """Report the last definition if it differs from an earlier one."""
+    """Report the first difference between the last definition and an earlier definition."""
     *earlier, last = definitions
     try:
         records = [decode_priority_class(definition.data) for definition in definitions]

@@ -17,7 +17,7 @@ from qoslint.k8s.api.priority import (
 
 
 def check_context(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:
-    """Report a preempting global default that reaches `threshold` and has no class above it."""
+    """Report a preempting global default that reaches `threshold` and is the highest class."""
     declared = list_declared_priority_classes(cluster.cluster)
     checked = frozenset(cluster.cluster.objects)
     highest = max((definition.record.value for definition in declared), default=0)

@@ -40,7 +40,7 @@ def _is_csi_driver(pod: PodView) -> bool:
 
 
 def _has_class_quota(pod: PodView) -> bool:
-    """Return whether a ResourceQuota selects the class, which is how a cluster permits it."""
+    """Return whether a ResourceQuota selects the class, as GKE requires."""
     for quota in pod.effective.namespace_scope.scope.quotas:
         for item in quota.iter_requirements():
             lists_classes = item.scope == SCOPE_PRIORITY_CLASS and item.operator == "In"

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from operator import attrgetter
 
+from qoslint.k8s.api.pod import SYSTEM_CRITICAL_PRIORITY
 from qoslint.plugin import MEMORY, OBJECT, PodView, Problem, QOSClass, RuleOptions
 
-_SYSTEM_CRITICAL_PRIORITY = 2_000_000_000
 _SCORE_WITHOUT_REQUEST = 999
 """The oom_score_adj of a Burstable container without a memory request, on any node."""
 
 
 def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
     """Report a Burstable pod of critical priority. QOS103 covers BestEffort pods."""
-    if (pod.priority or 0) < _SYSTEM_CRITICAL_PRIORITY or pod.is_node_critical:
+    if (pod.priority or 0) < SYSTEM_CRITICAL_PRIORITY or pod.is_node_critical:
         return
     if pod.qos is QOSClass.BURSTABLE and (worst := _describe_highest_score(pod, options["score"])):
         yield Problem(
@@ -24,7 +24,7 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
 
 
 def _describe_highest_score(pod: PodView, min_score: int) -> str:
-    """Describe the highest oom_score_adj; empty if it is unknown or below `min_score`."""
+    """Describe the highest oom_score_adj; empty if unknown or below `min_score`."""
     if pod.kubelets:
         worst = max(pod.oom_scores, key=attrgetter("score"), default=None)
         if worst is None or worst.score < min_score:

@@ -21,7 +21,7 @@ _WAVE = re.compile(r"-?[0-9]{1,9}")
 
 
 def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
-    """Report each PriorityClass that hooks or sync waves order after a workload using it."""
+    """Report each PriorityClass that hooks or sync waves order after one of its users."""
     users: dict[str, list[EvaluatedWorkload]] = {}
     for evaluated in cluster.workloads:
         if evaluated.effective and evaluated.effective.authored.priority_class_name:
@@ -50,7 +50,7 @@ def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
 
 
 def _get_install_order(obj: KubeObject) -> tuple[int, int] | None:
-    """Return (phase, wave) on a first install, or None if that does not create the object."""
+    """Return (phase, wave) on a first install, or None if the install skips the object."""
     annotations = obj.annotations
     hooks = annotations.get(_ARGO_HOOK) or annotations.get(_HELM_HOOK, "")
     phases = [_PHASES[hook] for name in hooks.split(",") if (hook := name.strip()) in _PHASES]

@@ -15,7 +15,7 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
     has_custom_class = pod.priority_class_name and pod.system_priority is None
     if not has_custom_class or pod.effective.authored.priority is not None:
         return
-    if workload.is_static or _matches_path(workload.file, options["paths"]):
+    if workload.is_static or _has_matching_pattern(workload.file, options["paths"]):
         yield Problem(
             pod.ref("priorityClassName"),
             f"{OBJECT} is a static pod, so the kubelet ignores PriorityClass "
@@ -24,8 +24,8 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
         )
 
 
-def _matches_path(file: str, patterns: Iterable[str]) -> bool:
-    """Return whether a pattern matches; one without a leading `*` is anchored at the root."""
+def _has_matching_pattern(file: str, patterns: Iterable[str]) -> bool:
+    """Return whether a pattern matches. Without a leading `*`, a pattern starts at the root."""
     anchored = (
         pattern if pattern.startswith("*") else f"/{pattern.lstrip('/')}" for pattern in patterns
     )

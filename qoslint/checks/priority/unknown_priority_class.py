@@ -16,7 +16,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report a missing PriorityClass: an error in a complete cluster, otherwise a warning."""
     effective = workload.evaluated.effective
     if effective is None:
-        # An operator's pods can be unknown although the class that it names is not.
+        # The class of an operator's pods can be known even if the pods are unknown.
         for rejection in workload.find_rejections(RejectionReason.NO_PRIORITY_CLASS):
             yield workload.report_rejection(rejection)
         return

@@ -14,7 +14,7 @@ _CONSEQUENCE = "so its pods can stay Pending on full nodes"
 
 
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:
-    """Report a DaemonSet in `namespaces`. Elsewhere, note one that uses the host."""
+    """Report a DaemonSet in `namespaces`. Elsewhere, report only a node agent, as a note."""
     if workload.kind != "DaemonSet":
         return
     if workload.is_in_namespace(options["namespaces"]):

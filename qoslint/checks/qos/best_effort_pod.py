@@ -10,7 +10,7 @@ from qoslint.plugin import OBJECT, ContainerView, FieldPart, PodView, Problem, Q
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
-    """Report a BestEffort pod, as a note if it is node-critical.
+    """Report a BestEffort pod, as a note if the pod is node-critical.
 
     QOS104 covers pods that request resources other than CPU and memory.
     """

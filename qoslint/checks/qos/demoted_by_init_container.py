@@ -15,7 +15,7 @@ from qoslint.plugin.workloads import AdmittedWorkload
 
 
 def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
-    """Report the init containers and sidecars together, if only these prevent Guaranteed.
+    """Report the init containers and sidecars together, if nothing else prevents Guaranteed.
 
     QOS151 and QOS153 cover injected containers, which the manifest cannot edit.
     """
@@ -28,7 +28,7 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
     blocks = {}
     for path, obstacles in groupby(evaluation.authored_obstacles, attrgetter("path")):
         authored_path = pod.effective.primary_outcome.to_authored_path(path)
-        # Otherwise its operator takes the size from somewhere else.
+        # An operator may take the container's size from somewhere else.
         if workload.evaluated.workload.is_settable(authored_path):
             blocks[path] = list(obstacles)
     causes = "; ".join(_describe_blocks(blocks.values()))
@@ -36,7 +36,7 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
     for path, block in blocks.items():
         ref = pod.ref(*path, part=FieldPart.KEY)
         fields[path] = RelatedField(ref, describe_block(block), needs_same_fix=True)
-    # Each container can be suppressed on its own. Those that remain are merged into one finding.
+    # Each container can be suppressed separately. The rest are merged into one finding.
     for path, field in fields.items():
         others = [other for other in fields.values() if other is not field]
         yield Problem(
@@ -48,7 +48,7 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
 
 
 def _describe_blocks(blocks: Iterable[Sequence[GuaranteedObstacle]]) -> Iterator[str]:
-    """Describe the containers, together if they lack the same."""
+    """Describe the containers, grouped by their obstacles to Guaranteed."""
     by_cause: dict[str, list[str]] = {}
     for obstacles in blocks:
         container = describe_container(obstacles[0].container)

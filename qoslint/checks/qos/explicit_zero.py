@@ -9,7 +9,7 @@ from qoslint.plugin import OBJECT, PodView, Problem, QOSClass, RelatedField, joi
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
-    """Report the first such zero, with the others as related locations."""
+    """Report the first zero that changes the QoS class, with the rest as related locations."""
     zeros, qos_without_zeros = find_significant_zeros(pod.evaluation)
     if not zeros:
         return

@@ -45,7 +45,7 @@ def _describe_conditions(options: RuleOptions) -> Iterator[str]:
 
 
 def _evaluate_conditions(workload: WorkloadView, options: RuleOptions) -> Iterator[bool]:
-    """Yield, for each configured condition, whether the workload matches it."""
+    """Yield, for each configured condition, whether the workload matches."""
     if namespaces := options["namespaces"]:
         yield workload.is_in_namespace(namespaces)
     for label in options["labels"]:

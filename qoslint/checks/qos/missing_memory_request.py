@@ -23,12 +23,12 @@ _LIKE_BEST_EFFORT = "so it is evicted like a BestEffort pod"
 
 
 def check_amounts(workload: AdmittedWorkload) -> Iterator[Problem]:
-    """Warn about the main container, and note other ones. QOS106 covers zeros that matter."""
+    """Report the main container, or another container as a note. QOS106 covers explicit zeros."""
     pod = workload.pod
     if QOSClass.BURSTABLE not in workload.possible_classes or pod.is_critical:
         return
     unsized = [item for item in pod.list_unsized_containers() if _is_editable(workload, pod, item)]
-    if not _lacks_request(pod, unsized):
+    if not _is_request_missing(pod, unsized):
         return
     if pod.qos is None or pod.effective.gaps:
         yield from _report_main_container(pod, unsized)
@@ -37,7 +37,7 @@ def check_amounts(workload: AdmittedWorkload) -> Iterator[Problem]:
 
 
 def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterator[Problem]:
-    """Say only what holds whatever an unknown sidecar requests."""
+    """Report only the main container, because an unknown sidecar may request memory."""
     if unsized and unsized[0].path == pod.main_container.path:
         first, *others = unsized
         yield Problem(
@@ -48,7 +48,7 @@ def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterat
         )
 
 
-def _lacks_request(pod: PodView, unsized: list[ContainerView]) -> bool:
+def _is_request_missing(pod: PodView, unsized: list[ContainerView]) -> bool:
     pod_level = pod.effective.pod.resources
     if pod_level is None:
         return bool(unsized)
@@ -58,7 +58,7 @@ def _lacks_request(pod: PodView, unsized: list[ContainerView]) -> bool:
 
 
 def _is_editable(workload: WorkloadView, pod: PodView, container: ContainerView) -> bool:
-    """Return False for a helper that an operator adds, which rarely has a field for its size."""
+    """Return False for an operator's helper container, which rarely has a field for its size."""
     return workload.evaluated.workload.built is None or container.path == pod.main_container.path
 
 

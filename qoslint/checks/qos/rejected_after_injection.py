@@ -28,7 +28,7 @@ def _build_problem(workload: WorkloadView, rejection: WorkloadRejection) -> Prob
     first = injections[0]
     trigger = evaluated.trigger_ref(first.trigger)
     if first.injector:
-        # An injected container is not in the manifest, so point at what enables it.
+        # An injected container is not in the manifest, so point at the injector's trigger.
         action, ref, related = "injection", trigger, rejection.related
     else:
         action, ref = "mutation", workload.ref(*rejection.path)

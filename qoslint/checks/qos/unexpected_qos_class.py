@@ -12,7 +12,7 @@ from qoslint.plugin import OBJECT, FieldRef, Problem, QOSClass, Severity, Worklo
 
 _CLASSES = {qos.lower(): qos for qos in QOSClass}
 _MAX_VALUE_LENGTH = 40
-# Setting only some of the four can replace the preset of a chart, and drop the others.
+# Ask for all four amounts: setting only some can replace a chart's preset, and drop the rest.
 _GUARANTEED_HELP = (
     "Give each listed container CPU and memory requests, and equal limits. "
     "Or update the expectation."

@@ -10,7 +10,10 @@ from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, Severity, join_w
 
 
 def check_pod(pod: PodView) -> Iterator[Problem]:
-    """Report the pod-level resources, as a note if they apply and only distant versions differ."""
+    """Report pod-level resources that are dropped, or give another class on another version.
+
+    The problem is a note if the resources apply, and only distant versions differ.
+    """
     block, features = pod.effective.authored.resources, pod.effective.features
     if block is None:
         return

@@ -12,7 +12,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each nonzero CPU quantity with a suffix such as Mi or Gi."""
     for authored in declared.cores:
         quantity = authored.quantity
-        # Check the text, because parsing makes a binary quantity below one decimal.
+        # Check the text, because a binary quantity below 1 is parsed as decimal.
         if quantity and quantity.nanos and str(authored.value).strip().endswith("i"):
             yield Problem(
                 declared.ref(*authored.path, part=FieldPart.VALUE),

@@ -32,7 +32,7 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     elif value.suggestions:
         ending = f"; did you mean {_join_keys(value.suggestions)}?"
     else:
-        ending, advice = _UNREAD, _advise(value)
+        ending, advice = _UNREAD, _suggest_fix(value)
     yield Problem(
         value.ref,
         f"{key} has no effect on {OBJECT}{ending}",
@@ -41,8 +41,8 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     )
 
 
-def _advise(value: UnreadValue) -> str:
-    """Removing a setting that was meant to work ends the finding, and keeps the fault."""
+def _suggest_fix(value: UnreadValue) -> str:
+    """Suggest removal last, because removal ends the finding without applying the setting."""
     if value.alternatives and not value.is_documented:
         keys = _join_keys(value.alternatives)
         return f"Remove it, and check the amounts in {keys}, which is set."

@@ -22,7 +22,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
 
 
 def _suggest_size(number: str, unit: str) -> str:
-    """Return the size in JVM notation, which has no fractions, or "" if it is malformed."""
+    """Suggest the size in JVM notation, which has no fractions. Return "" if malformed."""
     if number.isdecimal():
         return f"Use {number}{unit.lower()}."
     try:

@@ -18,7 +18,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
         # QOS701 reports smaller requests.
         if request.resource != MEMORY or low is None or high is None or low.nanos < _KIB.nanos:
             continue
-        # Below one step between units, correcting either puts the request above the limit.
+        # With a smaller ratio, the next larger unit would put the request above the limit.
         step = 1024 if low.format is high.format is QuantityFormat.BINARY_SI else 1000
         if (ratio := high.nanos // low.nanos) >= step:
             limit_ref = declared.ref(*limit.path, part=FieldPart.VALUE)

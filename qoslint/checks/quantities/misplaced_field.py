@@ -47,7 +47,7 @@ def _describe_mapping(path: FieldPath) -> str:
 
 
 def _build_edits(obj: KubeObject, fields: list[MisplacedField]) -> tuple[Edit, ...]:
-    """Move all the fields, unless one is ambiguous or a value or comment would be lost."""
+    """Move all the fields, or none if any move is ambiguous or would lose a value or comment."""
     edits: list[Edit] = []
     for field in fields:
         value, destination = get_at_path(obj.data, field.path), field.destination

@@ -30,7 +30,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
             and {_get_suffix_base(request), _get_suffix_base(limit)} == {2, 10}
         ):
             request_bytes, limit_bytes = _get_bytes(request), _get_bytes(limit)
-            # A limit far above the request is so with either suffix, so the mix changes nothing.
+            # The mix is harmless if the limit would exceed the request with either suffix.
             is_harmless = limit_bytes > request_bytes * _MAX_SUFFIX_RATIO
             gap = "below" if is_harmless else _describe_gap(request_bytes, limit_bytes)
             yield Problem(

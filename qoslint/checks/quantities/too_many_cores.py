@@ -21,7 +21,7 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
         quantity = authored.quantity
         if not quantity or quantity.nanos < cores.nanos:
             continue
-        is_binary = str(authored.value).strip().endswith("i")  # QOS708 covers these.
+        is_binary = str(authored.value).strip().endswith("i")  # QOS708 covers `Mi`.
         if not is_binary and not _has_memory_to_match(declared, authored.path, quantity):
             yield Problem(
                 declared.ref(*authored.path, part=FieldPart.VALUE),

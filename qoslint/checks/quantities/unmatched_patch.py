@@ -1,4 +1,4 @@
-"""QOS712: a patch with a setting selects no object in any build that uses it."""
+"""QOS712: a patch with a setting selects no object in any build."""
 
 from __future__ import annotations
 

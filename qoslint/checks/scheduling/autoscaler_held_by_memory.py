@@ -24,7 +24,7 @@ from qoslint.usage.sizing import MeasuredRequest, get_amount
 
 def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
     """Report each memory target that the pods exceed at the maximum, or at all times."""
-    # The requests that a VerticalPodAutoscaler sets are not those in Git.
+    # A VerticalPodAutoscaler replaces the requests that are in Git.
     is_resized = any(item.resource == MEMORY for item in measured.evaluated.scaled)
     if measured.resource != MEMORY or is_resized:
         return
@@ -71,7 +71,7 @@ def _check_target(
     # The bytes per pod that the target must stand for.
     needed = used / ratio if request else measured.resource.round_up(math.ceil(used / ratio))
     limits = [get_amount(block.resources.limits, measured.resource) for block in blocks]
-    # The autoscaler must be able to add a pod before the others risk an OOM kill.
+    # The autoscaler must be able to add a pod before the running pods risk an OOM kill.
     least_limit = math.ceil(needed * (1 + up) * 100 / OOM_RISK_PERCENT)
     shortage = max(least_limit - sum(limits), 0) if all(limits) else 0
     if request:
@@ -100,7 +100,7 @@ def _find_sustained_usage(
         minimums = [_sum_minimums(own, target, pod) for own in pods.values()]
         items = [usage for own in pods.values() for usage in own]
         if any(usage.has_history or usage.hi is None for usage in items):
-            # It is unknown which pods ran together, but no average is below the lowest one.
+            # It is unknown which pods ran together, but no average is below the minimum.
             found.append((min(minimums), "they never use less than"))
         elif len(pods) >= maximum and all(usage.kind == POD_KIND for usage in items):
             found.append((sum(minimums) // len(pods), "they average"))
@@ -108,7 +108,7 @@ def _find_sustained_usage(
 
 
 def _sum_minimums(usages: Iterable[MeasuredUsage], target: UtilizationTarget, pod: Pod) -> int:
-    """Return the least that a target's containers use in one pod. An unmeasured one adds 0."""
+    """Return the minimum bytes of a target's containers in one pod. Unmeasured counts as 0."""
     lowest: dict[str | None, int] = {}
     for usage in usages:  # A restarted container has several series.
         lowest[usage.container] = min(usage.lo, lowest.get(usage.container, usage.lo))

@@ -13,7 +13,7 @@ from qoslint.core.findings import OBJECT, Problem
 
 
 def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
-    """Report each autoscaler for which another workload shows that the reference is wrong."""
+    """Report a missing target if a workload has its name, or is in the autoscaler's release."""
     for target in iter_autoscaler_targets(evaluated.cluster):
         if candidates := target.other_kinds or target.list_release_workloads():
             nearest = max(candidates, key=lambda obj: _measure_similarity(obj, target))

@@ -5,18 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.limits import iter_resource_bounds
-from qoslint.plugin import (
-    MEMORY,
-    OBJECT,
-    Problem,
-    Quantity,
-    RuleOptions,
-    matches_any_wildcard,
-    parse_quantity,
-)
+from qoslint.k8s.api.quantity import ZERO
+from qoslint.plugin import MEMORY, OBJECT, Problem, Quantity, RuleOptions, matches_any_wildcard
 from qoslint.plugin.workloads import AdmittedWorkload
-
-_ZERO = parse_quantity("0")
 
 
 def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
@@ -26,7 +17,7 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
         return
     policy = options["memory-limits"]
     for bounds in iter_resource_bounds(pod.effective, MEMORY):
-        if violation := _describe_violation(bounds.request or _ZERO, bounds.limit, options):
+        if violation := _describe_violation(bounds.request or ZERO, bounds.limit, options):
             path = (*bounds.path, "limits", MEMORY)
             yield Problem(
                 pod.ref(*path),
@@ -36,7 +27,7 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
 
 
 def _describe_violation(request: Quantity, limit: Quantity | None, options: RuleOptions) -> str:
-    """Describe how the container violates the policy; empty if it complies."""
+    """Describe how the container violates the policy; empty for no violation."""
     policy, max_ratio = options["memory-limits"], options["max-ratio"]
     if limit is None or limit.nanos == 0:
         return "no memory limit"

@@ -32,10 +32,10 @@ def check_cluster(cluster: EvaluatedCluster) -> Iterator[Problem]:
             node = f"node {first.kubelet.node.name} has {first.excess.allocatable_text} allocatable"
             verdict = "does not fit on every node" if item.fits_elsewhere else "fits on no node"
             effect = f"the pod {verdict} ({node})"
-            yield from _report(cluster, item.member.evaluated, first.excess.resource, effect)
+            yield from _report_growth(cluster, item.member.evaluated, first.excess.resource, effect)
     for excess in find_unreachable_limits(smallest):
         effect = f"the pod's limits exceed every node's memory ({excess.usable_text} usable)"
-        yield from _report(cluster, excess.member.evaluated, "limits.memory", effect)
+        yield from _report_growth(cluster, excess.member.evaluated, "limits.memory", effect)
 
 
 def _report_rejection(cluster: EvaluatedCluster, evaluated: EvaluatedWorkload) -> Iterator[Problem]:
@@ -49,17 +49,17 @@ def _report_rejection(cluster: EvaluatedCluster, evaluated: EvaluatedWorkload) -
     allowed = get_at_path(scope.resolve_cause(cause).data, cause.path)
     related = RelatedField(locate_cause(cause, scope), name)
     effect = f"{name} rejects the pods ({allowed} allowed)"
-    yield from _report(cluster, evaluated, key, effect, related)
+    yield from _report_growth(cluster, evaluated, key, effect, related)
 
 
-def _report(
+def _report_growth(
     cluster: EvaluatedCluster,
     evaluated: EvaluatedWorkload,
     key: str,
     effect: str,
     *related: RelatedField,
 ) -> Iterator[Problem]:
-    """Blame the largest container that grows. If none does, other rules report the pod."""
+    """Report the largest amount that the autoscaler raises. Other rules cover unraised pods."""
     if (scaled := find_largest_growth(evaluated, key)) is None:
         return
     noun, amount = "request", str(scaled.request)

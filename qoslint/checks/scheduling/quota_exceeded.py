@@ -21,7 +21,7 @@ from qoslint.core.text import format_count, join_truncated, join_with_and
 
 
 def check_quotas(cluster: EvaluatedCluster) -> Iterator[Problem]:
-    """Report an exceeded quota or, otherwise, each scale-up or rollout that it blocks."""
+    """Report an exceeded quota or, otherwise, each scale-up or rollout that a quota blocks."""
     checked = {*cluster.cluster.objects, *(item.workload.object for item in cluster.workloads)}
     namespaces = _find_quota_namespaces(cluster, checked)
     for load in compute_quota_loads(include_context(cluster, namespaces)):

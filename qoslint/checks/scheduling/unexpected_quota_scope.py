@@ -29,7 +29,7 @@ class _ApparentPod(NamedTuple):
 
 
 def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
-    """Report each reason why a pod matches different quotas than it appears to."""
+    """Report each reason why a pod matches other quotas than its manifest suggests."""
     for evaluation, workloads in cluster.evaluations:
         if any(
             quota.scopes or quota.scope_selector
@@ -57,7 +57,7 @@ def _infer_from_declared_qos(
 def _infer_from_job_deadline(
     evaluation: PodEvaluation, evaluated: EvaluatedWorkload
 ) -> Iterator[_ApparentPod]:
-    """Yield the pod as if it inherited its Job's activeDeadlineSeconds, which it does not."""
+    """Yield the pod with its Job's activeDeadlineSeconds, which real pods do not inherit."""
     pod, template = evaluation.effective.pod, evaluated.workload.spec_path
     path = (*template[:-2], "activeDeadlineSeconds")
     obj = evaluated.workload.object

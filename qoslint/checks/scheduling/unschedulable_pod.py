@@ -89,7 +89,7 @@ def _describe_request(shortage: NodeShortage) -> str:
 
 
 def _describe_next_shortage(shortage: NodeShortage, first: NodeShortage) -> str:
-    """Describe another profile's shortage, naming the resource only if it differs."""
+    """Describe a profile's shortage, and name the resource if `first` has another resource."""
     if shortage.excess.resource == first.excess.resource:
         return _describe_allocatable(shortage)
     return f"it {_describe_request(shortage)}, and {_describe_allocatable(shortage)}"

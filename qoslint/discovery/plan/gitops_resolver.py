@@ -17,7 +17,7 @@ from qoslint.core.serialization import register_types
 from qoslint.gitops.argocd.options import (
     LOAD_RESTRICTOR_NONE,
     has_argocd_option,
-    may_set_argocd_option,
+    is_searched_for_options,
 )
 from qoslint.gitops.argocd.plugins import find_plugin_commands, has_plugin_definition
 from qoslint.gitops.argocd.resolver import list_registered_clusters, resolve_argocd_targets
@@ -195,7 +195,7 @@ class GitOpsResolver:
         ).record_listings(self._recorder)
 
     def _has_argocd_option(self, option: str) -> bool:
-        files = filter(may_set_argocd_option, self.repository.files)
+        files = filter(is_searched_for_options, self.repository.files)
         return bool(
             self._tree.search_texts(option, files, partial(has_argocd_option, option=option))
         )

@@ -18,7 +18,7 @@ from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
 from qoslint.core.span import FieldPath, FileLine, get_line_span
 from qoslint.discovery.result import PatchAudit, PatchUse
 from qoslint.discovery.targets import TargetStatus
-from qoslint.gitops.argocd.clusters import has_assumed_value
+from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.records import Overlay, PatchResult
 from qoslint.render.target import RenderTarget
@@ -222,7 +222,7 @@ def _may_differ(target: RenderTarget, patch: PatchResult) -> bool:
     if "${" in patch.target:
         return True
     if target.fleet_reason and isinstance(target.spec, Overlay):
-        return has_assumed_value(f"{patch.target} {target.spec.additions.get('components')}")
+        return has_placeholder_word(f"{patch.target} {target.spec.additions.get('components')}")
     return bool(target.caveat)
 
 

@@ -47,7 +47,7 @@ class ArgoContext(NamedTuple):
     sources: SourceRoots
     budget: ScanBudget
     clusters: tuple[ArgoCluster, ...] = ()
-    """Only ApplicationSets need these."""
+    """The registered clusters, which only ApplicationSets need."""
     uses_default_namespace: bool = False
     """Whether some Argo CD object is in `argocd`, which is then taken to be where Argo CD runs."""
 
@@ -69,7 +69,7 @@ class Application(NamedTuple):
     root: FieldPath = ()
     """The path of the Application's fields in `object`."""
     is_exact: bool = True
-    """Whether Argo CD is known to use these fields, apart from the placeholders in them."""
+    """Whether Argo CD is known to use the fields in `data`, apart from any placeholders."""
 
     @property
     def name(self) -> str:
@@ -132,7 +132,7 @@ class ApplicationSource(NamedTuple):
         """Describe a mistake in the field `path`; see `GitOpsObject.build_error`."""
         owner = self.application.object
         is_certain = is_certain and self.application.is_exact
-        if is_certain:  # It does not depend on the cluster that a generator assumes.
+        if is_certain:  # The mistake does not depend on the cluster that a generator assumes.
             owner = owner._replace(assumption="")
         error = owner.build_error(message, *self.path, *path, is_certain=is_certain)
         return error._replace(name=self.title)
@@ -190,9 +190,9 @@ class ApplicationSource(NamedTuple):
 
 
 def _invent_revision(application: str) -> str:
-    """Return a commit hash that a template cannot tell from a real one by its form.
+    """Return a commit hash that is made up, but has the form of a real hash.
 
-    The real one would invalidate the cache at every commit. The first character is a letter, so
+    The real hash would invalidate the cache at every commit. The first character is a letter, so
     that Helm never reads an abbreviation as a number.
     """
     return "c" + hashlib.sha256(ascii(application).encode()).hexdigest()[:39]
@@ -280,7 +280,7 @@ class MergedSource(NamedTuple):
         for file in self.files:
             patch = get_field(file.data, "helm", key)
             # A merge patch replaces a string, and its nulls only delete what came before.
-            if isinstance(patch, str) or _deletes_helm_field(file.data, key):
+            if isinstance(patch, str) or _is_helm_field_deleted(file.data, key):
                 layers = []
             if patch is not None:
                 layers.append(ValuesLayer(file.file, file.text, ("helm", key)))
@@ -289,7 +289,7 @@ class MergedSource(NamedTuple):
         yield from layers
 
 
-def _deletes_helm_field(patch: Fields, key: str) -> bool:
+def _is_helm_field_deleted(patch: Fields, key: str) -> bool:
     options = patch.get("helm", {})
     return options is None or as_mapping(options).get(key, "") is None
 
@@ -299,8 +299,8 @@ def _name_override_file(
 ) -> tuple[str, tuple[Notice, ...]]:
     """Return the name of one Application's override file (v1alpha1 InstanceName), and any guess.
 
-    It includes the namespace if that is not Argo CD's own, which no Application states. A file with
-    such a name suggests that it is not, and so do other objects in the default namespace.
+    The name is `.argocd-source-team_web.yaml` if Argo CD runs outside the Application's namespace
+    `team`. That is assumed if the file exists, or if another Argo CD object is in `argocd`.
     """
     namespace = application.object.namespace
     plain = f".argocd-source-{application.name}.yaml"
@@ -324,7 +324,7 @@ def apply_overrides(
     """Merge the override files in `directory` into the source.
 
     Raises:
-        UnresolvedTargetError: An override file is invalid YAML.
+        UnresolvedTargetError: An override file is invalid YAML, or is not a mapping.
     """
     files = []
     merged: Fields = source.data

@@ -70,13 +70,13 @@ _NAME_FIELDS = ("name", "namespace", "releaseName", "namePrefix", "nameSuffix")
 
 
 class GeneratorGap(NamedTuple):
-    """A generator that assumes clusters, or selects none. One notice summarizes all of these."""
+    """A generator that assumes clusters, or selects none; see `summarize_generator_gaps`."""
 
     owner: str
     """The title of the ApplicationSet."""
     location: FileLine
     assumed: tuple[str, ...] = ()
-    """The names of the clusters that are not in Git; none if it selects no known cluster."""
+    """The names of the assumed clusters. Empty if the generator selects no cluster."""
 
 
 register_types(GeneratorGap)
@@ -84,16 +84,16 @@ register_types(GeneratorGap)
 
 @dataclass(frozen=True, slots=True)
 class GeneratedApplication:
-    """The fields of a generated Application, which do not depend on where its set is declared."""
+    """The fields of a generated Application, without the location of its ApplicationSet."""
 
     data: Fields
     is_assumed: bool
-    """Whether it is for a cluster that is not in Git."""
+    """Whether the Application is for a cluster that is not in Git."""
 
 
 @dataclass(frozen=True, slots=True)
 class GeneratorOutput:
-    """The Applications of a generator, their size as JSON, and the clusters that it assumed."""
+    """The Applications of a generator, their size as JSON, and the assumed clusters."""
 
     applications: Sequence[GeneratedApplication]
     characters: int
@@ -105,7 +105,7 @@ class GeneratorOutput:
 def summarize_generator_gaps(
     gaps: Sequence[GeneratorGap], clusters: Sequence[str]
 ) -> Iterator[Notice]:
-    """Yield a notice about the generators that select no known cluster, and one about the rest."""
+    """Yield one notice for the generators that select no cluster, and one for assumed clusters."""
     unmatched = {gap.owner: gap for gap in reversed(gaps) if not gap.assumed}
     if unmatched:
         first = unmatched[min(unmatched)]
@@ -133,10 +133,10 @@ def _check_set_fields(obj: GitOpsObject) -> Iterator[TargetResolution]:
 
 
 class Expander:
-    """An expander of ApplicationSets, with one size limit for all of them."""
+    """An expander of ApplicationSets, with a shared limit on the size of their Applications."""
 
     def __init__(self, outputs: dict[Hashable, GeneratorOutput]) -> None:
-        """`outputs` has those of generators that read no files. Revisions can share it."""
+        """`outputs` caches the generators that read no files, and may be shared by revisions."""
         self._outputs = outputs
         self._characters = 0
 
@@ -150,14 +150,14 @@ class Expander:
     ) -> Iterator[TargetResolution | GeneratorGap]:
         """Yield the generated targets, the failed generators and the assumptions made.
 
-        Call this below `GoTemplateEngine.run`.
+        The caller must run inside `GoTemplateEngine.run`.
         """
         numbers = range(len(as_list(get_field(obj.data, "spec", "generators"))))
         expansions = gather(lambda number: self._run_generator(obj, number, argo), numbers)
         problems = [add_destination(item, obj) for item in _check_set_fields(obj)]
         yield from problems
         if problems and not isinstance(get_at_path(obj.data, _TEMPLATE_PATH), Mapping | None):
-            return  # Its Applications would all be empty.
+            return  # Without a valid template, every Application would be empty.
         for item in chain.from_iterable(expansions):
             if isinstance(item, Application):
                 yield from resolve_application(item, argo)
@@ -200,7 +200,7 @@ class Expander:
             ]
             if applications or mismatches:
                 gaps = [_build_gap(obj, context.assumed)] if context.assumed else []
-                return [*_drop_refuted(applications, argo), *mismatches, *gaps]
+                return [*_drop_missing_clusters(applications, argo), *mismatches, *gaps]
             message = "the generator produces no Applications"
             if not context.assumed:
                 if not argo.clusters or "clusters" not in iter_scalars(generator):
@@ -233,7 +233,7 @@ class Expander:
             obj = obj._replace(fleet_reason=_UNKNOWN_CLUSTERS)
         assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
         is_exact = _has_exact_parameters(obj, context)
-        # The generator is there to select some cluster, but of several, any may not exist.
+        # A single placeholder stands for a real cluster. Any of several may not exist.
         assumed = list(context.assumed)
         has_one_cluster = len(assumed) == 1 and assumed[0].startswith(PLACEHOLDER_NAME)
         applications = []
@@ -290,7 +290,7 @@ def _has_exact_parameters(obj: GitOpsObject, context: GeneratorContext) -> bool:
 
 
 def _find_template(obj: GitOpsObject, template: str) -> FieldPath:
-    """Return the first field that has a template, or an empty path."""
+    """Return the path of the first field whose value is `template`, or an empty path."""
     fields = walk_fields(obj.data if template else None)
     return next((path for path, value in fields if value == template), ())
 
@@ -299,27 +299,27 @@ def _build_gap(obj: GitOpsObject, assumed: Iterable[str]) -> GeneratorGap:
     return GeneratorGap(obj.title, obj.locate("spec", "generators"), tuple(assumed))
 
 
-def _drop_refuted(
+def _drop_missing_clusters(
     applications: Sequence[Application], context: ArgoContext
 ) -> Sequence[Application | Notice]:
     """Replace the Applications of assumed clusters that have no directory with one notice.
 
-    A `merge` often lists the clusters of all environments, but each Argo CD instance has only some
-    of them. If `staging/prod-1` does not exist, the staging instance does not have `prod-1`.
+    A `merge` often lists the clusters of all environments, but each Argo CD instance has only a
+    few. If `staging/prod-1` does not exist, the staging instance does not have `prod-1`.
     """
-    kept, refuted = [], []
+    kept, missing = [], []
     for application in applications:
         is_doubtful = application.object.assumption and not application.is_exact
         if is_doubtful and _has_missing_path(application, context):
-            refuted.append(application)
+            missing.append(application)
         else:
             kept.append(application)
-    if not refuted:
+    if not missing:
         return kept
     if not kept:
-        return refuted[:1]  # The path is wrong for every cluster, which is reported once.
-    obj = refuted[0].object
-    names = join_truncated([application.name for application in refuted])
+        return missing[:1]  # The path is wrong for every cluster, which is reported once.
+    obj = missing[0].object
+    names = join_truncated([application.name for application in missing])
     message = f"{obj.title} is assumed not to generate {names}: the path does not exist."
     return [*kept, Notice(message, *obj.locate("spec", "generators"), kind=NoticeKind.ASSUMPTION)]
 
@@ -334,7 +334,7 @@ def _has_missing_path(application: Application, context: ArgoContext) -> bool:
 
 
 def _is_for_assumed_cluster(parameters: ParameterSet, context: GeneratorContext) -> bool:
-    """Tell the assumed clusters from the hub, which the same generator can select."""
+    """Return whether the parameters are for an assumed cluster, and not for the known hub."""
     known_names = [sanitize_name(cluster.name) for cluster in context.argo.clusters]
     return bool(context.assumed) and parameters.get("nameNormalized") not in known_names
 
@@ -362,13 +362,13 @@ def _apply_template_patch(data: Fields, patch: str, template: str) -> Fields:
         raise TemplateError(message, is_certain=True, template=template) from error
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
         raise TemplateError("strategic merge directives in templatePatch are not supported")
-    # Its nulls stay in place of the fields that they delete, so that those in values are reported.
+    # Nulls replace the fields that they delete, so that a null in Helm values can be reported.
     patched = merge_maps(data, as_mapping(change))
     return merge_maps(patched, {"spec": {"project": get_field(data, "spec", "project")}})
 
 
 def _merge_generator_template(spec: Fields, generator: Fields) -> Fields:
-    """Merge the generator's template over that of the set (mergeGeneratorTemplate)."""
+    """Merge the generator's template over the ApplicationSet's (mergeGeneratorTemplate)."""
     override = get_field(generator, get_generator_kind(generator), "template")
     return _fill_defaults(as_mapping(override), as_mapping(spec.get("template")))
 

@@ -47,7 +47,7 @@ def read_cluster_secret(data: object) -> ArgoCluster | None:
     )
 
 
-def strip_credentials(secret: Fields) -> Fields:
+def redact_cluster_secret(secret: Fields) -> Fields:
     """Return a cluster Secret with only the entries that `read_cluster_secret` reads."""
     stripped = {key: secret[key] for key in ("apiVersion", "kind", "metadata") if key in secret}
     for field in ("data", "stringData"):
@@ -63,15 +63,19 @@ PLACEHOLDER_VALUE = re.compile(r"\$\{(unknown-[-a-z0-9]*)\}")
 _METADATA_REFERENCE = re.compile(r"""metadata\.(labels|annotations)(?:\.|\s+["`])([-\w./]+)""")
 
 
-def has_assumed_value(text: str) -> bool:
-    """Return whether a text may come from a placeholder, even through a template function."""
+def has_placeholder_word(text: str) -> bool:
+    """Return whether a text contains "unknown", as every placeholder does.
+
+    The word survives template functions such as `upper` and `replace`, unlike `${unknown-env}`.
+    """
     return "unknown" in text.lower()
 
 
 def build_placeholder_cluster(selector: LabelSelector, templates: Iterable[str]) -> ArgoCluster:
     """Return a cluster that matches `selector` and has the metadata that the templates read.
 
-    Its name includes the selected label values, which keeps `env: prod` and `env: dev` apart.
+    The cluster's name includes the selected label values, which keeps `env: prod` and `env: dev`
+    apart.
     """
     metadata: dict[str, dict[str, str]] = {"labels": {}, "annotations": {}}
     for section, key in _METADATA_REFERENCE.findall("\n".join(templates)):

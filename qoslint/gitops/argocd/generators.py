@@ -7,7 +7,7 @@ depends on `goTemplate`. For the directory apps/web, the git generator gives, am
     otherwise           {"path": "apps/web", "path.basename": "web"}
 
 Templates are evaluated in batches, so a generator can be interrupted and run again; see
-`go_templates`. `gather` is a loop that lets all of its items join the same batch.
+`go_templates`. `gather` is a loop whose items all join the same batch.
 """
 
 from __future__ import annotations
@@ -118,14 +118,14 @@ def _run_clusters_generator(options: Fields, context: GeneratorContext) -> list[
     clusters = _select_clusters(parse_selector(options.get("selector")), context)
     # Only the Secret of a cluster has all its labels and annotations.
     lacks_secret = IN_CLUSTER in clusters or bool(context.argo.repository.argo_clusters)
-    if lacks_secret and any(map(_reads_metadata, iter_scalars(context.spec))):
+    if lacks_secret and any(map(_has_metadata_reference, iter_scalars(context.spec))):
         context.guessed.add("clusters")
     parameter_sets = [_build_cluster_parameters(cluster, context) for cluster in clusters]
     parameter_sets = _add_values(parameter_sets, options, context)
     return [{"clusters": parameter_sets}] if is_true(options, "flatList") else parameter_sets
 
 
-def _reads_metadata(template: str) -> bool:
+def _has_metadata_reference(template: str) -> bool:
     return ".metadata" in template or "metadata." in template
 
 
@@ -163,8 +163,8 @@ def _build_cluster_parameters(cluster: ArgoCluster, context: GeneratorContext) -
         "server": cluster.server or f"https://{cluster.name}",
         "project": cluster.project,
     }
-    if cluster != IN_CLUSTER:  # Without a Secret, it has no metadata.
-        # Whatever applies a Secret may annotate it, so its annotations are never missing.
+    if cluster != IN_CLUSTER:  # A hub without a Secret has no metadata.
+        # The tool that applies a Secret may add annotations, so the map always exists.
         metadata = {"labels": dict(cluster.labels), "annotations": dict(cluster.annotations)}
         parameters["metadata"] = metadata
     return parameters if context.evaluator.go_template else dict(_flatten_parameters(parameters))
@@ -201,7 +201,7 @@ def _run_pull_request_generator(options: Fields, context: GeneratorContext) -> l
     context.guessed.add("pullRequest")
     parameters: ParameterSet = dict(_PULL_REQUEST)
     if context.evaluator.go_template:
-        # It has the labels that the provider's options select it by.
+        # The pull request has the labels that the provider's options require.
         labels = (iter_strings(get_field(provider, "labels")) for provider in options.values())
         parameters["labels"] = list(chain.from_iterable(labels))
     return _add_values([parameters], options, context)
@@ -238,7 +238,7 @@ class _PathPatterns(NamedTuple):
         return len(self.included) + len(self.excluded)
 
     def matches(self, path: str) -> bool:
-        """Return whether a path is selected. An exclusion wins, wherever it is in the list."""
+        """Return whether a path is selected. An exclusion wins, whatever its position."""
         if not any(is_match(path) for is_match in self.included):
             return False
         return not any(is_match(path) for is_match in self.excluded)
@@ -285,7 +285,7 @@ def _match_files(options: Fields, root: str, context: GeneratorContext) -> list[
     files = [path.removeprefix(f"{root}/") for path in repository.list_files(root)]
     context.argo.budget.spend(len(files) * pathspecs.size)
     old, new = list(filter(pathspecs.matches, files)), list(filter(globs.matches, files))
-    # The option is looked up last, because that reads every YAML file.
+    # The option is looked up last, because the search reads every YAML file.
     if new == old or repository.has_argocd_option(NEW_FILE_GLOBBING):
         return new
     context.guessed.add("git")  # The option may be set outside Git.
@@ -302,7 +302,7 @@ def _iter_file_parameters(
 
 
 def _read_parameter_file(path: str, repository: LocalRepository) -> Iterator[Fields]:
-    """Yield the file's mapping, or each one of its list. An empty file yields {}."""
+    """Yield the file's mapping, or each mapping in its list. An empty file yields {}."""
     content = _load_generator_yaml(repository.read(path) or "", path)
     if content is None:
         content = {}
@@ -357,7 +357,7 @@ _EXTERNAL_GENERATORS = ("clusterDecisionResource", "scmProvider", "plugin")
 
 
 def get_generator_kind(generator: Fields) -> str:
-    """Return the generator's kind, or "". Raise TemplateError if it has several."""
+    """Return the generator's kind, or "". Raise TemplateError if several kinds are set."""
     kinds = [key for key, value in generator.items() if value is not None and key != "selector"]
     if len(kinds) > 1:
         raise TemplateError(f"a generator sets both {' and '.join(kinds)}")
@@ -367,7 +367,7 @@ def get_generator_kind(generator: Fields) -> str:
 def walk_generators(
     generators: object, path: FieldPath = (), depth: int = 0
 ) -> Iterator[tuple[FieldPath, Fields]]:
-    """Yield each generator in a list and those nested in it, with its path below `path`."""
+    """Yield each generator in a list, including nested generators, with its path below `path`."""
     for index, generator in enumerate(map(as_mapping, as_list(generators))):
         yield (*path, index), generator
         for kind in ("matrix", "merge") if depth < _MAX_GENERATOR_DEPTH else ():
@@ -376,7 +376,7 @@ def walk_generators(
 
 
 def has_string_values(generator: Fields) -> bool:
-    """Return whether the parameter `values` comes from the option of that name."""
+    """Return whether a generator or a nested one sets `values`, which is a map of strings."""
     return any(
         get_field(options, "values")
         for _, nested in walk_generators([generator])
@@ -392,6 +392,7 @@ def run_generator(
     Raises:
         TemplateError: The generator is invalid, unsupported or too large.
         RemoteRepositoryError: A git generator reads a repository with no local copy.
+        LimitError: A glob is too large, or the generators scan too many files.
     """
     name = get_generator_kind(generator)
     if depth > _MAX_GENERATOR_DEPTH:
@@ -472,7 +473,7 @@ def _run_matrix_generator(
 ) -> list[ParameterSet]:
     """Run the second generator for each parameter set of the first, and combine the two.
 
-    The second one is itself a template: its `files` may name `{{.path.basename}}/config.json`.
+    The second generator is a template: its `files` may name `{{.path.basename}}/config.json`.
     """
     children = list(iter_mappings(options.get("generators")))
     if len(children) != 2:
@@ -516,7 +517,7 @@ def _format_parameter(value: object) -> str:
 def _run_merge_generator(
     options: Fields, context: GeneratorContext, depth: int
 ) -> list[ParameterSet]:
-    """Apply the later generators to the parameter sets of the first that have equal merge keys."""
+    """Override the first generator's parameter sets with later sets that have equal merge keys."""
     children = list(iter_mappings(options.get("generators")))
     keys = [key for key in as_list(options.get("mergeKeys")) if isinstance(key, str)]
     if len(children) < 2 or not keys:

@@ -14,9 +14,9 @@ _FIELD = ("spec", "syncPolicy", "managedNamespaceMetadata")
 
 
 def iter_namespace_targets(application: Application) -> Iterator[RenderTarget]:
-    """Yield a target with the Namespace, if it is managed (controller/sync_namespace.go).
+    """Yield a target with the Namespace that Argo CD manages (controller/sync_namespace.go).
 
-    As a target, it is assigned to a cluster, selected and compared like any other context.
+    As a target, the Namespace is given to a cluster, selected and compared like any other context.
     """
     owner, data = application.object, application.data
     name = get_str(data, "spec", "destination", "namespace")

@@ -1,7 +1,7 @@
 """The options of an Argo CD installation that change what it deploys.
 
-They are found by a text search, because they are rarely in a complete ConfigMap. They are usually
-in the values of a remote chart, a patch of a remote base, or an ArgoCD object.
+The options are found by a text search, because Git rarely has the complete ConfigMap. The usual
+places are the values of a remote chart, a patch of a remote base and an ArgoCD object.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ _PATTERNS = {
 }
 
 
-def may_set_argocd_option(file: str) -> bool:
-    """Return whether a file has a suffix that is searched."""
+def is_searched_for_options(file: str) -> bool:
+    """Return whether a file is YAML, JSON, Terraform or `.env`, and so may set an option."""
     return file.endswith((*MANIFEST_SUFFIXES, ".tf", ".env"))
 
 
 def has_argocd_option(text: str, option: str) -> bool:
-    """Return whether a text turns on an option. Its name is a word that such a text contains."""
-    has_name = option in text or option.upper() in text
+    """Return whether a text turns on `option`: `LOAD_RESTRICTOR_NONE` or `NEW_FILE_GLOBBING`."""
+    has_name = option in text or option.upper() in text  # Much faster than the pattern.
     return has_name and _PATTERNS[option].search(text) is not None

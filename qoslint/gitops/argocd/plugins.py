@@ -1,6 +1,6 @@
 """Config management plugins that only wrap Helm, Kustomize or argocd-vault-plugin.
 
-They never run. Their commands are translated to the options of the built-in tools.
+A plugin is never run. Its command is translated to the options of the built-in tools.
 """
 
 from __future__ import annotations

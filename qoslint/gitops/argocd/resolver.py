@@ -133,8 +133,8 @@ def _assign_instances(
 ) -> list[tuple[ObjectHandle, tuple[ObjectHandle, ...]]]:
     """Pair each ApplicationSet with the cluster Secrets that its own Argo CD instance knows.
 
-    An instance has one hub. If several entry points bring a Secret for it, as `overlays/dev` and
-    `overlays/prod` may, they are separate instances, and none sees the Secret of another.
+    An instance has one hub. If `overlays/dev` and `overlays/prod` each deploy a Secret for the hub,
+    the two overlays are separate instances, and neither sees the other's Secret.
     """
     hubs: dict[str, list[ObjectHandle]] = defaultdict(list)
     shared = []

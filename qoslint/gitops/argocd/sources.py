@@ -7,8 +7,8 @@
 3. Choose the tool, from the options of the source or else from the file names.
 4. Translate the options of that tool to a `ChartSpec`, `Overlay` or `DirectorySpec`.
 
-A step that cannot go on raises, and the source becomes an `UnresolvedTarget`. It calls
-`source.fail` if Argo CD would fail too, and `source.reject` if qoslint lacks something.
+If a step cannot go on, the source becomes an `UnresolvedTarget`. The step calls `source.fail` if
+Argo CD would fail too, and `source.reject` if qoslint lacks something.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ from qoslint.gitops.argocd.application import (
     get_ref_sources,
     iter_sources,
 )
-from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, has_assumed_value
+from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, has_placeholder_word
 from qoslint.gitops.argocd.namespaces import iter_namespace_targets
 from qoslint.gitops.argocd.options import LOAD_RESTRICTOR_NONE
 from qoslint.gitops.argocd.plugins import translate_plugin
@@ -98,11 +98,11 @@ from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 
 _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):")
 _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^?]*\?|://)(\??)")
-"""The prefix of a file that the helm-secrets plugin decrypts. A final `?` makes it optional."""
+"""The prefix of a file that the helm-secrets plugin decrypts. A final `?` means "optional"."""
 _REF_NAME = re.compile(r"\$(?!ARGOCD_|KUBE_)[\w-]+")
 """The name of another source, as opposed to a variable of the build environment."""
 _UNKNOWN_VARIABLE = re.compile(r"\$(?!\{?ARGOCD_APP_|[a-z][\w-]*/)")
-"""A variable that the build environment or a script may set. The name of a source is none."""
+"""A variable that the build environment or a script may set, unlike the `$ref/` of a source."""
 _UNSET_PARAMETER = re.compile(r"\{\{[^{}]*\}\}|<no value>")
 """What an ApplicationSet leaves in place of a parameter that its generator lacks."""
 _MAX_LOCATED_PARAMETERS = 100
@@ -155,10 +155,10 @@ def _build_chart_spec(
 
 
 def _is_certainly_missing(source: ApplicationSource, path: str, context: ArgoContext) -> bool:
-    """Return whether Argo CD too finds no `path` in the repository of a source."""
+    """Return whether `path` is also missing from the repository that Argo CD reads."""
     if source.application.root:  # Generated fields are final, so a leftover tag is no placeholder.
         path = _UNSET_PARAMETER.sub("-", path)
-        if has_assumed_value(path):
+        if has_placeholder_word(path):
             return False
     return source.has_checked_files(context) and context.repository.is_certainly_missing(path)
 
@@ -171,7 +171,7 @@ def _add_available_layers(
 ) -> UnresolvedTarget:
     """Add the inline values and `$ref` values files of a chart that cannot be rendered.
 
-    A file that is certainly missing becomes the cause, because no chart renders without it.
+    A file that is certainly missing becomes the cause, because the file fails any chart.
     """
     files = _ValueFileResolver(source, "", "", ref_sources, context)
     helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
@@ -194,7 +194,7 @@ def _add_available_layers(
                 unread_after = len(layers)
             except LimitError:
                 unread_after = len(layers)
-        elif name != "values.yaml" or layers:  # It is a URL, or comes with the chart.
+        elif name != "values.yaml" or layers:  # A URL, or a file of the chart.
             unread_after = len(layers)
     layers += MergedSource(source.data, ()).iter_inline_layers(source)
     parameters: tuple[HelmParameter, ...] = ()
@@ -214,7 +214,7 @@ def _add_available_layers(
 
 
 def _name_chart(source: ApplicationSource) -> str:
-    """Return the name of the chart, or "" if nothing shows that the source is one."""
+    """Return the name of the chart, or "" if the source has neither `chart` nor Helm options."""
     url, chart, path = (get_str(source.data, key) for key in ("repoURL", "chart", "path"))
     is_chart = chart or _has_options(source.data.get("helm"))
     return name_remote_chart(url, chart or path) if is_chart else ""
@@ -273,7 +273,7 @@ def _escape_commas(value: str) -> str:
 
 
 class _ValuesEntry(NamedTuple):
-    """An item of `valueFiles`, as written and as a path in the tree. Both may be globs."""
+    """An item of `valueFiles`, as written and as a path in the tree. The item may be a glob."""
 
     name: str
     path: str
@@ -298,7 +298,7 @@ class _ValueFileResolver:
         self._context = context
 
     def iter_layers(self, helm: Fields) -> Iterator[ValuesLayer | UnresolvedTarget]:
-        """Yield the values files. An explicit file keeps its position if a glob matches it."""
+        """Yield the values files. A named file keeps its position, even if a glob matches."""
         repository = self._context.repository
         ignore_missing = is_true(helm, "ignoreMissingValueFiles")
         entries = list(self._iter_values_entries(helm))
@@ -443,7 +443,7 @@ def iter_manifest_files(spec: DirectorySpec, repository: LocalRepository) -> Ite
 
 
 def read_deployed_text(file: str, repository: LocalRepository) -> str | None:
-    """Return the text of a manifest, or None if it is unreadable or tells Argo CD to skip it."""
+    """Return the text of a manifest, or None if the file is unreadable or has the skip marker."""
     text = repository.read(file)
     return None if _SKIP_MARKER in (text or "") else text
 
@@ -531,7 +531,7 @@ def parse_image_override(argument: str) -> dict[str, str]:
 
 
 def _split_image(value: str) -> tuple[str, str, str]:
-    """Return the name, tag and digest. At most one of the last two is set."""
+    """Return the name, tag and digest. The tag is "" if there is a digest."""
     name, at_sign, digest = value.partition("@")
     if at_sign:
         return name, "", digest
@@ -577,7 +577,7 @@ _TOOLS = ("kustomize", "helm", "directory", "plugin")
 def resolve_application(
     application: Application, context: ArgoContext
 ) -> Iterator[TargetResolution]:
-    """Yield a target for each source of the Application, or the reason it has none."""
+    """Yield a target for each source of the Application, or an unresolved target."""
     owner, spec = application.object, application.data.get("spec")
     problems = list(check_fields(owner, "Application", spec, *application.root, "spec"))
     namespace = iter_namespace_targets(application)
@@ -638,7 +638,7 @@ def _has_location(source: ApplicationSource) -> bool:
 
 
 def _report_assumed_nulls(source: ApplicationSource) -> Iterator[Notice]:
-    """Yield a notice if a null should remove a default, and nothing says whether it is kept."""
+    """Yield a notice if `valuesObject` has a null, and the apply method is unknown."""
     owner = source.application.object
     if source.application.root or owner.apply_method is not ApplyMethod.UNKNOWN:
         return
@@ -657,7 +657,7 @@ def _add_known_inputs(
     ref_sources: Mapping[str, ApplicationSource],
     context: ArgoContext,
 ) -> UnresolvedTarget:
-    """Add the values that can still be checked, and the directory, which is then not standalone."""
+    """Add the readable values, and the directory so that it is not checked as standalone."""
     if unresolved.remote or unresolved.missing_paths:
         unresolved = _add_available_layers(unresolved, source, ref_sources, context)
     directory = None
@@ -775,7 +775,7 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
         source.reject(f"path '{path}' is empty or outside the repository", "path")
     directory = join_under_root(root, relative_path) or ""
     if not context.repository.is_directory(directory):
-        # If the URL is only assumed to be this repository, a missing directory casts doubt on that.
+        # If the URL is only assumed to be this repository, the assumption may be wrong.
         is_certain = context.repository.has_url(url)
         is_certain &= _is_certainly_missing(source, directory, context)
         message = f"directory '{path}' does not exist"
@@ -788,7 +788,7 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
 def _detect_tool(
     source: ApplicationSource, merged: MergedSource, directory: str, context: ArgoContext
 ) -> str:
-    """Return the declared tool, else detect it from file names. The last name wins.
+    """Return the declared tool, or else the tool that the last matching file name implies.
 
     Argo CD reposerver/repository GetAppSourceType, util/app/discovery Discover.
     """
@@ -813,5 +813,5 @@ def _detect_tool(
 
 
 def _has_options(options: object) -> bool:
-    """Return whether any option is set. Argo CD drops empty ones (util/argo NormalizeSource)."""
+    """Return whether any option is set. Argo CD drops empty options (NormalizeSource)."""
     return isinstance(options, Mapping) and any(map(bool, options.values()))

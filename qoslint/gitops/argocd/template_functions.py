@@ -1,6 +1,6 @@
 """The functions of ApplicationSet templates (applicationset/utils/utils.go, Argo CD 3.6).
 
-Helm evaluates the templates, but has more functions, and defines some of them differently.
+Helm evaluates the templates, but has more functions, and defines a few differently.
 """
 
 from __future__ import annotations

@@ -75,7 +75,7 @@ class TemplateEvaluator(NamedTuple):
     strict: bool = False
     """`missingkey=error`: an unknown name is an error."""
     has_string_values: bool = False
-    """Whether the parameter `values` is a map of strings, unlike that of a list or a file."""
+    """Whether the parameter `values` is a map of strings, as a generator's `values` option is."""
 
     def render(self, value: object, parameters: Fields) -> object:
         """Render every string in a value, including keys, or raise TemplateError."""
@@ -96,13 +96,13 @@ class TemplateEvaluator(NamedTuple):
     def _list_string_maps(self, parameters: Fields) -> list[tuple[str, ...]]:
         """Return the paths of the parameters that are a `map[string]string` in Argo CD."""
         paths: list[tuple[str, ...]] = [("values",)] if self.has_string_values else []
-        if "nameNormalized" in parameters:  # They come from the clusters generator.
+        if "nameNormalized" in parameters:  # Only the clusters generator sets this key.
             paths += [("metadata", "labels"), ("metadata", "annotations")]
         return paths
 
 
 class ParsedTemplate:
-    """A value and the strings in it that have tags. Its other parts are shared by all renders."""
+    """A value and its strings with tags. The parts without tags are shared by all renders."""
 
     def __init__(self, value: object) -> None:
         """Find the tags. Raise TemplateError if the value is nested too deeply."""
@@ -110,7 +110,7 @@ class ParsedTemplate:
         self.texts: dict[str, None] = {}
         """The strings with tags, as an ordered set."""
         self._tagged_ids: set[int] = set()
-        """The ids of those strings, and of the mappings and lists that contain them."""
+        """The ids of the strings with tags, and of the enclosing mappings and lists."""
         self._find_tags(value, 0)
 
     def _find_tags(self, value: object, depth: int) -> bool:
@@ -142,7 +142,7 @@ class ParsedTemplate:
 
 
 def _render_fast_template(template: str, parameters: Fields) -> str:
-    """Replace `{{name}}` tags, keeping unknown ones (applicationset/utils Render.Replace)."""
+    """Replace `{{name}}` tags, except unknown names (applicationset/utils Render.Replace)."""
     if not _FAST_TEMPLATE_TAG.search(template):
         return template
     parts = []

@@ -143,7 +143,7 @@ def _find_copied_directory(
 
 
 def _get_stripped_prefix(copy: CopyOperation) -> str | None:
-    """Return the prefix that the copy strips from paths, or None if it renames them."""
+    """Return the prefix that the copy strips from paths, or None if the copy renames paths."""
     if not copy.to:
         return copy.from_
     if copy.from_ == copy.to:
@@ -163,7 +163,6 @@ def _find_kustomization(directory: str, repository: LocalRepository) -> str | No
 
 
 def _has_parent_reference(directory: str, repository: LocalRepository) -> bool:
-    """Return whether the directory's kustomization contains `../`."""
     path = _find_kustomization(directory, repository)
     return path is not None and "../" in (repository.read(path) or "")
 

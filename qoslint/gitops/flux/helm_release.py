@@ -1,14 +1,14 @@
 """Flux HelmReleases: their charts, values and post renderers.
 
-Values need care, because Flux and Helm order them differently. A `valuesFrom` entry with a
-`targetPath` is passed to Helm as `--set`, which overrides every values file. In Flux, a later entry
-overrides it:
+Flux and Helm merge values in different orders. A `valuesFrom` entry with a `targetPath` is passed
+to Helm as `--set`, which overrides every values file. In Flux, a later entry can override the
+`targetPath`:
 
     valuesFrom:
       - {kind: ConfigMap, name: size, valuesKey: replicas, targetPath: replicaCount}
-      - {kind: ConfigMap, name: prod}    # If this sets replicaCount too, it wins.
+      - {kind: ConfigMap, name: prod}    # A replicaCount in this ConfigMap wins.
 
-Flux's merge is therefore replayed for each such entry, and those that it overwrites are dropped.
+Flux's merge is therefore replayed for each `targetPath`, and overwritten entries are dropped.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from qoslint.gitops.flux.references import (
     find_source_url,
     find_version_field,
     has_checked_files,
-    is_missing_directory,
+    is_missing_from_source,
     parse_source_ref,
 )
 from qoslint.gitops.objects import (
@@ -76,7 +76,7 @@ _MAX_VALUES_REFERENCES = 500
 
 
 class ReleaseValues(NamedTuple):
-    """The values of a HelmRelease, with notices about those that are unavailable."""
+    """The values of a HelmRelease, with notices about unavailable values."""
 
     layers: tuple[ValuesLayer, ...]
     parameters: tuple[HelmParameter, ...]
@@ -114,7 +114,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
         target_path = get_str(reference, "targetPath")
 
         if data_object is None or name not in data_object.entries:
-            # Flux may find a key that is encrypted or named by a variable, so it is not skipped.
+            # Flux may find a key that is encrypted or named by a variable, even if optional.
             may_exist = data_object is not None and (name in data_object.encrypted or "${" in name)
             if is_true(reference, "optional") and not may_exist:
                 continue
@@ -145,7 +145,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
 
 
 def _has_final_keys(data_object: DataObject, release: GitOpsObject) -> bool:
-    """Return whether a ConfigMap is deployed together with the release, and is no placeholder."""
+    """Return whether the object is a ConfigMap with entries, rendered along with the release."""
     obj = data_object.object
     is_same_render = obj.place.source_id != "" and obj.place == release.place
     return obj.kind == "ConfigMap" and is_same_render and bool(data_object.entries)
@@ -196,18 +196,16 @@ def _iter_effective_parameters(
         keys = [key.replace("\\", "") for key in _PATH_SEGMENT.findall(prefix)]
         # Flux modifies a top-level list of the inline values in place.
         in_place = bool(bracket) and len(keys) == 1 and keys[0] in inline
-        if in_place or not keys or _survives_merge(keys, path_value.layers_before, layers, inline):
+        if in_place or not keys or _is_kept(keys, path_value.layers_before, layers, inline):
             yield path_value.parameter
 
 
-def _survives_merge(
-    keys: list[str], layers_before: int, layers: list[Fields], inline: Fields
-) -> bool:
+def _is_kept(keys: list[str], layers_before: int, layers: list[Fields], inline: Fields) -> bool:
     """Return whether a value set after `layers_before` layers is in the final values.
 
     Flux merges the inline values, sets the value, merges the remaining layers and then the inline
     values again. An inline mapping that had nothing to merge with is shared rather than copied, so
-    a value set in it survives.
+    a value set in that mapping survives.
     """
     marker = object()
     inline_copy = _copy_along_path(inline, keys)
@@ -225,7 +223,7 @@ def _survives_merge(
 
 
 def _copy_along_path(values: Fields, keys: list[str]) -> dict[str, object]:
-    """Copy only the mappings along `keys`, so that they can be modified."""
+    """Return a modifiable copy of `values` that has only the branch along `keys`."""
     if not keys or keys[0] not in values:
         return {}
     key, *rest = keys
@@ -252,7 +250,7 @@ _MAX_RELEASE_NAME_LENGTH = 53
 
 
 class FluxChartRef(NamedTuple):
-    """The chart of a HelmRelease, and the field that references it."""
+    """The chart of a HelmRelease, and the field that names the chart."""
 
     source: FluxSourceRef
     chart: str
@@ -294,7 +292,7 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         with contextlib.suppress(UnresolvedTargetError):
             if chart_ref := _find_chart_ref(obj, context):
                 unresolved = unresolved._replace(chart=_name_chart(chart_ref, context))
-                if set(chart_ref.values_files) - {"values.yaml"}:  # They come with the chart.
+                if set(chart_ref.values_files) - {"values.yaml"}:  # Files of the chart.
                     unresolved = unresolved._replace(unread_after=values.unread_after or 0)
                 source = find_source(chart_ref.source, chart_ref.owner, context.objects)
                 is_pinned = any(check_source_revision(source, context))
@@ -310,7 +308,7 @@ def _name_chart(chart_ref: FluxChartRef, context: FluxContext) -> str:
 
 
 def _get_available_values(obj: GitOpsObject, context: FluxContext) -> ReleaseValues:
-    """Return the release's values without resolving its chart. Raise if no chart accepts them."""
+    """Return the release's values without resolving its chart. Raise only certain failures."""
     try:
         return _collect_release_values(obj, context)
     except UnresolvedTargetError as error:
@@ -328,7 +326,7 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     chart_files = collect_layers(_iter_values_files(obj, chart_ref, directory, context))
     values = _collect_release_values(obj, context)
     yield from values.notices
-    release = _build_chart_spec(obj, spec, directory, values, context)
+    release = _build_chart_spec(obj, spec, directory, values)
     release = _prepend_values_files(release, chart_files)
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     source = find_source(chart_ref.source, chart_ref.owner, context.objects)
@@ -343,7 +341,7 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
 
 
 def _build_chart_spec(
-    obj: GitOpsObject, spec: Fields, directory: str, values: ReleaseValues, context: FluxContext
+    obj: GitOpsObject, spec: Fields, directory: str, values: ReleaseValues
 ) -> ChartSpec:
     install = as_mapping(spec.get("install"))
     target_namespace = get_str(spec, "targetNamespace")
@@ -365,7 +363,7 @@ def _build_chart_spec(
 
 
 def _prepend_values_files(release: ChartSpec, files: tuple[ValuesLayer, ...]) -> ChartSpec:
-    """Apply `valuesFiles`, which replace the chart's values.yaml unless that is the first one."""
+    """Apply `valuesFiles`, which replace the chart's values.yaml unless it is listed first."""
     if not files:
         return release
     if files[0].file == secure_join(release.directory, "values.yaml"):
@@ -448,7 +446,7 @@ def _resolve_chart_directory(
     )
     if not context.repository.is_file(chart_file := secure_join(directory, "Chart.yaml")):
         message = f"directory '{chart_ref.chart}' has no Chart.yaml"
-        is_certain = is_missing_directory(chart_ref.source, chart_file, chart_ref.owner, context)
+        is_certain = is_missing_from_source(chart_ref.source, chart_file, chart_ref.owner, context)
         raise UnresolvedTargetError(
             obj.build_missing_path(directory, message, *field_path, is_certain=is_certain)
         )
@@ -484,7 +482,7 @@ def _iter_values_files(
 
 
 def _locate_values_file(file: str, obj: GitOpsObject, chart_field: FieldPath) -> FieldPath:
-    """Return the path of a `valuesFiles` entry, or `chart_field` if another object has it."""
+    """Return the path of a `valuesFiles` entry, or `chart_field` if a HelmChart has the entry."""
     path = (*chart_field[:-1], "valuesFiles")
     files = as_list(get_at_path(obj.data, path))
     return (*path, files.index(file)) if file in files else chart_field

@@ -43,7 +43,7 @@ class IgnoreRules(NamedTuple):
     def is_ignored(self, file: str, context: FluxContext) -> bool:
         """Return whether the artifact lacks a file of the repository.
 
-        The last matching pattern wins. Unlike in Git, it can restore a file in any directory.
+        The last matching pattern wins. Unlike in Git, `!` restores a file in an excluded directory.
         """
         if split_mount(file)[0] != split_mount(self.root)[0]:
             return False  # a remote base
@@ -58,7 +58,7 @@ class IgnoreRules(NamedTuple):
             )
             for depth in range(len(names))
         ]
-        # Flux also drops its defaults for a .sourceignore. Those files never contain pods.
+        # Flux also drops its defaults for a .sourceignore. No default matches a workload.
         is_ignored = not self.patterns and not _DEFAULT_NAMES.isdisjoint(names)
         for text, depth in (*texts, (self.patterns, 0)):
             context.budget.spend(len(text or "") // 4)
@@ -89,7 +89,7 @@ def is_git_ignored(path: str, read: ReadText) -> bool:
     for depth in range(min(len(names), _MAX_GITIGNORE_DEPTH)):
         text = read("/".join((*names[:depth], ".gitignore"))) or ""
         for glob, ignores in islice(_parse_patterns(text), _MAX_GITIGNORE_PATTERNS):
-            # The pattern of a directory matches only what is in it.
+            # The pattern `build/` matches only the files in `build`.
             with suppress(LimitError):
                 if compile_doublestar_glob(glob)("/".join((*names[depth:], "file"))):
                     is_ignored = ignores
@@ -97,7 +97,7 @@ def is_git_ignored(path: str, read: ReadText) -> bool:
 
 
 def _parse_patterns(text: str) -> Iterator[tuple[str, bool]]:
-    """Yield a doublestar glob for each gitignore pattern, and whether it excludes files."""
+    """Yield a doublestar glob for each gitignore pattern, and False if the pattern has `!`."""
     for line in map(str.rstrip, text.splitlines()):
         pattern = line.removeprefix("!").rstrip("/")
         if pattern and not line.startswith("#"):

@@ -26,7 +26,7 @@ from qoslint.gitops.flux.references import (
     find_source,
     find_version_field,
     has_checked_files,
-    is_missing_directory,
+    is_missing_from_source,
     parse_source_ref,
 )
 from qoslint.gitops.flux.substitution import is_variable_name
@@ -36,6 +36,7 @@ from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget
+from qoslint.source.paths import iter_parents
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
@@ -91,7 +92,7 @@ KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
 
 
 class PostBuildVariables(NamedTuple):
-    """The values for `${NAME}`: None for an encrypted one, or None to disable substitution."""
+    """The values for `${NAME}`, with None if encrypted. `known=None` disables substitution."""
 
     known: Mapping[str, str | None] | None
     missing: tuple[Fields, ...] = ()
@@ -111,7 +112,8 @@ def resolve_kustomization(
     """Yield the target of a Kustomization, after a notice about unavailable variables.
 
     Raises:
-        UnresolvedTargetError: The directory is not available, or a variable name is invalid.
+        UnresolvedTargetError: The directory is not available, the source ignores an input, or a
+            variable name is invalid.
     """
     spec = as_mapping(get_field(obj.data, "spec"))
     source_ref = parse_source_ref(obj, spec.get("sourceRef"))
@@ -122,7 +124,7 @@ def resolve_kustomization(
     source = find_source(source_ref, obj, context.objects)
     is_exact = source is not None and has_checked_files(source_ref, obj, context)
     if not context.repository.is_directory(directory):
-        is_certain = is_missing_directory(source_ref, directory, obj, context)
+        is_certain = is_missing_from_source(source_ref, directory, obj, context)
         message = f"directory '{path}' does not exist"
         missing = obj.build_missing_path(directory, message, "spec", "path", is_certain=is_certain)
         is_pinned = any(check_source_revision(source, context))
@@ -167,7 +169,7 @@ def _build_additions(
 ) -> dict[str, object]:
     """Return the fields that Flux adds (fluxcd/pkg kustomize GenerateManifest).
 
-    They include `resources` if the directory has no kustomization.
+    The fields include `resources` if the directory has no kustomization.
     """
     repository = context.repository
     fields: dict[str, object] = {}
@@ -198,31 +200,21 @@ def _scan_manifests(directory: str, files: list[str]) -> Iterator[str]:
     kustomization_directories = {
         posixpath.dirname(path)
         for path in relative_paths
-        if posixpath.basename(path) in KUSTOMIZATION_FILE_NAMES
+        if "/" in path and posixpath.basename(path) in KUSTOMIZATION_FILE_NAMES
     }
     seen: set[str] = set()
     for path in relative_paths:
-        parent = posixpath.dirname(path)
-        ancestors = [parent[:end] for end in _iter_segment_ends(parent)]
-        outermost = next(
-            (ancestor for ancestor in ancestors if ancestor in kustomization_directories), None
-        )
-        if outermost is None:
+        enclosing = [item for item in iter_parents(path) if item in kustomization_directories]
+        if not enclosing:
             if path.endswith((".yaml", ".yml")):
                 yield f"./{path}"
-        elif outermost not in seen:
+        elif (outermost := enclosing[-1]) not in seen:
             seen.add(outermost)
             yield f"./{outermost}"
 
 
-def _iter_segment_ends(directory: str) -> Iterator[int]:
-    yield from (index for index, char in enumerate(directory) if char == "/")
-    if directory:
-        yield len(directory)
-
-
 def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) -> PostBuildVariables:
-    """Collect the `postBuild` variables. Later references win, and inline ones win overall."""
+    """Collect the `postBuild` variables. Later references win, and `substitute` wins last."""
     post_build = spec.get("postBuild")
     if not isinstance(post_build, Mapping):
         return PostBuildVariables(None)

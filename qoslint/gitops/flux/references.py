@@ -39,7 +39,7 @@ class ArtifactDefinition(NamedTuple):
 
 
 class ObjectIndex:
-    """Objects by the key from `build_object_key`. A row depends only on those that it looks up."""
+    """Objects by `build_object_key`. A row depends only on the objects that the row looks up."""
 
     def __init__(self, objects: Iterable[ObjectHandle], recorder: Recorder) -> None:
         """Index the objects without loading them."""
@@ -97,7 +97,7 @@ def parse_source_ref(owner: GitOpsObject, data: object) -> FluxSourceRef:
 def find_source(
     source_ref: FluxSourceRef, owner: GitOpsObject, objects: ObjectIndex
 ) -> GitOpsObject | None:
-    """Return the object that `owner` refers to, or None if it is not in the repository."""
+    """Return the object that `owner` refers to, or None if the source is not in Git."""
     key = build_object_key(source_ref.kind, source_ref.name)
     return objects.find(key, source_ref.namespace, owner)
 
@@ -116,7 +116,7 @@ def find_source_url(source_ref: FluxSourceRef, owner: GitOpsObject, objects: Obj
 def find_remote_source(
     source_ref: FluxSourceRef, owner: GitOpsObject, objects: ObjectIndex
 ) -> RemoteSource | None:
-    """Return the repository or artifact to fetch for a source, or None if that is not possible."""
+    """Return the repository or artifact to fetch for a source, or None if there is none."""
     obj = find_source(source_ref, owner, objects)
     return build_flux_source(obj.data) if obj and obj.kind != "HelmRepository" else None
 
@@ -154,12 +154,12 @@ def has_checked_files(source_ref: FluxSourceRef, owner: GitOpsObject, context: F
     return not any(check_source_revision(source, context))
 
 
-def is_missing_directory(
+def is_missing_from_source(
     source_ref: FluxSourceRef, path: str, owner: GitOpsObject, context: FluxContext
 ) -> bool:
-    """Return whether Flux too finds no `path`, which decides what is deployed.
+    """Return whether `path` is also missing from the source that Flux reads.
 
-    If the source is only assumed to be this repository, the missing path casts doubt on that.
+    The result is False for a source that is only assumed to be this repository.
     """
     repository = context.repository
     return (

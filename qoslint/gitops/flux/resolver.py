@@ -53,7 +53,7 @@ _GROUP_SUFFIXES = (".fluxcd.io", OPERATOR_GROUP)
 _ACTIVE_KINDS = frozenset(
     {"FluxInstance", "GitRepository", "HelmRelease", "Kustomization", "ResourceSet"}
 )
-"""The kinds that can yield a target. Without them, the other objects need no index."""
+"""The kinds that can yield a target. If none is present, no index is built."""
 
 
 def resolve_flux_targets(
@@ -123,7 +123,7 @@ def _resolve_object(
         problems += check_fields(obj, obj.kind, obj.data.get("spec"), "spec")
     resolutions: list[TargetResolution] = []
     try:
-        resolutions.extend(_iter_resolutions(obj, providers, context))  # It keeps what it has got.
+        resolutions.extend(_iter_resolutions(obj, providers, context))  # Kept on an error.
     except UnresolvedTargetError as error:
         resolutions.append(error.unresolved)
     except LimitError as error:

@@ -50,7 +50,7 @@ _DIALECT = Dialect(strict=True, delimiters=("<<", ">>"), functions=_FUNCTIONS)
 def resolve_resource_set(
     obj: GitOpsObject, providers: Sequence[str], context: FluxContext
 ) -> TargetResolution:
-    """Return a target with the generated objects. Call this below `GoTemplateEngine.run`.
+    """Return a target with the generated objects. Call this inside `GoTemplateEngine.run`.
 
     `providers` has the names of all ResourceSetInputProviders.
     """
@@ -148,7 +148,7 @@ def _list_inputs(provider: GitOpsObject) -> list[Fields]:
         "name": provider.name,
         "namespace": provider.namespace,
     }
-    # The operator's ids can depend on the UID of the provider. These are only unique.
+    # The operator's ids can depend on the UID of the provider. The ids here are merely unique.
     return [
         {"id": _compute_id(f"{provider.title}/{number}"), **item, "provider": reference}
         for number, item in enumerate(inputs)

@@ -23,7 +23,7 @@ class SubstitutionError(Exception):
     """An expression that is invalid or exceeds a limit. The message has no final period."""
 
     def __init__(self, message: str, excerpt: str = "") -> None:
-        """Store the start of the invalid expression, by which it can be found in a file."""
+        """Store `excerpt`, the start of the invalid expression, to search for in the file."""
         super().__init__(message)
         self.excerpt = excerpt
 
@@ -49,8 +49,8 @@ def substitute_variables(
     """Substitute the variables in the text of one object.
 
     `$${NAME}` escapes `${NAME}`. An unset variable is empty if `all_known`, and is otherwise left
-    as written, unless it has a default and `use_defaults` is set. A variable whose value is None
-    is always left as written.
+    as written. With `use_defaults`, an unset `${NAME:=1Gi}` is `1Gi` in both cases. A variable
+    whose value is None is always left as written.
 
     Raises:
         SubstitutionError: An expression is invalid or exceeds a limit.
@@ -70,7 +70,7 @@ def substitute_variables(
 
 
 class _Expansion(NamedTuple):
-    """The value of an expression (None if unknown) and the index after it."""
+    """The value of an expression (None if unknown) and the index of its end."""
 
     value: str | None
     end: int

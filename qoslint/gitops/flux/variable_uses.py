@@ -1,6 +1,6 @@
 """The Flux variables that quantities and classes use, and whether Flux supplies them.
 
-Flux replaces an unset variable with nothing, and without `postBuild` it replaces none:
+Flux replaces an unset variable with nothing, and substitutes only if `postBuild` is set:
 
     memory: ${SIZE}         with SIZE=1Gi    memory: 1Gi
                             with others      memory:
@@ -42,12 +42,12 @@ _MAX_DEPTH = 50
 
 
 class VariableUse(NamedTuple):
-    """A variable in a field. For YAML in a string, `path` is that of the string."""
+    """A variable in a field. For YAML in a string, `path` leads to the string."""
 
     name: str
     path: FieldPath
     is_supplied: bool
-    """Whether Flux substitutes a value or a default, or may find one in an unreadable source."""
+    """Whether Flux substitutes a value or a default, or has a source that is not in Git."""
 
 
 def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableUse]:

@@ -134,7 +134,7 @@ def _resolve_options(
 
 
 def _has_custom_sources(bundle: GitOpsObject) -> bool:
-    """Return whether the files are inputs of the customizations rather than manifests."""
+    """Return whether a target customization names its own kustomization or chart."""
     return any(
         get_field(entry, "kustomize", "dir") or get_field(entry, "helm", "chart")
         for entry in as_list(bundle.data.get("targetCustomizations"))

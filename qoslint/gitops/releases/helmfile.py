@@ -2,10 +2,10 @@
 
 A helmfile is resolved in one of three ways:
 
-- A plain one is read directly, so findings point at its fields.
-- With --allow-exec, one with templates is evaluated by `helmfile_build`, once per environment.
-- Otherwise it is unchecked. Its local charts are recorded, so that they are not mistaken for
-  standalone charts and checked with their default values.
+- A plain helmfile is read directly, so findings point at its fields.
+- With --allow-exec, `helmfile_build` evaluates a templated helmfile, once per environment.
+- Otherwise a templated helmfile is unchecked. Its local charts are recorded, so that no such
+  chart is checked with its default values, as if standalone.
 """
 
 from __future__ import annotations
@@ -83,32 +83,32 @@ _EVALUATED_FIELDS = (
 )
 """The fields of a release that need the helmfile program."""
 _OUTPUT_FIELDS = ("chartPath", "filepath", "helmfiles", "renderedvalues")
-"""The fields that the program has followed, or adds to what it prints."""
+"""The fields that the program has already followed, or adds to its output."""
 _REWRITING_FIELDS = (
     *("dependencies", "forceNamespace", "jsonPatches", "postRenderer"),
     *("strategicMergePatches", "transformers"),
 )
-"""Unlike other unknown fields, these are certain to change the output, so nothing is rendered."""
+"""The unsupported fields that always change the output, so that the release is not rendered."""
 
 
 class HelmfileResolver:
-    """A resolver for helmfiles and those that they include."""
+    """A resolver for helmfiles, including nested helmfiles."""
 
     def __init__(self, repository: LocalRepository, program: HelmfileProgram | None) -> None:
-        """Start with no files read. `program` is None if it may not run."""
+        """Start with no files read. `program` is None without --allow-exec."""
         self._program = program
         self._repository = repository
         self._budget = ScanBudget()
         self.resolved_files: set[str] = set()
-        """The helmfiles whose releases were all yielded, or whose syntax error was."""
+        """The helmfiles for which every release, or a syntax error, was yielded."""
         self.templated_charts: dict[str, str] = {}
-        """By directory, the charts that one of the other helmfiles names, with that helmfile."""
+        """For each chart directory, the helmfile that names it but could not be evaluated."""
 
     def resolve(self, files: Sequence[str], skipped: Container[str]) -> Iterator[TargetResolution]:
         """Yield a target for each installed release and environment, except in `skipped` files."""
         pending = [file for file in self._find_entry_points(files) if file not in skipped]
         seen = set()
-        for file in pending:  # `_resolve_plain` appends to it.
+        for file in pending:  # `_resolve_plain` appends to `pending`.
             if file in seen or file in self.resolved_files:
                 continue
             seen.add(file)
@@ -139,7 +139,7 @@ class HelmfileResolver:
         return [*roots, *children] or list(files)
 
     def _list_references(self, file: str) -> list[str]:
-        """Return the other files that a helmfile names, even if it does not parse."""
+        """Return the other files that a helmfile names, by searching its text."""
         names = []
         for line in (self._repository.read(file) or "").split("\n"):
             without_comment, _, _ = line.partition("#")
@@ -158,7 +158,7 @@ class HelmfileResolver:
     def _resolve_plain(
         self, file: str, parts: Sequence[GitOpsObject], pending: list[str]
     ) -> Iterator[TargetResolution]:
-        """Yield the releases of a helmfile, and add those that it includes to `pending`."""
+        """Yield the releases of a helmfile, and add its nested helmfiles to `pending`."""
         self.resolved_files.add(file)
         # For each top-level key, the last part that sets it wins.
         owners = {key: part for part in parts for key in part.data}
@@ -223,7 +223,7 @@ class HelmfileResolver:
             )
 
     def _read_parts(self, file: str, *, is_base: bool = False) -> list[GitOpsObject] | None:
-        """Return the documents, each after its `bases`, or None if only helmfile can read them.
+        """Return the documents, each after its `bases`, or None if the program is needed.
 
         Raises:
             UnresolvedTargetError: A file has no template syntax, and does not parse.
@@ -269,7 +269,7 @@ class HelmfileResolver:
         embedded: Sequence[object] | None = None,
         variant: str = "",
     ) -> Iterator[TargetResolution]:
-        """Resolve a release, given as the templates that it inherits and then its own entry."""
+        """Resolve a release. `parts` has the inherited templates, and then the release's entry."""
         entry = merge_parts(parts)
         if entry.data.get("installed") is False:
             return
@@ -345,7 +345,7 @@ class HelmfileResolver:
             yield from check_fields(part, "helmfile release", part.data, title=title)
         for field in _PARAMETER_FIELDS:
             for part, index, item in iter_items(parts, field):
-                if not get_str(item, "name"):  # helmfile passes it on, and Helm accepts it.
+                if not get_str(item, "name"):  # Neither helmfile nor Helm objects.
                     message = f"{title}: this `{field}` entry has no name, so it has no effect."
                     yield Notice(message, *part.locate(field, index))
         yield from resolve_release(entry, ("chart",), release, self._repository)
@@ -353,9 +353,9 @@ class HelmfileResolver:
     def _iter_layers(
         self, parts: Sequence[GitOpsObject], fields: Fields, embedded: Sequence[object] | None
     ) -> Iterator[ValuesLayer | UnresolvedTarget]:
-        """Yield a release's values. `fields` includes what it gets from the helmfile.
+        """Yield a release's values. `fields` includes the helmfile's defaults.
 
-        If helmfile evaluated them, `embedded` has the content of each item that exists, in order.
+        If the program ran, `embedded` has the content of each existing item of `values`, in order.
         """
         entry, contents = merge_parts(parts), iter(embedded or ())
         for part, index, item in iter_items(parts, "values"):
@@ -398,7 +398,7 @@ class HelmfileResolver:
         )
 
     def _find_values_file(self, entry: GitOpsObject, name: str, index: int) -> str | None:
-        """Return the file that an item of `values` names, or None if it is missing."""
+        """Return the file that an item of `values` names, or None if no file matches."""
         files = self._glob(entry.file, get_str(entry.data, "valuesPathPrefix") + name)
         if len(files) > 1:
             message = f"'{name}' matches several files, which helmfile rejects"
@@ -406,7 +406,7 @@ class HelmfileResolver:
         return files[0] if files else None
 
     def _iter_parameters(self, parts: Sequence[GitOpsObject]) -> Iterator[HelmParameter]:
-        entry = parts[-1]  # Paths are relative to its file, even in a template of a base.
+        entry = parts[-1]  # Paths are relative to the entry's file, even if inherited.
         for field in _PARAMETER_FIELDS:
             for part, index, item in iter_items(parts, field):
                 value, file = format_scalar(get_field(item, "value")), get_str(item, "file")
@@ -424,14 +424,14 @@ class HelmfileResolver:
 
 
 def _add_exec_option(item: TargetResolution) -> TargetResolution:
-    """Correct the advice for a remote chart, which a fetch only sees if it may run helmfile too."""
+    """Add --allow-exec to the advice to fetch, since only helmfile can list the remote charts."""
     if not isinstance(item, UnresolvedTarget):
         return item
     return item._replace(message=item.message.replace("`qoslint fetch`", EXEC_FETCH_COMMAND))
 
 
 def _check_settings(part: GitOpsObject) -> Iterator[TargetResolution]:
-    """Report the unknown and malformed fields of a helmfile, apart from those of its releases."""
+    """Report the unknown and malformed fields of a helmfile, outside `releases`."""
     yield from check_fields(part, "helmfile", part.data, title=f"helmfile {part.file}")
     defaults, title = part.data.get("helmDefaults"), f"helmDefaults of {part.file}"
     yield from check_fields(part, "helmfile release", defaults, "helmDefaults", title=title)

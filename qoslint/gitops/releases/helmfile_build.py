@@ -53,7 +53,7 @@ class BuiltHelmfile:
     file: str
     settings: Fields
     embedded: Fields
-    """The same with the content of each values file in place of its name; empty if unavailable."""
+    """`settings` with the content of each values file in place of its name; empty on failure."""
 
 
 class HelmfileProgram:
@@ -66,7 +66,7 @@ class HelmfileProgram:
         """The environment variables that `requiredEnv` has asked for."""
 
     def build(self, file: str, environment: str) -> list[BuiltHelmfile]:
-        """Evaluate a helmfile and those that it includes, or raise HelmfileError."""
+        """Evaluate a helmfile and its nested helmfiles, or raise HelmfileError."""
         with ScratchDirectory() as directory:
             (directory / "helm").write_text(_HELM_WRAPPER, "utf-8")
             (directory / "helm").chmod(0o700)
@@ -75,7 +75,7 @@ class HelmfileProgram:
             try:
                 output = self._run(file, environment, path, embed_values=True)
                 embedded = dict(enumerate(data for _, data in self._parse_states(output, file)))
-            except HelmfileError:  # Embedding also decrypts secrets, which needs their keys.
+            except HelmfileError:  # Embedding also decrypts secrets, which needs private keys.
                 embedded = {}
         return [
             BuiltHelmfile(source, settings, embedded.get(index, {}))
@@ -126,7 +126,7 @@ class HelmfileProgram:
 
 
 def list_environments(template: str) -> list[str]:
-    """Return the names of the environments that a helmfile spells out."""
+    """Return the names of the environments that a helmfile lists literally."""
     paths = _find_key_lines(template).values()
     return [path[-1] for path in paths if path[:-1] == ("environments",)]
 

@@ -1,7 +1,7 @@
 """The templates that a helmfile release inherits (pkg/state/state_exec_tmpl.go).
 
 A release consists of *parts*: the templates that `defaultInherit` and `inherit` name, and then its
-own entry. Their lists are concatenated. For any other field, the last part that sets it wins.
+own entry. Their lists are concatenated. For any other field, the last value wins.
 """
 
 from __future__ import annotations

@@ -41,7 +41,7 @@ class Release(NamedTuple):
     api_versions: tuple[str, ...] = ()
     skip_schema: bool = False
     kubernetes: str = ""
-    """The version passed to the chart, if it is not that of the cluster."""
+    """The Kubernetes version passed to the chart, or "" for the cluster's version."""
 
 
 def get_child(owner: GitOpsObject, *path: str | int) -> GitOpsObject:
@@ -50,14 +50,14 @@ def get_child(owner: GitOpsObject, *path: str | int) -> GitOpsObject:
 
 
 def resolve_path(owner: GitOpsObject, path: str) -> str | None:
-    """Resolve a path against the owner's file. Return None if it leaves the repository."""
+    """Resolve a path against the owner's file. Return None for a path outside the repository."""
     return None if path.startswith("/") else join_under_root(posixpath.dirname(owner.file), path)
 
 
 def read_values_file(
     owner: GitOpsObject, name: str, field: FieldPath, repository: LocalRepository
 ) -> ValuesLayer | UnresolvedTarget:
-    """Read a file relative to the owner's, or describe its absence at `field`."""
+    """Read a file relative to the owner's file, or describe its absence at `field`."""
     path = resolve_path(owner, name)
     if path is None or (text := repository.read(path)) is None:
         message = f"values file '{name}' is not in the repository"
@@ -67,7 +67,7 @@ def read_values_file(
 
 
 def describe_syntax_error(name: str, document: InvalidDocument) -> UnresolvedTarget:
-    """Describe a helmfile or `fleet.yaml` that does not parse. A template need not."""
+    """Describe a helmfile or `fleet.yaml` that does not parse. A template is only unsupported."""
     kind = UnreadReason.UNSUPPORTED if document.reason else UnreadReason.RENDER_FAILED
     file, line = document.source.path, document.span.start.line
     return UnresolvedTarget(name, file, line, document.message, failure_kind=kind)
@@ -154,7 +154,7 @@ def label_targets(
     variant: str,
     chart: str | RemoteChart | None,
 ) -> Iterator[TargetResolution]:
-    """Name the targets of one declaration, turning an UnresolvedTargetError into one."""
+    """Name the targets of one declaration. An UnresolvedTargetError becomes a target too."""
     try:
         items = list(resolutions)
     except UnresolvedTargetError as error:

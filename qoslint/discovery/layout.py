@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import posixpath
 import re
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import NamedTuple, TypeVar
@@ -32,7 +32,7 @@ from qoslint.source.document import (
 )
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import YamlError
-from qoslint.source.paths import iter_parents, join_path
+from qoslint.source.paths import find_enclosing, join_path
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import (
     KUSTOMIZATION_FILE_NAMES,
@@ -87,12 +87,12 @@ _CONFIG_FILES = (".qoslint.yaml", ".qoslint.yml", ".qoslint.schema.json")
 
 @dataclass(frozen=True, eq=False)
 class RepositoryLayout:
-    """The charts, kustomizations and tests of a repository, and the files that they use."""
+    """The charts, kustomizations and tests of a repository, and their input files."""
 
     charts: Mapping[str, Fields]
     """The name, type and dependency names in each Chart.yaml, by directory."""
     kustomization_files: frozenset[str]
-    """The paths of the kustomization files, including invalid ones."""
+    """The paths of the kustomization files, valid or not."""
     kustomizations: references.Kustomizations
     """The kind, namespace and included paths of each kustomization, by directory."""
     patch_directories: frozenset[str]
@@ -104,7 +104,7 @@ class RepositoryLayout:
     """The helmfiles and `fleet.yaml` files."""
     tree: WorkTree
 
-    # These two concern only the manifests of kustomizations that are not built.
+    # `namespaces` and `patched` concern only the manifests of kustomizations that are not built.
     @cached_property
     def namespaces(self) -> Mapping[str, tuple[str, ...]]:
         """The namespaces that kustomizations set for each file."""
@@ -126,7 +126,7 @@ class _KustomizationOutline(NamedTuple):
 
     is_kustomization: bool
     fields: Fields | None = None
-    """None if it is invalid."""
+    """None if the file is invalid."""
     references: ReferencedFiles = ReferencedFiles()
 
 
@@ -211,7 +211,7 @@ def _list_test_inputs(tree: WorkTree, path: str) -> list[str]:
 
 
 def _outline_chart(tree: WorkTree, path: str) -> Fields:
-    """Return the names in a Chart.yaml, or nothing if it lacks the name that Helm requires."""
+    """Return the names in a Chart.yaml, or nothing without the `name` that Helm requires."""
     try:
         data = load_yaml(read_text(tree, path) or "")
     except YamlError:
@@ -235,7 +235,7 @@ def _outline_kustomization(tree: WorkTree, path: str) -> _KustomizationOutline:
 
 
 def read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
-    """Parse a kustomization file. Return None if it contains something else."""
+    """Parse a kustomization file. Return None if the file is unreadable or has another kind."""
     text = read_text(tree, path)
     if text is None:
         return None
@@ -263,7 +263,7 @@ def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | None
         return UnreadReason.GENERATOR_DATA
     if path in layout.references.values:
         return UnreadReason.VALUES
-    chart = find_enclosing_chart(path, layout.charts)
+    chart = find_enclosing(path, layout.charts)
     if chart is None:
         return None
     chart_path = path.removeprefix(f"{chart}/")
@@ -273,8 +273,3 @@ def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | None
         return UnreadReason.CHART
     is_values = _VALUES_FILE.fullmatch(name) and not chart_path.startswith("crds/")
     return UnreadReason.VALUES if is_values else None
-
-
-def find_enclosing_chart(path: str, charts: Container[str]) -> str | None:
-    """Return the directory of the innermost chart that contains a file; "" is the root."""
-    return next((directory for directory in iter_parents(path) if directory in charts), None)

@@ -42,7 +42,7 @@ def find_patched_objects(
 ) -> frozenset[PatchedObject]:
     """Return the objects targeted by a patch that mentions `resources`.
 
-    `read` returns the text of a file, or None if it is unreadable.
+    `read` returns the text of a file, or None for an unreadable file.
     """
     by_directory = {
         directory: frozenset(_iter_patch_targets(directory, content, read))
@@ -80,7 +80,7 @@ def _iter_patch_targets(
 def _read_patch(
     directory: str, item: object, read: Callable[[str], str | None]
 ) -> tuple[Mapping[str, object], str | None]:
-    """Return a patch's `target` (empty if it has none) and its text."""
+    """Return a patch's `target`, which may be empty, and its text."""
     if isinstance(item, str):
         return {}, item if "\n" in item else read(join_path(directory, item))
     target = as_mapping(get_field(item, "target"))

@@ -46,7 +46,7 @@ _REPORTED_ELSEWHERE = TARGET_INPUT_REASONS | {UnreadReason.INVALID}
 
 @dataclass(frozen=True, slots=True)
 class UnreadValue:
-    """A resource setting, or a block of them, that has no effect on any release."""
+    """A resource setting, or a block of settings, that has no effect on any release."""
 
     target: TargetStatus
     release: str
@@ -65,9 +65,9 @@ class UnreadValue:
     alternatives: tuple[FieldPath, ...] = ()
     """The keys that are set for the same component, which apply instead."""
     is_null: bool = False
-    """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
+    """Whether the value is a null that Helm ignores, so that a dependency's default stays."""
     is_dropped: bool = False
-    """Whether it is a null that Argo CD removes before Helm reads the values."""
+    """Whether the value is a null that Argo CD removes before Helm reads the values."""
 
     @property
     def ref(self) -> FieldRef:
@@ -99,10 +99,10 @@ class PatchAudit(NamedTuple):
     """The faulty patches of the selected targets."""
 
     unmatched: tuple[PatchUse, ...] = ()
-    """Those that select nothing in any build."""
+    """The patches that select nothing in any build."""
     dropping: tuple[PatchUse, ...] = ()
     notices: tuple[Notice, ...] = ()
-    """About the patches whose effect cannot be determined."""
+    """Notices about the patches whose effect cannot be determined."""
 
 
 class RenderBatch(NamedTuple):
@@ -110,9 +110,9 @@ class RenderBatch(NamedTuple):
 
     results: tuple[RenderResult, ...] = ()
     unresolved: tuple[UnresolvedTarget, ...] = ()
-    """Those that are not loaded are only outlines."""
+    """A target that is not loaded is only an outline."""
     failures: tuple[InvalidDocument, ...] = ()
-    """The loaded ones of these as invalid documents, in the same order."""
+    """An invalid document for each loaded target in `unresolved`, in the same order."""
     notices: tuple[Notice, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
@@ -127,7 +127,7 @@ class RenderBatch(NamedTuple):
     parts: tuple[Part, ...] = ()
     data_references: frozenset[DataReference] = frozenset()
     paired_values: frozenset[str] = frozenset()
-    """The values files of standalone charts, including those of charts that never render."""
+    """The values files of standalone charts, even of charts that never render."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
     """See `Discovery.pairings`."""
     left_out: tuple[LeftOut, ...] = ()
@@ -139,9 +139,8 @@ class Discovery(NamedTuple):
     """The plan, the documents of its loaded targets and the status of each file.
 
     A file is in exactly one of three groups. `read`: its documents were parsed or have irrelevant
-    kinds. `skipped`: it is not a manifest. `not_understood`: it could not be fully read, although
-    its valid documents count. The last two are keyed by a reason that is worded to follow a file
-    count.
+    kinds. `skipped`: not a manifest. `not_understood`: not fully read, although its valid documents
+    count. The last two groups are keyed by a reason that is worded to follow a file count.
     """
 
     plan: Plan
@@ -167,14 +166,14 @@ class Discovery(NamedTuple):
     has_targets: bool = False
     """Whether the project has any target, selected or not."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
-    """For each values file whose chart is unclear, the setting that pairs it with the likeliest."""
+    """For each values file whose chart is unclear, the `charts` setting of the likeliest chart."""
     advice: Mapping[str, str] = MappingProxyType({})
-    """By file, a remedy that is more precise than the one for its reason."""
+    """By file, a remedy that is more precise than the general remedy for its reason."""
     possible_values: Mapping[str, str | None] = MappingProxyType({})
-    """The unread files that can be Helm values, each with the chart around it that reads them."""
+    """The unread files that can be Helm values, each with any enclosing chart that fits."""
     left_out: tuple[LeftOut, ...] = ()
     helmfile_charts: Mapping[str, str] = MappingProxyType({})
-    """For each Chart.yaml that a helmfile names, that helmfile, if it was not evaluated."""
+    """By Chart.yaml, the unevaluated helmfile that names the chart."""
 
     @property
     def guessed_routes(self) -> dict[Route, str]:

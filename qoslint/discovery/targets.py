@@ -1,7 +1,7 @@
-"""The plan: each target of a project, with its inputs, what deploys it and what it contains.
+"""The plan: each target of a project, with its inputs, its deployer and its contents.
 
-The plan is plain data. To load more of its parts, or to render a target again, a stage needs the
-`Scanner` that made it.
+The plan is plain data. To load more parts, or to render a target again, a stage needs the
+`Scanner`.
 """
 
 from __future__ import annotations
@@ -40,24 +40,24 @@ VALUES_SUMMARY = TargetSummary(frozenset([""]), frozenset([""]))
 
 
 class TargetStatus(NamedTuple):
-    """A target, and the outcome of rendering it."""
+    """A target, and the outcome of its render."""
 
     name: str
     route: Route
     files: tuple[str, ...]
-    """The files that declare the target. It is reported at the last one."""
+    """The files that declare the target. Reports use the last file."""
     inputs: tuple[str, ...]
-    """The files that it reads or would have read."""
+    """The files that the target reads or would have read."""
     declared_by: DocumentKey | None
     reason: UnreadReason | None = None
-    """The category of the failure; None if it rendered."""
+    """The category of the failure; None after a successful render."""
     failure: str = ""
     missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
     """See `RenderResult.missing_values`."""
     definition: RenderTarget | None = None
-    """None if the target could not be resolved. It may be only an outline if it is skipped."""
+    """None for an unresolved target. A skipped target may have only an outline."""
     is_skipped: bool = False
-    """Whether some or all of it is not loaded. It is then presumed to render, if it is resolved."""
+    """Whether any part is not loaded. A resolved target is then presumed to render."""
     digest: str = ""
     """A value that is equal at two revisions only if the output is."""
     blocked_by: str = ""
@@ -65,21 +65,21 @@ class TargetStatus(NamedTuple):
     layers: tuple[ValuesLayer, ...] = ()
     """The local values of a chart that could not be resolved."""
     parameters: tuple[HelmParameter, ...] = ()
-    """As `layers`."""
+    """The `--set` parameters of a chart that could not be resolved."""
     found_paths: tuple[str, ...] = ()
     """See `UnresolvedTarget.found_paths`."""
     unread_paths: tuple[str, ...] = ()
     """The directory and the missing files of a target that could not be resolved."""
     is_remote: bool = False
-    """Whether it could not be resolved because it is in another repository."""
+    """Whether the target is unresolved because its source is in another repository."""
     directory: str | None = None
     """See `UnresolvedTarget.directory`."""
     patches: tuple[PatchResult, ...] = ()
-    """Empty if it is skipped."""
+    """The effect of each Kustomize patch. Empty for a skipped target."""
 
     @property
     def values_layers(self) -> tuple[ValuesLayer, ...]:
-        """The values of a chart, whether it was resolved or not."""
+        """The values of a chart, resolved or not."""
         spec = self.definition.spec if self.definition else None
         return spec.layers if isinstance(spec, ChartSpec) else self.layers
 
@@ -104,24 +104,24 @@ class Part(NamedTuple):
     key: PartKey
     target: TargetStatus | None
     digest: str
-    """It identifies the content."""
+    """The identity of the content."""
     summary: TargetSummary
     is_loaded: bool
 
     @property
     def file(self) -> str:
-        """The file, or "" if it is a whole target."""
+        """The file, or "" for a whole target."""
         return self.key[1]
 
     @property
     def route(self) -> Route:
-        """The route by which its objects reach a cluster."""
+        """The route by which the part's objects reach a cluster."""
         return self.target.route if self.target else Route(self.file)
 
 
 @dataclass(frozen=True)
 class Plan:
-    """The targets of one revision, and the clusters that they are deployed to."""
+    """The targets of one revision, and their clusters."""
 
     targets: tuple[TargetStatus, ...]
     graph: DeploymentGraph
@@ -163,7 +163,7 @@ class Plan:
 
     @property
     def target_count(self) -> int:
-        """The number of targets, without those that only hold the metadata of a Namespace."""
+        """The number of targets, not counting the managed metadata of a Namespace."""
         definitions = filter(None, (item.definition for item in self.targets))
         return len(self.targets) - sum(item.is_namespace_metadata for item in definitions)
 
@@ -171,7 +171,7 @@ class Plan:
         """Return whether GitOps also deploys an object of the unreached target `name`.
 
         `origin` is the manifest or template of the object. Many releases share a template, so for a
-        release that is decided by the file that declares it.
+        release, the file that declares the release is tested instead.
         """
         return self._declaring_files.get(name, origin) in self._deployed_files
 

@@ -1,6 +1,6 @@
 """`qoslint.load` and the questions that a loaded project answers.
 
-Each method imports its own analysis, so that a command does not wait for those of the others.
+Each method imports its own analysis, so that a command imports only what it needs.
 """
 
 from __future__ import annotations
@@ -108,14 +108,14 @@ def load(
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Project:
-    """Manifests and their configuration. They are rendered once, on first use.
+    """Manifests and their configuration. Rendering happens once, on first use.
 
     The methods correspond to the commands, and raise QoslintError for an invalid argument.
     """
 
     request: Request
     loaded: ProjectState | None = None
-    """The state, if a comparison has loaded it already."""
+    """The state that a comparison has already loaded, or None."""
 
     @property
     def config(self) -> Config:
@@ -227,7 +227,7 @@ class Project:
         own = {workload for item in selected for workload in item.workloads}
 
         def is_listed(item: EvaluatedWorkload) -> bool:
-            # A variant also lists the pods of the targets that have none.
+            # A variant also lists the pods of the targets without a variant.
             return item in own or self.state.selector.has_document(item.workload.object.document)
 
         document = build_rank_document(rankings, scenario, is_listed, detailed)
@@ -246,7 +246,7 @@ class Project:
         """Derive the QoS class and priority of a workload, such as `shop/web` or `deploy/web`.
 
         `what_if` holds assignments such as `limits.cpu=2`. The result has the eviction group, and
-        in a cluster with one node profile the rank; the remaining arguments are those of `rank`.
+        in a cluster with one node profile the rank; for `signal` and `scenario`, see `rank`.
         """
         from qoslint.cluster.admission.what_if import parse_what_if
         from qoslint.reports.explain.document import build_explain_document
@@ -380,7 +380,7 @@ class Project:
         return [add_generic_node(cluster) for cluster in clusters]
 
     def _load_usage(self, with_context: Iterable[EvaluatedCluster] = ()) -> LoadedUsage:
-        """Match the usage against all clusters, some of which include their context's pods."""
+        """Match the usage against all clusters. `with_context` replaces clusters by name."""
         from qoslint.usage.readers.loader import load_usage
 
         by_name = {item.cluster.name: item for item in (*self.state.all_clusters, *with_context)}
@@ -405,7 +405,7 @@ class Project:
 
 
 def _parse_scenario(scenario: str) -> str | None:
-    """Validate a scenario and return the workload that leaks in it, if any."""
+    """Validate a scenario and return the workload of `leak:WORKLOAD`, or None."""
     kind, _, workload = scenario.partition(":")
     if kind == "leak" and workload:
         return workload

@@ -36,7 +36,7 @@ def read_size_limit() -> int:
 
 
 def describe_cache(directory: Path, removed: int | None = None) -> CacheDocument:
-    """Measure the cache. Raise OSError if it is unreadable."""
+    """Measure the cache in bytes. Raise OSError if unreadable, or UsageError for a bad limit."""
     sections = []
     for name, (path, pattern) in _SECTIONS.items():
         sizes = [entry.size for entry in iter_entries(directory / path, pattern)]

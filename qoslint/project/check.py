@@ -49,12 +49,12 @@ from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
 
 
 class SkippedProbes(NamedTuple):
-    """The targets that a run does not render again, because it has nothing to report there."""
+    """The targets that a run does not render again, because nothing there is reported."""
 
     values: frozenset[TargetName] = frozenset()
-    """Those that are not searched for ineffective values."""
+    """The targets that are not searched for ineffective values."""
     lines: frozenset[TargetName] = frozenset()
-    """Those whose findings are only counted, and so are not traced to their lines."""
+    """The targets whose findings are only counted, and so are not traced to their lines."""
 
 
 _NO_CHANGE = ChangeInput()
@@ -63,7 +63,7 @@ _NO_SKIPPED_PROBES = SkippedProbes()
 
 @dataclass(frozen=True, slots=True)
 class CheckResult:
-    """A report and the text of each file that it refers to, keyed by path."""
+    """A report, and the text of each file in the report, keyed by path."""
 
     report: Report
     texts: Mapping[str, str]
@@ -106,7 +106,7 @@ def run_rules(
 ) -> RuleRun:
     """Run the rules, apply suppressions and the baseline, and keep what is selected."""
     config, documents = state.config, state.documents
-    # What belongs to no cluster, such as an unused suppression, depends on all of them.
+    # What belongs to no cluster, such as an unused suppression, depends on all clusters.
     checked = state.with_cluster("") if state.selector.has_cluster("") else state
 
     measured, notices = load_measured_requests(checked)
@@ -123,7 +123,7 @@ def run_rules(
         lambda kind: kind.iter_subjects(check_input),
         partial(_locate_refs, documents=documents, skipped=skipped.lines),
         [item.workload for cluster in checked.clusters for item in cluster.workloads],
-        partial(_needs_line, state, scanned.commented_sources, commented_codes),
+        partial(_is_line_needed, state, scanned.commented_sources, commented_codes),
     )
 
     filtered = apply_suppressions(
@@ -178,7 +178,7 @@ def _build_check_input(
 def _locate_refs(
     refs: Iterable[FieldRef], documents: DocumentIndex, skipped: Container[TargetName]
 ) -> Mapping[FieldRef, Location]:
-    """Locate fields. One of a skipped target gets no line, like a field of a remote chart."""
+    """Locate fields. A field of a skipped target gets no line, like a field of a remote chart."""
     traced, untraced = [], {}
     for ref in refs:
         document = documents[ref.object.source, ref.object.document]
@@ -193,7 +193,7 @@ def _locate_refs(
 def _iter_unread_values(
     state: ProjectState, skipped: Container[TargetName], notices: list[Notice]
 ) -> Iterator[UnreadValue]:
-    """Search for the Helm values without effect, which renders again, if a rule asks for them."""
+    """Yield the Helm values without effect. The search renders, but only if a rule iterates."""
 
     def is_searched(target: TargetStatus) -> bool:
         return (target.name, target.route) not in skipped and state.selector.has_values_of(target)
@@ -205,7 +205,7 @@ def _iter_unread_values(
             notices.append(item)
 
 
-def _needs_line(
+def _is_line_needed(
     state: ProjectState,
     commented_sources: frozenset[str],
     commented_codes: tuple[str, ...],
@@ -231,7 +231,7 @@ def _needs_line(
 
 def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:
     """Scan all that was loaded, because a selected finding can be located outside the paths."""
-    # Another cluster may need a suppression or baseline entry that is unused in the selected one.
+    # Another cluster may need a suppression or baseline entry that the selected cluster does not.
     fully_checked = () if state.selection.cluster else state.selection.paths
     scanned = compute_scan_coverage(
         state.documents,
@@ -243,7 +243,7 @@ def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:
     )
     if state.selection.change is None:
         return scanned
-    # So may a target that the change does not affect.
+    # A target that the change does not affect may also need a suppression.
     unchecked = {
         file
         for item in state.discovery.plan.targets
@@ -259,7 +259,7 @@ def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:
 
 
 def _assign_invalid(state: ProjectState) -> Iterator[tuple[InvalidDocument, list[str]]]:
-    """Yield each invalid document to report, with the names of the clusters that deploy it."""
+    """Yield each invalid document to report, with the names of its selected clusters."""
     router = state.selector.router
     for item in (*state.selected.invalid, *state.broken_context):
         if not item.is_optional:
@@ -372,7 +372,7 @@ def find_rule(name: str, packs: Iterable[RulePack]) -> RulePage | None:
     """Return the rule page with this code or name, or None if there is none.
 
     Raises:
-        UsageError: `name` looks like a rule code, but no rule has it.
+        UsageError: `name` looks like a rule code, but no rule has that code.
     """
     pages = tuple(load_pages(packs))
     code = name.upper()

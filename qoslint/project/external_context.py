@@ -1,7 +1,7 @@
 """Context from outside the project, such as the LimitRanges that a platform team keeps.
 
 A fetched repository, or a path outside the root, is discovered like a project of its own, so its
-charts and kustomizations are rendered. Its documents then join those of the project, under paths
+charts and kustomizations are rendered. The documents are then added to the project, under paths
 that start with `git://` or `../`.
 """
 
@@ -55,8 +55,8 @@ def read_external_context(
     options: RenderOptions,
     shared: SharedRenders,
 ) -> ExternalDocuments:
-    """Read and render the entries. One that is unavailable gives a notice."""
-    # The project's paths mean nothing there, and --allow-exec does not extend to it.
+    """Read and render the entries. An unavailable entry gives a notice."""
+    # Neither the project's paths nor --allow-exec apply to external context.
     options = RenderOptions(
         renderer=options.renderer,
         helm_version=options.helm_version,
@@ -81,7 +81,7 @@ def _read_entry(
     shared: SharedRenders,
     result: ExternalDocuments,
 ) -> str:
-    """Add the documents of one entry to `result`. Return what is wrong with it, or ""."""
+    """Add the documents of one entry to `result`. Return the entry's problem, or ""."""
     if not isinstance(context, RemoteContext):
         tree = WorkTree(context.root)
     elif mount := options.mounts.open(context.source.id):
@@ -129,7 +129,7 @@ def _rename_documents(
 def replace_with_trusted_context(
     discovery: Discovery, config: Config, kind_filter: KindFilter, shared: SharedRenders
 ) -> Discovery:
-    """Take the `context` files from the revision of --config-from, unless they are deployed."""
+    """Take the `context` files that GitOps does not deploy from the revision of --config-from."""
     origin = config.file.origin if config.file else None
     if origin is None or origin == config.root:
         return discovery

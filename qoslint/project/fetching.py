@@ -1,15 +1,15 @@
 """Discovery with remote sources: render, fetch what is missing, and repeat if any arrived.
 
-One pass is not enough, because a fetched source can name others:
+One pass is not enough, because a fetched source can name more sources:
 
     round 1   an Application needs a remote Git repository
     round 2   the chart in that repository needs a dependency
     round 3   nothing is missing
 
-Only loaded targets name their sources. A run that may fetch therefore loads all targets that may
-lack one, because any source can hold context. The Git hook does not. It fetches only for the
-change, uses any copy that the cache has, and leaves an unreachable host alone for an hour. Its
-time limit is in `remote.waiting`.
+Only loaded targets name their sources. A run that may fetch therefore loads every target that may
+lack a source, because any source can hold context. The Git hook instead fetches only for the
+change, uses any copy that the cache has, and leaves an unreachable host alone for an hour. The
+hook's time limit is in `remote.waiting`.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ rounds but finds every reference. `update` also ignores the cache and the lock f
 
 @dataclass(frozen=True, slots=True)
 class FetchResult:
-    """The `fetch` document, and the text of a lock file for it."""
+    """The `fetch` document, and the text of the matching lock file."""
 
     document: FetchDocument
     lock: str
@@ -68,7 +68,7 @@ class Fetcher:
         mode: FetchMode,
         budget: WaitingBudget,
     ) -> None:
-        """Read the lock file. Raise QoslintError if it or the cache directory is unusable."""
+        """Read the lock file. Raise QoslintError for an unusable lock or cache directory."""
         self._is_active = options.enabled or options.locked
         if options.directory is None and self._is_active:
             raise UsageError("fetching needs a cache outside the project; set --cache-dir")
@@ -113,8 +113,8 @@ class Fetcher:
     def fetch_missing(self, discovery: Discovery) -> bool:
         """Fetch the sources that were not tried yet, if allowed.
 
-        Return whether any arrived, so that discovery must be repeated. The reasons why the others
-        did not are in `mounts.errors`.
+        Return whether any source arrived, so that discovery must be repeated. Failures are recorded
+        in `mounts.errors`.
 
         Raises:
             UsageError: `locked` is set and the lock file lacks a source.
@@ -147,7 +147,7 @@ class Fetcher:
                 prune_cache(self._cache, self._size_limit, keep_recent=True)
 
     def build_result(self) -> FetchResult:
-        """Describe the sources. The lock keeps old entries unless they are certainly unused."""
+        """Describe the sources. The lock drops only the entries that are certainly unused."""
         entries = {} if self._is_complete else dict(self._previous)
         for key, stored in self._stored.items():
             entries[key] = stored.resolved
@@ -165,7 +165,7 @@ class Fetcher:
 
     @property
     def _is_complete(self) -> bool:
-        """Whether every reference was seen. A source or target that failed can hide others."""
+        """Whether every reference was seen. A source or target that failed can hide references."""
         return (
             not self._is_partial
             and len(self._stored) == len(self._references)
@@ -202,7 +202,7 @@ class Fetcher:
         return self._store.find(source_id, self._lock.get(source_id))
 
     def _find_current(self, source_id: str) -> StoredSource | None:
-        """Return a cached source that needs no request because it is locked or pinned."""
+        """Return a cached source that needs no request: locked, pinned, or any in the hook."""
         stored = self._find_cached(source_id)
         if stored and (source_id in self._lock or stored.is_pinned or self._options.is_hook):
             return stored
@@ -237,7 +237,7 @@ class Fetcher:
                 self._errors[source.id] = result
 
     def _record_outages(self, results: Mapping[RemoteSource, StoredSource | FetchFailure]) -> None:
-        """Remember the hosts that answered for no source, and the failed URLs of the others."""
+        """Remember the hosts that answered for no source, and the failed URLs of other hosts."""
         answering = {item.host for item, result in results.items() if not _is_outage(result)}
         failed = {item.title for item, result in results.items() if _is_outage(result)}
         for source in results:

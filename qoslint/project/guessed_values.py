@@ -1,7 +1,7 @@
 """Rejections of standalone charts whose real values come from a tool that qoslint does not run.
 
-Such a rejection is a warning, because the real values may avoid it. The guess excuses only what was
-already there: `change.gate` makes it an error again if the base revision lacks it.
+Such a rejection is a warning, because the real values may be valid. The guess excuses only what was
+already there: `change.gate` turns a rejection that the base revision lacks into an error again.
 """
 
 from __future__ import annotations

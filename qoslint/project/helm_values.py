@@ -19,7 +19,7 @@ def find_helm_values(
 ) -> dict[FieldRef, HelmValueJson]:
     """Return where to set each of the fields that a Helm value controls.
 
-    The location of such a field is not enough: for an unset value, it is in the chart.
+    The location of such a field is not enough: an unset value is located in the chart.
     """
     queries = {}
     for ref in refs:

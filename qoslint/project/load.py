@@ -110,7 +110,7 @@ def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, Request]]) -> 
 
 
 def _follow_cluster_rename(state: ProjectState) -> ProjectState:
-    """Select the cluster at the base revision by the name that it had there."""
+    """Select the cluster at the base revision by its old name."""
     if state.base is None or not state.selection.cluster:
         return state
     from qoslint.diff.matching import pair_clusters

@@ -55,7 +55,7 @@ class RevisionLoader:
         return self.discovery
 
     def fetch_missing(self) -> bool:
-        """Fetch what `discovery` lacks. Return whether any source arrived, and so needs `discover`.
+        """Fetch what `discovery` lacks. If the result is True, call `discover` again.
 
         Raises:
             UsageError: A PATH argument is a chart that cannot be fetched, or the lock is stale.

@@ -30,7 +30,7 @@ def load_builtin_plugins() -> PluginRegistry:
 
 
 def load_plugins() -> PluginRegistry:
-    """Load the built-in plugin, then the installed ones in order of distribution name.
+    """Load the built-in plugin, then the installed plugins in order of distribution name.
 
     Raises:
         PluginError: A plugin cannot be loaded or is invalid.
@@ -46,7 +46,7 @@ def load_plugins() -> PluginRegistry:
 
 
 def diagnose_plugins() -> Iterator[tuple[str, str]]:
-    """Yield ("name version", error) for each installed plugin; the error is "" if it loads."""
+    """Yield ("name version", error) for each installed plugin. The error is "" on success."""
     for distribution in find_plugin_distributions():
         try:
             _load_distribution(distribution)
@@ -58,8 +58,8 @@ def diagnose_plugins() -> Iterator[tuple[str, str]]:
 
 def find_plugin_distributions() -> list[Distribution]:
     """Return the installed distributions with a qoslint entry point, sorted by name."""
-    # `python -m qoslint` puts the current directory first. It is often the repository being
-    # checked, whose metadata must not bring code into the run.
+    # `python -m qoslint` puts the current directory first. That is often the checked repository,
+    # whose metadata must not bring code into the run.
     path = sys.path[1:] if sys.path[:1] in ([""], [str(Path.cwd())]) else sys.path
     if not any(_may_have_plugin(Path(entry)) for entry in path):
         return []

@@ -20,7 +20,7 @@ class Needs:
     """What the output of a command needs."""
 
     extent: Extent = Extent.OBJECT
-    """How much it reads around the selected objects. A ranking reads their clusters."""
+    """How much the output reads around the selected objects. A ranking reads their clusters."""
     all_lines: bool = True
     """The line of every finding. The default text only counts most missing requests."""
     unchanged: bool = False

@@ -1,4 +1,4 @@
-"""The state of a loaded request: all that was evaluated, and the selected part of it."""
+"""The state of a loaded request: all that was evaluated, and the selected part."""
 
 from __future__ import annotations
 
@@ -138,7 +138,7 @@ class ProjectState:
 
     @cached_property
     def patches(self) -> PatchAudit:
-        """The faulty patches of the selected targets. Finding them may build other targets."""
+        """The faulty patches of the selected targets. The search may build other targets."""
         return self.loader.scanner.audit_patches(self.discovery, self.selected.plan.targets)
 
     def with_cluster(self, name: str) -> ProjectState:
@@ -155,7 +155,7 @@ class ProjectState:
             require_known("cluster", self.selection.cluster, {*self.cluster_names, *stated})
 
     def read_text(self, file: str) -> str | None:
-        """Return the text of a file, or None if it is unreadable or binary."""
+        """Return the text of a file, or None for an unreadable or binary file."""
         return read_text(self.loader.tree, file)
 
 
@@ -163,7 +163,7 @@ def _report_unused_configs(state: ProjectState) -> Iterator[Notice]:
     used = state.config.file.name if state.config.file else None
     for file in state.discovery.skipped.get(UnreadReason.CONFIG, ()):
         directory = PathSet.from_paths([posixpath.dirname(file)])
-        # It concerns the files beside it, even if it is not selected itself.
+        # An unselected configuration file still concerns the selected files beside it.
         is_schema = file.endswith(".json")
         if file != used and not is_schema and directory.contains_any(_list_inputs(state)):
             remedy = (

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -52,6 +52,11 @@ def iter_parents(file: str) -> Iterator[str]:
     while directory:
         directory = directory.rpartition("/")[0]
         yield directory
+
+
+def find_enclosing(file: str, directories: Container[str]) -> str | None:
+    """Return the innermost of the `directories` that contains `file`, or None. "" is the root."""
+    return next((parent for parent in iter_parents(file) if parent in directories), None)
 
 
 @lru_cache(maxsize=20_000)  # The inputs of many targets are the same files.

@@ -1,14 +1,14 @@
 """The choice of values files for a chart that nothing deploys or configures.
 
-A script installs such a chart, so the values files are the only evidence of how. For example:
+A script installs such a chart, so the values files are the only evidence of its environments:
 
     web/values.yaml           the defaults
     web/values-dev.yaml       rendered as the variant dev
     web/values-prod.yaml      rendered as the variant prod
     web/ci/test-values.yaml   tried only if nothing else renders
 
-The defaults are rendered too, but here that result is dropped: production has its own values, so
-they are only a base. Without values-prod.yaml, they may be what production runs, and are checked.
+The defaults are rendered too. Here that result is dropped, because production has its own values.
+Without values-prod.yaml, production may run the defaults, so the defaults are checked.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from functools import partial
 
 from qoslint.core.fields import Fields
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.inference.failures import downgrade_failures, is_broken_file
+from qoslint.discovery.inference.failures import downgrade_failures, is_file_error
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
@@ -52,7 +52,7 @@ class StandaloneCharts:
     ) -> None:
         """Store the installable charts, given as the content of Chart.yaml by directory.
 
-        `helmfile_charts` has the Chart.yaml of those that get values from an unevaluated helmfile.
+        `helmfile_charts` has the Chart.yaml of each chart that an unevaluated helmfile installs.
         """
         self._helmfile_charts = helmfile_charts
         self.left_out: list[LeftOut] = []
@@ -67,9 +67,9 @@ class StandaloneCharts:
         """The Chart.yaml of each chart whose defaults leave a blank in a path to deploy."""
 
     def add_unresolved(self, targets: Iterable[UnresolvedTarget]) -> None:
-        """Note the charts of Applications whose defaults name paths such as `envs//web`.
+        """Record the charts whose defaults render an Application with a path like `envs//web`.
 
-        They stay noted, because the next round no longer has the Applications of those defaults.
+        The record is kept, because the next round no longer has that Application.
         """
         for target in targets:
             if target.has_blank_path and not target.variant:
@@ -81,7 +81,7 @@ class StandaloneCharts:
         unused_files: Iterable[str],
         render: Callable[[Sequence[RenderTarget]], list[RenderResult]],
     ) -> Iterator[RenderResult]:
-        """Render each root target, and a chart again for each variant that it has values for.
+        """Render each root target, and each chart again for every variant with values.
 
         `unused_files` are neither manifests nor inputs of a deployed target. `render` returns one
         result for each target, in order. A chart that renders with none of its values is tried
@@ -91,7 +91,7 @@ class StandaloneCharts:
         self._files = self._find_values_files(charts, unused_files) if charts else {}
         variants = [target for chart in charts for target in self._iter_variants(chart)]
 
-        # One call, so that all of them render in parallel.
+        # One call, so that all targets render in parallel.
         results = render([*roots, *variants])
         root_results, variant_results = results[: len(roots)], results[len(roots) :]
         fallback_results = render(self._list_fallbacks(charts, results))
@@ -116,7 +116,7 @@ class StandaloneCharts:
         working = [result for result in alternatives if not result.errors]
         is_blank = default.target.file in self._blank_defaults
         if default.errors and not working:
-            # This failure stands for all, so an edit to any of the values concerns it.
+            # One failure stands for all variants, so its digest must cover all values.
             digests = [result.digest for result in (default, *alternatives)]
             yield default._replace(digest=compute_digest(digests))
             yield from filter(_has_invalid_values, alternatives)
@@ -126,7 +126,7 @@ class StandaloneCharts:
         elif not clusters:
             reason = "other values files seem to be layered on them"
             self.left_out.append(LeftOut(LeftOutKind.DEFAULTS, default.target.file, reason))
-        # A values file may be meant to be combined with others, but it must parse.
+        # A values file may be meant to be combined with other files, but must parse.
         for result in alternatives:
             yield result if _has_invalid_values(result) else downgrade_failures(result)
 
@@ -171,7 +171,7 @@ class StandaloneCharts:
         return by_chart
 
     def _list_files(self, chart: RenderTarget) -> tuple[Sequence[str], Sequence[str]]:
-        """Return the values files of a chart's variants, and its own files."""
+        """Return the values files of a chart's variants, and the files of the chart itself."""
         own_files = self._checkout.list_chart_files(chart.directory)
         return self._list_own_files(chart, _VALUES_FILE), own_files
 
@@ -185,7 +185,7 @@ class StandaloneCharts:
         return files
 
     def _has_cluster(self, file: ValuesFile) -> bool:
-        """If all clusters have paths, only the values named after one of them are used."""
+        """Return False if all clusters have paths, and none is named like the file's variant."""
         clusters = self._options.path_clusters
         return not clusters or not file.variant or file.variant in clusters
 
@@ -220,7 +220,7 @@ class StandaloneCharts:
         return chart._replace(name=name, spec=spec, variant=variant)
 
     def _build_setting(self, chart: str) -> Fields:
-        """Build a chart's entry. It replaces detection, so it lists the certain files too."""
+        """Build a `charts` entry. An entry replaces detection, so every values file is listed."""
         environments: dict[str, list[str]] = defaultdict(list)
         for file in self._files[chart]:
             environments[file.variant].append(f"/{file.path}")
@@ -246,10 +246,10 @@ def _is_base(
 ) -> bool:
     """Return whether the chart's defaults are only a base for the values of `variants`."""
     names = {result.target.variant for result in variants}
-    # A value that an environment lacks too is set by the pipeline, also for the defaults.
+    # If an environment lacks a value too, the pipeline sets that value for every install.
     deploy_time = {key for result in variants for key in result.missing_values}
     if all(map(ENVIRONMENT_WORD.search, names)):
-        # The pipeline often sets the tag of production, even if dev and staging state theirs.
+        # The pipeline often sets the tag of production, even if dev and staging state a tag.
         deploy_time.update(filter(_IMAGE_TAG_KEY.search, default.missing_values))
     if default.errors or not deploy_time.issuperset(default.missing_values):
         return True
@@ -268,6 +268,6 @@ def _get_layers(result: RenderResult) -> Sequence[ValuesLayer]:
 
 
 def _has_invalid_values(result: RenderResult) -> bool:
-    """Return whether a values file has a syntax error, and is no template for another tool."""
+    """Return whether a values file has a syntax error, and is not another tool's template."""
     plain = {item.file for item in _get_layers(result) if not _TEMPLATE_SYNTAX.search(item.text)}
-    return any(item.file in plain and is_broken_file(item.message) for item in result.errors)
+    return any(item.file in plain and is_file_error(item.message) for item in result.errors)

@@ -1,10 +1,10 @@
-"""The entry points that someone applies, among the files that only look like one.
+"""The choice of the entry points that someone applies, among the files with a deployer.
 
 A file with a deployer that no target reads is either applied by hand, or not at all:
 
     apps/web/ks.yaml         omitted: the deployed apps/kustomization.yaml does not list it
-    examples/app.yaml        left out, because of its name
-    apps/docs/app.yaml       active despite its name, since it is shaped like apps/web/app.yaml
+    examples/app.yaml        left out, because of the name `examples`
+    apps/docs/app.yaml       active despite `docs`: the path is shaped like apps/web/app.yaml
 
 An omitted file is excluded by what GitOps itself states. A file that is left out rests on a guess,
 so the report counts it. The targets of both are still checked, but in no cluster.
@@ -20,8 +20,7 @@ from typing import NamedTuple
 from qoslint.discovery.inference.flux_clusters import (
     BOOTSTRAP_NAME,
     find_components,
-    find_enclosing,
-    find_synced,
+    find_synced_directory,
     is_bootstrap,
 )
 from qoslint.discovery.inference.roots import CLUSTER_DIRECTORY, Entries, Target
@@ -30,17 +29,17 @@ from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.path_roles import SAMPLE_ROLES, PathRole, find_directory_role
-from qoslint.source.paths import is_under_any, iter_parents
+from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
 
 _UNUSED_REASON = "it deploys only its own directory, and no cluster refers to it"
 
 
 class EntryPoints(NamedTuple):
-    """The entry points that count, and those that a guess leaves out."""
+    """The active entry points, and the entry points that a guess leaves out."""
 
     active: Entries
     left_out: Mapping[Route, str]
-    """The reason for each, as a clause that follows "because"."""
+    """The reason for each entry point, as a clause that follows "because"."""
 
 
 def select_entry_points(
@@ -59,7 +58,7 @@ def select_entry_points(
 
 
 def _find_samples(entries: Entries, variants: VariantIndex) -> dict[Route, str]:
-    """Return the reason to doubt each sample. Samples count if there is nothing else."""
+    """Return the reason to doubt each sample, or nothing if all entry points are samples."""
     files = {entry: variants.to_project_path(entry.file) for entry in entries}
     roles = {entry: find_directory_role(file, SAMPLE_ROLES) for entry, file in files.items()}
     others = [files[entry] for entry, role in roles.items() if role is None]
@@ -105,8 +104,8 @@ def _drop_unlisted_applications(
 
         argocd/kustomization.yaml   lists apps/argocd.yaml and apps/web.yaml
         argocd/apps/argocd.yaml     deploys argocd/
-        argocd/apps/old.yaml        dropped: it is beside a listed Application, but is not listed
-        argocd/apps/root.yaml       kept: it declares other Applications, so it is applied by hand
+        argocd/apps/old.yaml        dropped: beside a listed Application, but not listed
+        argocd/apps/root.yaml       kept: declares other Applications, so is applied by hand
 
     `parents` has, for each file that a failed build would have deployed, the routes of such builds.
     """
@@ -137,7 +136,7 @@ def _drop_unlisted_applications(
 
 
 def _is_leaf(entry: Route, targets: Sequence[Target]) -> bool:
-    """Return whether an entry point is one Application, which deploys no other one nor itself."""
+    """Return whether an entry point is one Application that deploys neither itself nor others."""
     if len({target.declared_by for target in targets}) > 1:
         return False
     return all(
@@ -149,8 +148,8 @@ def _is_leaf(entry: Route, targets: Sequence[Target]) -> bool:
 def _drop_omitted_entries(entries: Entries) -> Entries:
     """Drop the files that a deployed kustomization in a parent directory leaves out.
 
-    If apps/ is built and included apps/web/ks.yaml, that file would be an input of the build. It is
-    an entry point only because it is not listed, or is commented out.
+    If the deployed apps/kustomization.yaml listed apps/web/ks.yaml, ks.yaml would be an input of
+    the build. So ks.yaml looks like an entry point only because its line is missing.
     """
     deploying_files: dict[str, set[str]] = defaultdict(set)
     for entry, targets in entries.items():
@@ -170,7 +169,7 @@ def _drop_omitted_entries(entries: Entries) -> Entries:
 
 
 def _find_deciding_overlay(target: Target, entry: Route) -> str:
-    """Return the directory of a kustomization that decides which files below it count, or ""."""
+    """Return the directory of a kustomization that decides which nested files count, or ""."""
     if not isinstance(target, RenderTarget) or not isinstance(target.spec, Overlay):
         return ""
     if is_under_any([target.directory], entry.file) and not is_bootstrap(target):
@@ -181,10 +180,10 @@ def _find_deciding_overlay(target: Target, entry: Route) -> str:
 def _find_unused_kustomizations(entries: Entries, variants: VariantIndex) -> list[Route]:
     """Return each `ks.yaml` that only deploys its own directory, if the clusters are elsewhere.
 
-    Such a file looks like the bootstrap of a cluster. It counts only if it is a component, if it
-    declares other Kustomizations too, or if its directory is beside that of a certain cluster.
+    Such a file looks like the bootstrap of a cluster. The file is kept only if it is a component,
+    declares other Kustomizations too, or is in a sibling directory of a certain cluster.
     """
-    synced = {entry: find_synced(targets) for entry, targets in entries.items()}
+    synced = {entry: find_synced_directory(targets) for entry, targets in entries.items()}
     roots = {entry for entry, targets in entries.items() if _is_flux_root(entry, targets)}
     if not roots:
         return []

@@ -1,12 +1,12 @@
-"""The consequences of render failures: which ones count, and which inputs they invalidate.
+"""The consequences of render failures: which are findings, and which inputs become doubtful.
 
 Repositories hold charts and kustomizations that were never meant to render on their own, such as a
 scaffold that a script completes. A failure is therefore a finding only if something shows that the
-target must render. Any other is *optional*, and the target is listed as unchecked.
+target must render. Any other failure is *optional*, and the target is listed as unchecked.
 
 A failure also casts doubt on the files that the target would have read. Suppose that overlays/prod
 patches the HelmRelease in base/release.yaml, and does not build. The release could still be
-rendered from that file, but without the patch, so its output is withheld.
+rendered from that file, but without the patch, so the release's output is withheld.
 """
 
 from __future__ import annotations
@@ -50,8 +50,8 @@ _BROKEN_FILE = re.compile(
 _MODIFYING_FIELDS = (*PATCH_FIELDS, "components", "replacements", "transformers")
 
 
-def is_broken_file(message: str) -> bool:
-    """Return whether a render error is one that no Helm values or script would avoid."""
+def is_file_error(message: str) -> bool:
+    """Return whether a render error is about a broken file, which no values or script can fix."""
     return _BROKEN_FILE.search(message) is not None
 
 
@@ -70,7 +70,7 @@ def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> F
             readers[file].append(target)
             if has_patches and file != target.file:
                 patchers[file] = target
-            # An unused overlay must not hide an entry point that it includes from elsewhere.
+            # An unused overlay must not hide an included entry point outside its directory.
             if not is_abandoned or not is_under_any([target.directory], file):
                 in_use.add(file)
     return FailedInputs(dict(readers), patchers, frozenset(readers.keys() - in_use))
@@ -83,7 +83,7 @@ def _is_broken_standalone_overlay(result: RenderResult) -> bool:
 
 
 def list_target_inputs(target: RenderTarget, checkout: Checkout) -> Collection[str]:
-    """Return the files that a kustomization, chart or command reads, without rendering it."""
+    """Return the files that a kustomization, chart or command reads. Nothing is rendered."""
     match target.spec:
         case Overlay():
             return checkout.find_inputs(target.spec).files
@@ -129,10 +129,10 @@ class _FailurePolicy:
             return False
         if isinstance(target.spec, Overlay) and self.checkout.find_inputs(target.spec).errors:
             return False
-        return not is_broken_file(failure.message)
+        return not is_file_error(failure.message)
 
     def is_requested(self, target: RenderTarget) -> bool:
-        """Return whether the target is deployed, or it or one of its files is a PATH."""
+        """Return whether the target is deployed, or a PATH names its directory or an input."""
         if target.is_configured or self.graph.is_deployed(target.route):
             return True
         paths = (target.directory or ".", target.file, *list_target_inputs(target, self.checkout))
@@ -148,7 +148,7 @@ class _FailurePolicy:
 
 
 class TargetOutcomes(NamedTuple):
-    """The targets of a round, and how they are deployed."""
+    """The targets of a round, and their deployment graph."""
 
     results: Sequence[RenderResult]
     unresolved: Sequence[UnresolvedTarget]
@@ -214,7 +214,7 @@ def report_stubbed_files(
 
 
 def _find_pinned_targets(outcomes: TargetOutcomes) -> set[str]:
-    """Return the ids of the targets that deploy another revision than the checked one."""
+    """Return the ids of the targets that deploy a revision other than the checked files."""
     reported = {
         (item.name, item.route)
         for item in outcomes.unresolved
@@ -249,7 +249,7 @@ def _report_unresolved(
 
 
 def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tuple[str, ...]:
-    """Return a target's values files and, if it is broken, the others that it keeps undeployed."""
+    """Return a target's values files and, after a certain failure, its other local inputs."""
     files = list_values_files(target.layers)
     if not target.is_certain:
         return files
@@ -258,7 +258,7 @@ def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tupl
 
 
 def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[str, UnreadReason]:
-    """Return, for each input of a failed target, the reason not to check it as written."""
+    """Return, for each input of a failed target, the reason not to check the file as written."""
     reasons = {}
     for file, readers in failed.readers.items():
         is_needed = not policy.graph.evidence or any(map(policy.is_requested, readers))
@@ -287,12 +287,12 @@ def _classify_result(result: RenderResult, policy: _FailurePolicy) -> RenderResu
 def _confirm_errors(
     outcomes: TargetOutcomes, pinned: Collection[str], failed: FailedInputs
 ) -> Iterator[UnresolvedTarget]:
-    """Keep a failure certain only if its object is deployed as it was read.
+    """Keep a failure certain only if the failing object is deployed unchanged.
 
     `pinned` has the ids of the targets that deploy another revision.
     """
     graph = outcomes.graph
-    # The source id of an output is the id of its target, followed by ": NAME" if it has several.
+    # The source id of an output is the id of its target, with ": NAME" for one of several.
     pinned_outputs = tuple(f"{target_id}: " for target_id in pinned)
     for item in outcomes.unresolved:
         may_differ = item.route.file in failed.patchers or graph.is_example(item.route)
@@ -309,7 +309,7 @@ def _confirm_errors(
 def _find_missing_sources(
     outcomes: TargetOutcomes, checkout: Checkout
 ) -> Mapping[RemoteSource, FileLine]:
-    """Return each source that can be fetched, with the first line that refers to it."""
+    """Return each source that can be fetched, with the line of its first reference."""
     references = [(item.remote, FileLine(item.file, item.line)) for item in outcomes.unresolved]
     for result in outcomes.results:
         for error in (*result.errors, *result.output.omitted):
@@ -325,9 +325,9 @@ def _find_missing_sources(
 
 
 def mark_unreached(parsed: ParsedFile) -> ParsedFile:
-    """Make the parse errors of a text warnings, unless it may be an entry point.
+    """Turn the parse errors of a file into warnings, unless the file may be an entry point.
 
-    A broken entry point deploys nothing, so it only looks unused.
+    A broken entry point deploys nothing, and so merely looks unused.
     """
     if parsed.invalid:
         source = parsed.invalid[0].source
@@ -366,7 +366,7 @@ def _withhold_dependents(
         if parent is None:
             yield result
         elif result.errors and not result.target.deployer:
-            continue  # It is standalone only because its parent failed, which is reported.
+            continue  # The target is standalone only because its parent failed.
         else:
             yield _withhold_result(result, parent, errors[parent.id], context)
 
@@ -376,7 +376,7 @@ def _find_failed_parent(target: RenderTarget, failed: FailedInputs) -> RenderTar
     if target.deployer:
         parent = failed.patchers.get(target.file)
         if parent and not parent.deployer and target.deployer != "HelmRelease":
-            return None  # An unused overlay must not hide an entry point that it includes.
+            return None  # An unused overlay must not hide an included entry point.
         return parent
     if target.is_configured:
         return None
@@ -412,7 +412,7 @@ def _withhold_result(
 
 
 def downgrade_failures(result: RenderResult, suffix: str = "") -> RenderResult:
-    """Make failures warnings, for a target that may never be rendered in this way."""
+    """Turn failures into warnings, for a target that may never be rendered in this way."""
     failures = []
     for failure in result.failures:
         if failure.reason is UnreadReason.RENDER_FAILED:

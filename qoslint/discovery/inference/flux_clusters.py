@@ -1,7 +1,7 @@
-"""The directories that Flux clusters sync, and the names of those clusters.
+"""The directories that Flux clusters sync, and the names of the clusters.
 
-A *bootstrap* is a Kustomization that deploys the directory that it is in. Only the one that
-`flux bootstrap` or the Flux Operator creates states a cluster. Any other cluster is a guess:
+A *bootstrap* is a Kustomization that deploys its own directory. A cluster is stated only by the
+bootstrap that `flux bootstrap` or the Flux Operator creates. Any other cluster is a guess:
 
     k8s/flux-system/gotk-sync.yaml   flux-system/flux-system           a cluster
     k8s/web/sync.yaml                deploys only k8s/web              a *component* of that cluster
@@ -26,7 +26,7 @@ from qoslint.discovery.inference.roots import (
 )
 from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.source.document import Route
-from qoslint.source.paths import is_under_any, iter_parents
+from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
 
 BOOTSTRAP_NAME = "Kustomization flux-system/flux-system"
 _BASE_IN_CLUSTER = re.compile(r"(clusters/[^/]+)/_?bases?(?=/|$)")
@@ -57,7 +57,7 @@ def find_flux_clusters(entries: Entries, variants: VariantIndex) -> FluxClusters
         is_guessed = directory not in stated or directory in components.values()
         clusters[directory] = GraphCluster(name, evidence, is_guessed)
     for entry, home in components.items():
-        clusters[find_synced(entries[entry]) or ""] = clusters[home]
+        clusters[find_synced_directory(entries[entry]) or ""] = clusters[home]
     return FluxClusters(clusters, assumed)
 
 
@@ -67,18 +67,18 @@ def find_components(entries: Entries, variants: VariantIndex) -> dict[Route, str
     if len(stated) != 1:
         return {}
     [(home, bootstrap)] = stated.items()
-    if find_synced(entries[bootstrap]) != home:
-        return {}  # It deploys another bootstrap, whose directory stands for the cluster.
+    if find_synced_directory(entries[bootstrap]) != home:
+        return {}  # A nested bootstrap's directory stands for the cluster.
     parent = posixpath.dirname(home) or "."
 
     components = {}
     for entry, targets in entries.items():
-        directory = find_synced(targets)
+        directory = find_synced_directory(targets)
         if directory is None or directory == home or not is_under_any([parent], entry.file):
             continue
         # The variant of a directory under `clusters` is its name.
         is_same_environment = variants.find(entry) in ("", variants.find(bootstrap))
-        if is_same_environment and _deploys_only(directory, targets):
+        if is_same_environment and _is_confined_to(directory, targets):
             components[entry] = home
     return components
 
@@ -88,23 +88,18 @@ def _find_stated_directories(entries: Entries) -> dict[str, Route]:
     directories: dict[str, Route] = {}
     for entry in sorted(entries):
         bootstraps = (target for target in entries[entry] if target.name == BOOTSTRAP_NAME)
-        if (directory := find_synced(bootstraps)) is not None:
+        if (directory := find_synced_directory(bootstraps)) is not None:
             directories.setdefault(directory, entry)
     return directories
 
 
-def _deploys_only(directory: str, targets: Iterable[Target]) -> bool:
+def _is_confined_to(directory: str, targets: Iterable[Target]) -> bool:
     """Return whether all local Kustomizations among the targets stay in a directory."""
     for target in targets:
         is_local = target.deployer == "Kustomization" and target.directory is not None
         if is_local and not is_under_any([directory], target.directory or "."):
             return False
     return True
-
-
-def find_enclosing(file: str, directories: Collection[str]) -> str | None:
-    """Return the innermost of the directories that contains a file, or None."""
-    return next((parent for parent in iter_parents(file) if parent in directories), None)
 
 
 def is_bootstrap(target: Target) -> bool:
@@ -114,10 +109,10 @@ def is_bootstrap(target: Target) -> bool:
     return target.name == BOOTSTRAP_NAME or is_under_any([target.directory], target.route.file)
 
 
-def find_synced(targets: Iterable[Target]) -> str | None:
+def find_synced_directory(targets: Iterable[Target]) -> str | None:
     """Return the directory that a bootstrap among the targets syncs; "" is the root.
 
-    If Flux's own bootstrap is among them, that is its directory, or one around it.
+    With Flux's own bootstrap, the result is that bootstrap's directory or a parent.
     """
     bootstraps = [target for target in targets if is_bootstrap(target)]
     directories = {target.directory or "" for target in bootstraps}
@@ -127,11 +122,11 @@ def find_synced(targets: Iterable[Target]) -> str | None:
 
 
 def _find_flux_directories(entries: Entries) -> tuple[set[str], set[str]]:
-    """Return the directories that a bootstrap Kustomization syncs, and those assumed to be."""
+    """Return the directories that a bootstrap syncs, and the directories assumed to be synced."""
     bootstrapped = set()
     unsynced = []
     for entry, targets in entries.items():
-        directory = find_synced(targets)
+        directory = find_synced_directory(targets)
         if directory is None:
             unsynced.append(entry)
         else:
@@ -146,7 +141,7 @@ def _find_flux_directories(entries: Entries) -> tuple[set[str], set[str]]:
     outermost = {item for item in candidates if find_enclosing(item, candidates) is None}
     assumed = _merge_layers(outermost, entries)
 
-    # If any cluster is certain, the others must be beside one.
+    # If any cluster is certain, an assumed cluster must be the sibling of a certain cluster.
     certain = bootstrapped | {item for item in assumed if "clusters" in item.split("/")}
     if certain:
         parents = set(map(posixpath.dirname, certain))
@@ -155,7 +150,7 @@ def _find_flux_directories(entries: Entries) -> tuple[set[str], set[str]]:
 
 
 def _may_be_flux_cluster(directory: str, targets: Iterable[Target]) -> bool:
-    """Return whether the targets declared in a directory suggest that a cluster syncs it."""
+    """Return whether the targets declared in a directory suggest a synced directory."""
     if not SHARED_NAMES.isdisjoint(directory.split("/")):
         return False
     # The Kustomization of a single application points into its own directory.
@@ -166,7 +161,7 @@ def _may_be_flux_cluster(directory: str, targets: Iterable[Target]) -> bool:
 
 
 def _merge_layers(directories: set[str], entries: Entries) -> set[str]:
-    """Merge the subdirectories of `clusters/NAME`, unless they declare the same object.
+    """Merge the subdirectories of `clusters/NAME`, unless two declare the same object.
 
     `clusters/prod/{apps,infra}` is one cluster, but `clusters/prod/{eu,us}` are two.
     """
@@ -187,7 +182,7 @@ def _merge_layers(directories: set[str], entries: Entries) -> set[str]:
 
 
 def _name_directories(directories: Iterable[str]) -> dict[str, str]:
-    """Give each directory the shortest name that no other could have, or else its path."""
+    """Give each directory the shortest name that is unambiguous, or else its path."""
     choices = {directory: _list_cluster_names(directory) for directory in sorted(directories)}
     counts = Counter(name for names in choices.values() for name in set(names))
     chosen = {}

@@ -2,8 +2,8 @@
 
 Every GitOps target has a `Route`, which starts at an *entry point*: a file that no other target
 deploys. A route that names a destination ends in that cluster. Any other route stays in the cluster
-that its entry point is applied to, its *home*. Git does not record that, so it is derived from the
-path of the entry point:
+that its entry point is applied to, its *home*. Git does not record the home, so the home is derived
+from the path of the entry point:
 
     entry point               declares                                   cluster
     clusters/prod/apps.yaml   a Flux Kustomization of apps/prod          prod
@@ -22,9 +22,8 @@ from typing import NamedTuple
 
 from qoslint.discovery.inference.entry_points import select_entry_points
 from qoslint.discovery.inference.flux_clusters import (
-    find_enclosing,
     find_flux_clusters,
-    find_synced,
+    find_synced_directory,
 )
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.roots import (
@@ -43,14 +42,14 @@ from qoslint.render.records import ArgoCluster, Overlay
 from qoslint.render.target import DirectorySpec, RenderTarget
 from qoslint.source.document import Route
 from qoslint.source.path_roles import UNUSED_ROLES, find_directory_role
-from qoslint.source.paths import PathSet, iter_parents
+from qoslint.source.paths import PathSet, find_enclosing, iter_parents
 
 _ARGO_KINDS = frozenset({"Application", "ApplicationSet"})
 _NO_HOME_REASON = "it is outside the directories that the Flux clusters sync"
 
 
 class DeploymentGraph(NamedTuple):
-    """Where each target is deployed. It has no clusters unless GitOps deploys local files."""
+    """Where each target is deployed. There are no clusters unless GitOps deploys local files."""
 
     evidence: Mapping[str, ClusterEvidence] = MappingProxyType({})
     """The evidence for each cluster, by name."""
@@ -63,11 +62,11 @@ class DeploymentGraph(NamedTuple):
     hub: str = IN_CLUSTER
     """The cluster of the root Applications that name no environment."""
     environments: frozenset[str] = frozenset()
-    """The clusters of the roots that name an environment. They share the context of `hub`."""
+    """The clusters of the roots that name an environment. Each shares the context of `hub`."""
     managed: PathSet = PathSet(frozenset())
     """The directories in which GitOps decides which files are deployed."""
     configured: PathSet = PathSet(frozenset())
-    """The paths of configured clusters, except those that contain an entry point."""
+    """The paths of configured clusters, except paths that contain an entry point."""
     variants: VariantIndex = VariantIndex()
     guessed: frozenset[str] = frozenset()
     """The clusters whose name or members rest on the names of directories."""
@@ -94,12 +93,12 @@ class DeploymentGraph(NamedTuple):
         return self.is_unreached(route) and self.managed.contains(route.file)
 
     def is_example(self, route: Route) -> bool:
-        """Return whether nothing deploys a route, which starts in `examples` or the like."""
+        """Return whether a route is undeployed, and starts in a directory such as `examples`."""
         file = self.variants.to_project_path(route.file)
         return bool(find_directory_role(file, UNUSED_ROLES)) and not self.is_deployed(route)
 
     def list_left_out(self) -> list[LeftOut]:
-        """Return the entry points that a guess takes for unused, unless they are configured."""
+        """Return the entry points that a guess takes for unused, except configured files."""
         reasons = {route.file: reason for route, reason in self.left_out.items()}
         return [
             LeftOut(LeftOutKind.ENTRY_POINT, file, reason)
@@ -108,7 +107,7 @@ class DeploymentGraph(NamedTuple):
         ]
 
     def drop_entry_directories(self, paths: Iterable[str]) -> PathSet:
-        """Return the paths that hold no entry point, which would decide what is deployed."""
+        """Drop the paths that hold an entry point, which decides what is deployed there."""
         enclosing: set[str] = set()
         for route, clusters in self.routes.items():
             if clusters:
@@ -129,7 +128,7 @@ class FailedInputs(NamedTuple):
     patchers: Mapping[str, RenderTarget]
     """For each file, a failed build that may have patched its objects."""
     abandoned: frozenset[str]
-    """The files of broken kustomizations that nothing deploys. Their objects state nothing."""
+    """The files of broken kustomizations that nothing deploys, which are never entry points."""
 
 
 def build_graph(
@@ -175,7 +174,7 @@ def _add_entry_points(
     flux, assumed = find_flux_clusters(entries, graph.variants)
     homes = dict(_iter_home_clusters(entries, flux, graph.hub))
     environments = _split_hub(graph, entries, homes)
-    if graph.hub in configured or IN_CLUSTER in configured:  # It has all roots that no entry names.
+    if graph.hub in configured or IN_CLUSTER in configured:  # The hub keeps unnamed roots.
         environments = {entry: name for entry, name in environments.items() if name in configured}
     for entry, name in environments.items():
         homes[entry] = homes[entry]._replace(name=name, is_guessed=True)
@@ -247,7 +246,7 @@ def _add_destinations(
             homes = (routes.get(parent, ()) for parent in pending.pop(entry))
             routes[entry] = frozenset(chain.from_iterable(homes))
             add_targets(entry)
-    # A failed build that includes an entry point is applied wherever that entry point is.
+    # A failed build that includes an entry point is applied to the entry point's cluster.
     for entry in graph.routes:
         for reader in failed.readers.get(entry.file, ()):
             routes.setdefault(reader.route, routes[entry])
@@ -286,7 +285,7 @@ def _list_parent_routes(file: str, readers: Mapping[str, Sequence[RenderTarget]]
 def _is_local_deployment(target: Target) -> bool:
     """Return whether the target shows that the repository is applied through GitOps.
 
-    A HelmRelease does not: it is often one manifest among others.
+    A HelmRelease is no evidence, because plain repositories often have one among their manifests.
     """
     return target.directory is not None and target.deployer in {*_ARGO_KINDS, "Kustomization"}
 
@@ -303,12 +302,12 @@ def _index_servers(registered: Iterable[ArgoCluster]) -> dict[str, str]:
 def _iter_home_clusters(
     entries: Entries, flux: Mapping[str, GraphCluster], hub: str
 ) -> Iterator[tuple[Route, GraphCluster]]:
-    """Yield the cluster that each entry point is applied to, unless it is not applied at all."""
+    """Yield each entry point that is applied to a cluster, with that cluster."""
     names = name_separate_roots(entries)
     has_argo = any(item.deployer in _ARGO_KINDS for group in entries.values() for item in group)
     for entry in sorted(entries):
         targets = entries[entry]
-        directory = find_synced(targets)
+        directory = find_synced_directory(targets)
         if directory is None:
             directory = find_enclosing(entry.file, flux)
         name = names.get(entry)

@@ -1,4 +1,4 @@
-"""What guesses leave out. The default report counts it, and `-v` gives each reason."""
+"""The inputs that guesses leave out. The default report has counts, and `-v` has the reasons."""
 
 from __future__ import annotations
 
@@ -46,12 +46,12 @@ class LeftOut(NamedTuple):
     reason: str
     """A clause that follows "because"."""
     directory: str = ""
-    """The directory whose name is the evidence, if that holds for all files in it."""
+    """The directory whose name is the evidence, if all its files are left out."""
 
 
 def report_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
     """Yield one notice with the counts, and an assumption for each file or directory."""
-    # A chart is still checked in its environments, so the count of assumptions is enough for it.
+    # A chart is still checked in its environments, so its assumption is notice enough.
     counts = Counter(item.kind for item in items if item.kind is not LeftOutKind.DEFAULTS)
     if counts:
         listed = join_with_and([format_count(count, kind) for kind, count in counts.items()])

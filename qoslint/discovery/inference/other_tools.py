@@ -7,7 +7,7 @@ Such a file is a gap if it defines workloads or sets the values of a chart:
       set { name = "resources.requests.memory" ... }
     }
 
-charts/web is still checked, but its values are only *guessed*. The file is searched as text. It is
+charts/web is still checked, but its values are only *guessed*. The file is searched as text and
 never evaluated, so an expression in a path stands for any name.
 """
 
@@ -32,7 +32,7 @@ from qoslint.render.target import RenderTarget
 from qoslint.source.document import Route, load_yaml
 from qoslint.source.encoding import read_text
 from qoslint.source.path_roles import is_vendored
-from qoslint.source.paths import iter_parents, join_path
+from qoslint.source.paths import find_enclosing, join_path
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.text_fields import find_kinds
 from qoslint.source.worktree import SkipReason, WorkTree
@@ -57,13 +57,13 @@ class ToolFile(NamedTuple):
     remedy: str
     """The advice, in which `EXCLUSION` stands for the options that exclude the file."""
     named: frozenset[Route] = frozenset()
-    """The targets whose chart or values it names."""
+    """The targets whose chart or values the file names."""
     guessed: frozenset[Route] = frozenset()
-    """Those of them that are standalone, if it may give them other values."""
+    """The standalone targets in `named`, if the file may set other values."""
     bases: tuple[str, ...] = ()
-    """The directories of the kustomizations that it deploys, but that are only checked as bases."""
+    """The kustomization directories that the file deploys, but that are only checked as bases."""
     has_policy: bool = False
-    """Whether it defines a LimitRange or quota, which may apply to any pod of the project."""
+    """Whether the file defines a LimitRange or quota, which may apply to any pod of the project."""
     setting: Fields = MappingProxyType({})
     """The configuration that the remedy refers to."""
 
@@ -100,10 +100,10 @@ class _Release(NamedTuple):
 
     text: str
     chart: str | None
-    """The directory, if it is a single path."""
+    """The chart's directory, or None unless the release names exactly one path."""
     values: tuple[str, ...]
     namespace: str | None
-    """None if it is not stated, and "" if it is an expression."""
+    """None if no namespace is stated, and "" for an expression."""
 
 
 @dataclass(frozen=True)
@@ -128,7 +128,7 @@ class CheckedInput:
 
     @cached_property
     def bases(self) -> set[str]:
-        """The directories of the kustomizations that are checked only through others."""
+        """The directories of the kustomizations that are checked only as bases."""
         return set(self.kustomizations) - {target.directory for target in self.targets}
 
     @cached_property
@@ -156,7 +156,7 @@ def _has_any_match(alternatives: Iterable[Iterable[str]], text: str) -> bool:
 
 
 def is_other_format(file: str, text: str) -> bool:
-    """Return whether a file has a known format whose `resources` are not those of Kubernetes."""
+    """Return whether a file has a known format with its own `resources`, such as Compose."""
     tools = (tool for tool in _load_tools() if tool.foreign and re.search(tool.files, file))
     return any(_has_any_match(tool.foreign, text) for tool in tools)
 
@@ -180,15 +180,14 @@ def find_tool_files(files: Mapping[str, ParsedFile], checked: CheckedInput) -> d
 
 
 def _iter_candidates(tool: _Tool, files: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield the files with a name of the tool's, each with the directory of its project."""
+    """Yield the files that match the tool's pattern, each with the directory of its project."""
     projects = {""}
     if tool.project:
         projects = {posixpath.dirname(file) for file in _filter_paths(tool.project, files)}
     if not projects or (tool.requires and not any(_filter_paths(tool.requires, files))):
         return
     for file in _filter_paths(tool.files, files):
-        project = next((path for path in iter_parents(file) if path in projects), None)
-        if project is not None:
+        if (project := find_enclosing(file, projects)) is not None:
             yield file, project
 
 
@@ -251,7 +250,7 @@ def _iter_releases(tool: _Tool, file: str, text: str) -> Iterator[_Release]:
 
 def _find_renders(release: _Release, checked: CheckedInput) -> list[ChartSpec]:
     """Return the renders of a release's chart that have the same values files."""
-    defaults = posixpath.join(release.chart or "", "values.yaml")  # They are always applied.
+    defaults = posixpath.join(release.chart or "", "values.yaml")  # Always applied.
     values = [path for path in release.values if path != defaults]
     renders = checked.renders.get(release.chart, [])
     return [spec for spec in renders if _list_values_files(spec) == values]
@@ -312,7 +311,7 @@ def _iter_named_charts(
 
 
 def _build_charts_setting(file: str, releases: Sequence[_Release], checked: CheckedInput) -> Fields:
-    """Offer an entry for each release, because excluding the file hides them all."""
+    """Offer an entry for each release, because excluding the file hides every release."""
     entries: list[object] = []
     copies = Counter[str | None]()
     for release in releases[:_MAX_PRINTED_RELEASES]:
@@ -327,7 +326,7 @@ def _build_charts_setting(file: str, releases: Sequence[_Release], checked: Chec
 
 
 def _build_environment(release: _Release, checked: CheckedInput) -> Fields:
-    """Put an invalid placeholder for each expression, so that it cannot be overlooked."""
+    """Build an environment. Each expression becomes an invalid placeholder, to be filled in."""
     values = [f"/{path}" for path in release.values if path in checked.manifests]
     if len(values) < len(release.values):
         values.append("FILE")

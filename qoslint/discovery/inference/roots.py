@@ -1,7 +1,7 @@
 """The clusters that root Applications are applied to.
 
 `in-cluster` means "wherever the root Application is", and Git does not record where that is. All
-roots share one cluster, unless they are in `clusters/NAME` or one cluster could not hold them:
+roots share one cluster, unless they are in `clusters/NAME` or would conflict in one cluster:
 
     sites/eu/root.yaml, sites/us/root.yaml    two clusters if both define Application `root`
     root-dev.yaml, root-prod.yaml             two clusters, unless each has its own namespaces
@@ -34,7 +34,7 @@ class ClusterEvidence(NamedTuple):
 
     text: str = ""
     origin: str = ""
-    """The same in short, for the report. A variant has none, because its paths say more."""
+    """A short form of `text`, for the report. Empty for a variant, whose paths say more."""
 
     @classmethod
     def from_entry_point(cls, tool: str, path: str) -> ClusterEvidence:
@@ -43,7 +43,7 @@ class ClusterEvidence(NamedTuple):
 
 
 class GraphCluster(NamedTuple):
-    """A cluster, with the evidence from which it was detected."""
+    """A cluster, with the evidence for its detection."""
 
     name: str
     evidence: ClusterEvidence
@@ -51,7 +51,7 @@ class GraphCluster(NamedTuple):
 
 
 def name_separate_roots(entries: Entries) -> dict[Route, str]:
-    """Return a cluster name for each entry point that states one, or has a rival definition."""
+    """Return a cluster name for each entry point under `clusters`, with a variant or a rival."""
     paths = _find_rival_paths(entries)
     for entry in entries:
         if match := CLUSTER_DIRECTORY.match(posixpath.dirname(entry.file)):

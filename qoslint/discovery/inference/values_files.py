@@ -1,4 +1,4 @@
-"""The pairing of values files with charts, where no configuration or GitOps object states it.
+"""The pairing of values files with charts, where neither the configuration nor a deployer does so.
 
     deploy/web/Chart.yaml
     deploy/values-prod.yaml          web, variant prod
@@ -6,8 +6,8 @@
     deploy/env/common.yaml           web, before the files of each variant
     deploy/values-redis.yaml         no chart: web reads none of its keys
 
-The candidates for a file are the nearest charts. One of them is meant if the path names it, or if
-only that chart reads most of the file's top-level keys.
+The candidates for a file are the nearest charts. A candidate is chosen if the path has its name, or
+if no other candidate reads most of the file's top-level keys.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from functools import partial
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, SHARED_NAMES
-from qoslint.discovery.layout import CHART_TESTS, find_enclosing_chart
+from qoslint.discovery.layout import CHART_TESTS
 from qoslint.render.helm.charts import parse_dependencies
 from qoslint.render.helm.templates.data_flow import list_top_level_keys
 from qoslint.render.parsing import has_setting
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role, find_example_name
-from qoslint.source.paths import iter_parents
+from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import Recorder
 from qoslint.targets.checkout import Checkout
 
@@ -39,7 +39,7 @@ _VALUES_DIRECTORY = re.compile(
 )
 _OTHER_PURPOSE = re.compile(r"(?:^|/)(?:crds|\.github/workflows)/|(?:schema|secret)[^/]*$")
 _TEST_CASE = re.compile(r"(?:^|/)test/(?:[^/]+/){3}")
-"""Matches a path so far below `test` that this is a test suite, and not an environment."""
+"""Matches a path so deep that `test` must be a test suite, and not an environment."""
 _SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
 _SEPARATORS = re.compile(r"([._-])[._-]+")
 _BASE_NAMES = SHARED_NAMES | {"default", "defaults", "global"}
@@ -48,7 +48,7 @@ _KEY_LINE = re.compile(r"^([\w-]+):", re.MULTILINE)
 
 @dataclass(frozen=True)
 class ValuesFile:
-    """A file of Helm values, and the chart that fits it best."""
+    """A file of Helm values, and the best matching chart."""
 
     path: str
     variant: str
@@ -84,32 +84,32 @@ class ChartMatcher:
         self._list_known_keys = recorder.memoize(self._read_known_keys)
 
     def match(self, path: str) -> ValuesFile | None:
-        """Describe a file, or return None if it does not hold the values of a local chart."""
+        """Describe a file with the values of a local chart. Return None for any other file."""
         key = "values file", path, self._charts_key
         [file] = self._recorder.get_row(key, lambda: [self._match(path)])
         return file
 
     def list_candidates(self, path: str) -> Sequence[str]:
-        """Return the charts that are nearest to a file, without reading it."""
+        """Return the charts that are nearest to a path. No file is read."""
         home = self._find_home(path)
         if home is None:
             return ()
         return [home] if home in self._charts else self._charts_under[home]
 
     def find_enclosing_charts(self, paths: Iterable[str]) -> dict[str, str]:
-        """Return the chart around each file, if it reads a key that holds the file's settings."""
+        """Return the chart around each file, if the chart reads a key with the file's settings."""
         found = {}
         for path in paths:
-            chart = find_enclosing_chart(path, self._charts)
+            chart = find_enclosing(path, self._charts)
             # The values of a subchart have other keys in its parent.
             if chart is None or path.startswith(posixpath.join(chart, "charts/")):
                 continue
             key = "reads settings", chart, path, self._charts_key
-            if self._recorder.get_row(key, partial(self._reads_settings, chart, path)):
+            if self._recorder.get_row(key, partial(self._is_read_by, chart, path)):
                 found[path] = chart
         return found
 
-    def _reads_settings(self, chart: str, path: str) -> bool:
+    def _is_read_by(self, chart: str, path: str) -> bool:
         _, *parts = _KEY_LINE.split(self._checkout.read_text(path) or "")
         blocks = zip(parts[::2], parts[1::2], strict=True)
         keys = {key for key, block in blocks if has_setting(f"{key}:{block}")}
@@ -117,7 +117,7 @@ class ChartMatcher:
         return bool((keys or self._read_keys(path)) & self._list_known_keys(chart) - {"global"})
 
     def _find_home(self, path: str) -> str | None:
-        """Return the nearest parent directory that is a chart or contains one."""
+        """Return the nearest parent directory that is a chart or contains a chart."""
         for directory in iter_parents(path):
             if directory in self._charts or directory in self._charts_under:
                 return directory
@@ -157,8 +157,8 @@ class ChartMatcher:
         if not (fitting and is_conventional) and not self._has_pod_settings(path):
             return None
         is_certain = len(fitting) == 1 and is_conventional
-        # Most charts know `ingress` or `image`, so such keys are no reason to suggest one.
-        if not is_certain and self._has_pod_settings(path) and not self._reads_settings(best, path):
+        # Most charts know `ingress` or `image`, so such keys do not single out a chart.
+        if not is_certain and self._has_pod_settings(path) and not self._is_read_by(best, path):
             return None
         return ValuesFile(path, variant, best, is_certain)
 
@@ -215,7 +215,7 @@ def _has_values_word(path: str) -> bool:
 def _find_variant(path: str, chart: str) -> tuple[str, bool]:
     """Return the variant in a path, and whether such a path usually holds a chart's environment.
 
-    `monitoring/values.yaml` does not: it may as well be for a chart from elsewhere.
+    `env/qa/values.yaml` gives ("qa", True). `monitoring/values.yaml` may be for a remote chart.
     """
     *parents, name = path.split("/")
     directories = [step for step in parents if step != chart]

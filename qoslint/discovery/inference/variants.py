@@ -6,7 +6,7 @@
     deploy/web-prod.yaml                       prod        if `web-dev.yaml` or `web.yaml` is there
     deploy/load-test.yaml                      (none)      if no sibling differs only in that word
 
-A variant depends only on one path and its siblings, so an unrelated file cannot change it.
+A variant depends only on one path and its siblings, never on an unrelated file.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class VariantIndex:
     def iter_environment_bases(self, kustomizations: Kustomizations) -> Iterator[str]:
         """Yield the overlays named after an environment that only other variants build on.
 
-        overlays/staging is one if overlays/dev includes it, but not if clusters/staging does.
+        overlays/staging qualifies as a base of overlays/dev, but not of clusters/staging.
         """
 
         def list_words(directory: str) -> frozenset[str]:

@@ -1,4 +1,4 @@
-"""The files that size pods, but that no target checks. They are found by subtraction.
+"""The files that size pods, but that no target checks, found by subtraction.
 
     all YAML files with a workload or a setting
     - the inputs of targets, whether they rendered or are listed as unchecked themselves
@@ -7,8 +7,8 @@
     = the files that are listed here
 
 So nothing needs to be known about `logging/agent.yaml`, which a Makefile passes to `helm -f`.
-Being an input is not enough for a manifest: if a chart reads it as values, or Kustomize copies it
-into a ConfigMap, its pods are not checked, although a script may still apply it.
+Being an input is not enough for a manifest: the pods of a file that serves as Helm values or
+ConfigMap data are not checked, although a script may still apply the file.
 
 Each search is stored by the content of the file, so a warm run reads only the edited files.
 """
@@ -26,7 +26,7 @@ from qoslint.core.fields import as_mapping
 from qoslint.core.span import format_field_path
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.other_tools import is_other_format
-from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout, find_enclosing_chart
+from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout
 from qoslint.discovery.plan.plain_files import may_affect_pods
 from qoslint.discovery.result import RenderBatch
 from qoslint.render.parsing import (
@@ -50,7 +50,7 @@ from qoslint.source.path_roles import (
     find_directory_role,
     find_example_name,
 )
-from qoslint.source.paths import iter_parents
+from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import TEMPLATE_SUFFIXES, SkipReason, UnreadableFileError
 
@@ -76,12 +76,12 @@ class FileGaps(NamedTuple):
 
     unchecked: Mapping[str, UnreadReason]
     left_out: Sequence[LeftOut]
-    """Those that are only counted, because their path suggests that nobody applies them."""
+    """The files that are only counted, because the path suggests that nobody applies them."""
 
 
 @dataclass(frozen=True)
 class FileAccounts:
-    """What the targets of one revision do with its files."""
+    """The use that the targets of one revision make of each file."""
 
     tree: RecordingTree
     layout: RepositoryLayout
@@ -115,7 +115,7 @@ class FileAccounts:
         return FileGaps(gaps, left_out)
 
     def find_excluded_inputs(self, files: Iterable[str]) -> Iterator[LeftOut]:
-        """Yield those of the files that a default pattern excludes, and that may affect pods."""
+        """Yield the test files that may affect pods, among the default-excluded `files`."""
         used, data = self._split_inputs()
         used.update(data, self._iter_listed_inputs())
         roles = {file: find_directory_role(file, EXCLUDED_ROLES) for file in files}
@@ -126,7 +126,7 @@ class FileAccounts:
             yield LeftOut(LeftOutKind.FILE, file, tests[file].reason, tests[file].path)
 
     def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
-        """Return the values files and kustomizations of which a part with settings is dropped."""
+        """Return the values files and kustomizations in which a duplicate hides a setting."""
         candidates = []
         for file in files:
             if file in used and (
@@ -145,7 +145,7 @@ class FileAccounts:
         return UnreadReason.JSON_PATCH if is_patch else UnreadReason.NO_TARGET
 
     def _split_inputs(self) -> tuple[set[str], set[str]]:
-        """Return the inputs that count as checked, and those whose objects are only data."""
+        """Return the inputs that count as checked, and the inputs that are only read as data."""
         used: set[str] = set()
         data: set[str] = set()
         for result in self.batch.results:
@@ -166,7 +166,7 @@ class FileAccounts:
         }
 
     def _iter_listed_inputs(self) -> Iterator[str]:
-        """Yield the files that a target stands for, even if it does not read them."""
+        """Yield the files that a listed target accounts for, even without reading them."""
         batch = self.batch
         yield from (*batch.raw_inputs, *batch.paired_values, *batch.resolved_helmfiles)
         for status in batch.statuses:
@@ -183,7 +183,7 @@ class FileAccounts:
     def _is_accounted_for(self, file: str, parsed: ParsedFile, used: Collection[str]) -> bool:
         if self._is_ignored(file, parsed) or self.tree.resolve(file) in used:
             return True
-        chart = find_enclosing_chart(file, self.layout.charts)
+        chart = find_enclosing(file, self.layout.charts)
         if chart is None:
             return False
         name = file.removeprefix(f"{chart}/")
@@ -193,7 +193,7 @@ class FileAccounts:
         return parsed.reason is not UnreadReason.VALUES and file in self.list_template_data(chart)
 
     def _find_unused_role(self, file: str) -> PathRole | None:
-        """Return what suggests that a file is an example or a third party's, if anything does."""
+        """Return the path's role if the file seems to be an example or a third party's."""
         role = find_example_name(file) or find_directory_role(file, THIRD_PARTY_ROLES)
         if role is None and self.batch.graph.is_example(Route(file)):
             return find_directory_role(file, UNUSED_ROLES)
@@ -205,20 +205,20 @@ class FileAccounts:
             return False
         if parsed.reason is UnreadReason.UNREACHED:
             return True
-        # Only manifests can be deployed, so it says nothing if values are skipped or not listed.
+        # GitOps deploys only manifests, so a skipped or unlisted values file is still a gap.
         is_skipped = any(file in result.unread for result in self.batch.results)
         return not is_skipped and self.layout.kustomizations.keys().isdisjoint(iter_parents(file))
 
 
 def is_yaml_template(file: str) -> bool:
-    """Return whether a name such as `values.yaml.j2` is that of a template for YAML."""
+    """Return whether a file is named like a template for YAML, such as `values.yaml.j2`."""
     return file.endswith(_YAML_TEMPLATE_SUFFIXES)
 
 
 def _is_unclaimed(file: str, files: Mapping[str, ParsedFile]) -> bool:
     parsed = files[file]
     if parsed.reason is SkipReason.NOT_YAML:
-        # If its output is committed beside it, that stands for it.
+        # If `web.yaml` is committed beside `web.yaml.j2`, the output is checked instead.
         return is_yaml_template(file) and posixpath.splitext(file)[0] not in files
     # A syntax error in a manifest is a finding.
     return parsed.reason in _UNCLAIMED_REASONS and not parsed.invalid and not file.endswith(".json")
@@ -232,7 +232,7 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
 
 
 def format_shadowing_advice(text: str) -> str:
-    """Return how to keep a setting that a repeated key or a `---` hides, or "" if none does."""
+    """Return how to keep a setting that a repeated key or a `---` hides, or "" without one."""
     if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text) or not has_ignored_content(text):
         return ""
     for document in parse_valid_documents("values", text):

@@ -1,11 +1,11 @@
 """The targets of one revision, each known by its rows until its output is needed.
 
-Two rows describe a target. The first has its input files and their digest. The second is keyed by
-that digest, and has the `Contents` of its output. A target that was never rendered lacks the second
-row, and has an estimated summary instead.
+Two rows describe a target. The first row has the input files and their digest. The second is keyed
+by that digest, and has the `Contents` of the output. A target that was never rendered lacks the
+second row, and has an estimated summary instead.
 
 Discovery renders a target only if it may define or change other targets, and its contents are not
-known. Any other is presumed to render until it is loaded, even if the cache knows that it fails:
+known. Any other target is presumed to render until loaded, even if the cache has a failure:
 otherwise a cold and a warm run would have different plans.
 """
 
@@ -49,7 +49,7 @@ from qoslint.targets.estimates import estimate_output, list_existing_inputs
 from qoslint.targets.local_dependencies import DEPENDENCY_FILES
 from qoslint.targets.runner import RenderRunner
 
-# Kustomize has a kind Kustomization too, so that of Flux is recognized by its API group.
+# Kustomize has a kind Kustomization too, so Flux's kind is recognized by its API group.
 _DEPLOYER_KINDS = GITOPS_KINDS - DATA_KINDS - {"Kustomization"}
 
 
@@ -68,7 +68,7 @@ class _Inputs(NamedTuple):
     may_lack_sources: bool = False
     """Whether a render may name a source to fetch."""
     charts: tuple[str, ...] = ()
-    """The names of the charts that it installs, and of their dependencies."""
+    """The names of the charts that the target installs, and of their dependencies."""
 
 
 register_types(_Inputs)
@@ -81,25 +81,25 @@ class BuildPart:
     build: Build = field(repr=False)
     file: str
     digest: str
-    """It identifies the output. It is "" until it is rendered, if the inputs do not."""
+    """The identity of the output. For an uncacheable target, "" until the part is rendered."""
     contents: Contents | None = None
     estimate: TargetSummary | None = None
     rendered: RenderResult | None = None
     unredacted: RenderResult | None = None
     is_loaded: bool = False
-    """Whether its documents and failures are part of the result of discovery."""
+    """Whether the result of discovery includes the part's documents and failures."""
     is_needed: bool = False
-    """Whether other targets may depend on its objects."""
+    """Whether other targets may depend on the part's objects."""
     handles: list[ObjectHandle] | None = None
 
     @property
     def key(self) -> PartKey:
-        """The name by which it can be loaded."""
+        """The key that selects the part for loading."""
         return self.build.target.id, self.file
 
     @property
     def summary(self) -> TargetSummary:
-        """What it contains, or may contain."""
+        """The contents of the part or, before its first render, an upper bound."""
         return self.contents.summary if self.contents else self.estimate or TargetSummary()
 
 
@@ -112,7 +112,7 @@ class Build:
     inputs: _Inputs
     parts: list[BuildPart] = field(default_factory=list)
     result: RenderResult | None = None
-    """None if it must be brought up to date."""
+    """None if the result is out of date."""
 
 
 class Builds:
@@ -154,7 +154,7 @@ class Builds:
     def require(self, keys: Iterable[PartKey]) -> None:
         """Load these parts with the next `describe`.
 
-        The renders of a standalone chart go together: one that fails is replaced by another.
+        A standalone chart's variants are loaded together, because each is the others' fallback.
         """
         for target_id, file in set(keys) - self._required:
             self._required.add((target_id, file))
@@ -233,19 +233,19 @@ class Builds:
         return self._options.wanted.contains(part.build.target.file)
 
     def _must_render(self, part: BuildPart) -> bool:
-        """Return whether a part is to be rendered now, and decide whether it is loaded."""
+        """Update `part.is_loaded`, and return whether the part must be rendered now."""
         target, contents = part.build.target, part.contents
         is_required = part.key in self._required or (
             target.is_standalone_chart and (target.file, "") in self._required
         )
-        # Only its render can name the sources that it lacks.
+        # Only a render can name the missing sources.
         is_fetching = self._options.fetch.is_exhaustive and part.build.inputs.may_lack_sources
         may_fetch = is_fetching and (contents is None or contents.is_partial)
         part.is_loaded |= is_required or may_fetch or not part.digest or self._is_wanted(part)
         if part.is_loaded or contents:
             return part.is_loaded
         if not isinstance(target.spec, ChartSpec | Overlay):
-            return True  # It needs no renderer.
+            return True  # The target needs no renderer.
         part.estimate = part.estimate or self._recorder.get_row(
             ("estimate", part.digest), partial(self._estimate, target)
         )
@@ -292,7 +292,7 @@ class Builds:
             part.digest = compute_digest(texts, errors)
             part.contents = self._describe_contents(result)
         elif _is_broken(result):
-            # It is not stored. A failure may not recur, and a cold run does not know of it.
+            # A failure is not stored: it may not recur, and a cold run would not know about it.
             part.is_loaded, part.contents = True, self._describe_contents(result)
         elif part.contents is None:
             describe = partial(self._describe_contents, result)
@@ -301,7 +301,7 @@ class Builds:
     def _describe_contents(self, result: RenderResult) -> Contents:
         contents = describe_contents(result.parsed_files, self._runner.context.kind_filter)
         output = result.output
-        if output.omitted:  # What it lacks may be context.
+        if output.omitted:  # The omitted objects may be context.
             contents = contents._replace(summary=contents.summary._replace(provides=(ANY_LINK,)))
         return contents._replace(
             is_partial=bool(output.omitted), tested_groups=output.tested_groups
@@ -345,7 +345,7 @@ class Builds:
         return result
 
     def parse_part(self, part: BuildPart) -> Sequence[ParsedFile]:
-        """Return the documents of a part, without making it loaded."""
+        """Return the documents of a part, without marking the part as loaded."""
         self._render([part])
         assert part.rendered is not None
         return part.rendered.parsed_files
@@ -364,7 +364,7 @@ class Builds:
 
     def _iter_handles(self, part: BuildPart, contents: Contents) -> Iterator[ObjectHandle]:
         target = part.build.target
-        # The objects inherit from the target, but its values reach them only through their text.
+        # The key omits the target's values, which affect an object only through its text.
         parent = compute_digest(target._replace(spec=Overlay(target.directory), digest=""))
         for name, outlines in contents.objects:
             source_id = target.get_source_id(name)

@@ -1,4 +1,4 @@
-"""The targets of the charts that need no GitOps object: local ones, and those named by a URL."""
+"""The targets of the charts that need no GitOps object: local charts and chart URLs."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def iter_root_charts(
 ) -> Iterator[RenderTarget | UnresolvedTarget]:
     """Yield a target for each environment of each chart, except library charts.
 
-    A chart without environments is rendered with its default values, unless it is a subchart.
+    A chart without environments gets one target with its default values. A subchart gets none.
     """
     for directory, content in charts.items():
         if content.get("type") == "library":

@@ -1,4 +1,4 @@
-"""What the stored plan knows about a file, or the output of a target, without parsing it."""
+"""What the stored plan knows about a file, or the output of a target, without a parse."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ def parse_objects(source: Source) -> list[GitOpsObject]:
 def summarize_document(
     document: Document | SkippedDocument, kind_filter: KindFilter
 ) -> TargetSummary:
-    """Return the summary of one document. The namespace of a skipped one is of no concern."""
+    """Return the summary of one document. A skipped document has only a kind."""
     if isinstance(document, SkippedDocument):
         return TargetSummary(frozenset([document.kind]))
     text, data = document.text, document.data
@@ -123,7 +123,7 @@ def summarize_document(
     if kind == "Namespace":
         namespace = name
     elif kind == "MutatingWebhookConfiguration" and not _may_mutate_pods(data):
-        return TargetSummary()  # Most operators have one, for their own kinds.
+        return TargetSummary()  # Most operators have a webhook for their own kinds.
     is_cluster_scoped = not namespace and kind.endswith(("Class", "WebhookConfiguration"))
     config_maps = list(_iter_config_map_names(data, text))
     provided = [
@@ -142,7 +142,7 @@ def summarize_document(
     )
 
 
-@lru_cache(maxsize=4096)  # Many documents have the same ones.
+@lru_cache(maxsize=4096)  # Many documents have equal sets, which can share memory.
 def _share_set(names: frozenset[str]) -> frozenset[str]:
     return names
 
@@ -174,10 +174,10 @@ def _iter_read_links(data: object, kind: str, name: str) -> Iterator[str]:
     yield from (f"name {other}" for other in _iter_controlled_names(data))
     yield from (f"{item.kind}/{item.name}" for item in iter_data_references(data))
     if kind == "ConfigMap" and any(read_heap_settings(as_mapping(data)).values()):
-        yield f"user of {name}"  # QOS504 asks which of them the heap is meant for.
+        yield f"user of {name}"  # QOS504 compares all users of the ConfigMap.
     if kind == "PodDisruptionBudget":
         labels = as_string_map(get_field(data, "spec", "selector", "matchLabels"))
-        # A pod needs all of the labels, so any one will do. One in the name is the rarest.
+        # A pod needs every label, so one link is enough. A value from the name is the rarest.
         key = max(labels, key=lambda key: (labels[key] in name, len(labels[key])), default=None)
         yield "" if key is None else f"{key}={labels[key]}"
 

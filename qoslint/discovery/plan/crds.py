@@ -40,7 +40,7 @@ class CustomApis:
         crds: Iterable[tuple[str, Route, Sequence[str]]],
         build_graph: Callable[[], DeploymentGraph],
     ) -> bool:
-        """Match CRDs to charts, and return whether any were new.
+        """Match CRDs to charts, and return whether a chart gained an API.
 
         `crds` has the target id ("" for a plain file), route and APIs of each text with CRDs.
         """

@@ -114,7 +114,7 @@ class GitOpsResolver:
             yield self._add_cluster_version(resolution, names)
 
     def resolve_release_files(self, files: Sequence[str], claimed: Collection[str]) -> FileReleases:
-        """Resolve helmfiles and `fleet.yaml` files, except those `claimed` by a command."""
+        """Resolve helmfiles and `fleet.yaml` files, except the files `claimed` by a command."""
         if not files:
             return FileReleases()
         resolve = partial(self._iter_releases, files, claimed)
@@ -170,11 +170,11 @@ class GitOpsResolver:
         revisions = (*self._options.revisions, *list_checked_revisions(git))
 
         def may_be_unlisted(path: str) -> bool:
-            # The walk does not follow every link, such as one to a parent directory.
+            # The walk does not follow every link, such as a link to a parent directory.
             is_linked = self._tree.resolve(path) not in (path, None)
             if is_linked or is_sparse_checkout(git) or f"{path}/".startswith(unlisted):
                 return True
-            return is_git_ignored(path, self._checkout.read_text)  # A pipeline may generate it.
+            return is_git_ignored(path, self._checkout.read_text)  # It may be generated.
 
         def is_checked_revision(name: str) -> bool:
             return any(fnmatchcase(name, pattern) for pattern in revisions)
@@ -220,7 +220,7 @@ def _is_directory(path: str) -> bool:
 def drop_overridden_objects(results: Sequence[RenderResult]) -> list[RenderResult]:
     """Remove each object that a later source of the same Application also produces.
 
-    Argo CD keeps the last one (controller/state.go DeduplicateTargetObjects).
+    Argo CD keeps the last definition (controller/state.go DeduplicateTargetObjects).
     """
     later: defaultdict[object, set[object]] = defaultdict(set)
     kept = list(results)

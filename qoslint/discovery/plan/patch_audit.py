@@ -1,7 +1,7 @@
 """The patches of the selected targets that select nothing or drop a setting, at their lines.
 
-One entry can serve many builds: it may be in a component, in the template of an ApplicationSet, or
-in a Flux object that several clusters share. It is a mistake only if none of them has the object.
+One patch can serve many builds: from a component, from the template of an ApplicationSet, or from
+a Flux object that several clusters share. The patch is a mistake only if no build has the object.
 So if a patch selects nothing in a selected build, its other users are built too.
 """
 
@@ -47,13 +47,13 @@ class PatchAuditor:
         """Store the arguments. `complete` adds the data of targets that are not loaded."""
         self._runner = runner
         self._checkout = runner.context.checkout
-        self._targets = sorted(targets, key=lambda item: item.is_skipped)  # Those need a build.
+        self._targets = sorted(targets, key=lambda item: item.is_skipped)  # Loaded ones first.
         self._complete = complete
         self._located: dict[LocationQuery, Location] = {}
         self._verdicts: dict[Hashable, bool | None] = {}
 
     def run(self, selected: Iterable[TargetStatus]) -> PatchAudit:
-        """Return the faulty patches of the selected targets, and the undetermined ones."""
+        """Return the faulty patches of the selected targets, with notices for unknown effects."""
         unmatched, dropping, undetermined = [], [], defaultdict(list)
         for status in selected:
             for patch in status.patches:
@@ -86,7 +86,7 @@ class PatchAuditor:
         verdict: bool | None = False
         keys = [key]
         for user in users(status, patch):
-            if not patch.file:  # An ApplicationSet can have thousands, which need not search again.
+            if not patch.file:  # Spare an ApplicationSet's other targets the same search.
                 keys.append(("", user.field, user.status.name, user.status.route))
             selects = self._selects(user, patch.file)
             verdict = verdict if selects is False else selects
@@ -115,7 +115,7 @@ class PatchAuditor:
         yield _User(status, patch.field)
         for item in self._targets:
             spec = item.definition.spec if item.definition else None
-            # Unless it is shared, it sees only its own resources, and those that a deployer adds.
+            # An unshared patch sees only its kustomization's resources and added components.
             is_extended = isinstance(spec, Overlay) and "components" in spec.additions
             is_owner = is_extended and spec and spec.directory == posixpath.dirname(patch.file)
             if is_owner or (patch.is_shared and patch.file in item.inputs):
@@ -134,7 +134,7 @@ class PatchAuditor:
                 if (item.name, item.route, field) == (status.name, status.route, patch.field):
                     continue
                 if entry == own_entry and parent and parent == _find_patching_parent(target):
-                    yield _User(item, field)  # Locating it would build the parent again.
+                    yield _User(item, field)  # Locating would build the parent again.
                 elif entry == own_entry or is_neighbor:
                     candidates.append(_User(item, field))
         if candidates:

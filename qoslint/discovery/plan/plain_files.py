@@ -1,4 +1,4 @@
-"""The files that no target reads. The stored plan describes each until its documents are needed."""
+"""The files that no target reads. The stored plan describes a file until it is loaded."""
 
 from __future__ import annotations
 
@@ -56,31 +56,31 @@ _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
 
 
 class _Role(NamedTuple):
-    """What the layout says about a file, which is all that its parsing depends on."""
+    """The facts of the layout that decide how a file is parsed."""
 
     reason: UnreadReason | None
     is_release_file: bool
     is_kustomization: bool
     is_unlisted: bool
-    """Whether it is next to a kustomization or patch, but not applied."""
+    """Whether the file is next to a kustomization or patch, but not applied."""
 
 
 @dataclass(eq=False)
 class PlainFile:
-    """A file, and its documents once it is parsed."""
+    """A file and, after parsing, its documents."""
 
     path: str
     contents: Contents
     role: _Role | None = None
-    """None if it is not read at all."""
+    """None if the file is never read."""
     parsed: ParsedFile | None = None
     is_loaded: bool = False
-    """Whether its documents are part of the result of discovery."""
+    """Whether the result of discovery includes the file's documents."""
     handles: list[ObjectHandle] | None = None
 
     @property
     def result(self) -> ParsedFile:
-        """Its documents if it is loaded, and otherwise only its status."""
+        """The documents of a loaded file, or only the status of any other file."""
         if self.is_loaded and self.parsed:
             return self.parsed
         contents = self.contents
@@ -88,7 +88,7 @@ class PlainFile:
 
 
 class PlainFiles:
-    """The plain files of one revision. More are added as builds turn out not to read them."""
+    """The plain files of one revision. The unused inputs of builds are added later."""
 
     def __init__(
         self,
@@ -97,18 +97,16 @@ class PlainFiles:
         kind_filter: KindFilter,
         wanted: PathSet,
     ) -> None:
-        """Start without files. Those under `wanted` are loaded as they are added."""
-        self._tree, self._layout, self._kind_filter, self._wanted = (
-            tree,
-            layout,
-            kind_filter,
-            wanted,
-        )
+        """Start without files. A file under `wanted` is loaded as soon as it is added."""
+        self._tree = tree
+        self._layout = layout
+        self._kind_filter = kind_filter
+        self._wanted = wanted
         self.alias_budget = AliasBudget()
         self.by_path: dict[str, PlainFile] = {}
 
     def add(self, entries: Iterable[ManifestFile | SkippedFile]) -> None:
-        """Describe the files. Only those that are new to the plan, wanted or broken are parsed."""
+        """Describe the files. Only new, wanted and broken files are parsed."""
         recorder, files, keys = self._tree.recorder, [], {}
         for item in entries:
             file = self.by_path[item.path] = self._classify_file(item)
@@ -125,7 +123,7 @@ class PlainFiles:
             if file in keys:
                 file.contents = recorder.add_row(keys[file], partial(self._describe, file))
                 file.is_loaded |= file.contents.has_syntax_error
-            elif file.contents.has_syntax_error:  # The alias budget of that run may have caused it.
+            elif file.contents.has_syntax_error:  # An earlier run's alias budget may be why.
                 file.contents = self._describe(file)
 
     def load(self, paths: Iterable[str]) -> None:
@@ -136,13 +134,13 @@ class PlainFiles:
             file.is_loaded = True
 
     def parse_file(self, file: PlainFile) -> ParsedFile:
-        """Return the documents of a file, without making it loaded."""
+        """Return the documents of a file, without marking the file as loaded."""
         self._parse([file])
         assert file.parsed is not None
         return file.parsed
 
     def iter_objects(self, inputs: Container[str]) -> Iterator[ObjectHandle]:
-        """Yield the GitOps objects, except those in the `inputs` of targets."""
+        """Yield the GitOps objects, except from files among the `inputs` of targets."""
         for path, file in self.by_path.items():
             if file.contents.objects and path not in inputs:
                 if file.handles is None:
@@ -188,7 +186,7 @@ class PlainFiles:
         return PlainFile(path, _describe_skipped(None), role)
 
     def _describe(self, file: PlainFile) -> Contents:
-        self._tree.identify(file.path)  # It was read before, with the others.
+        self._tree.identify(file.path)  # Record the read, which `_parse` does not.
         return describe_contents([self.parse_file(file)], self._kind_filter)
 
     def _parse(self, files: Iterable[PlainFile]) -> None:
@@ -202,7 +200,7 @@ class PlainFiles:
                 )
 
     def _read_file(self, path: str, role: _Role) -> str | ParsedFile:
-        """Return the text to parse, or the result for a file that has none."""
+        """Return the text to parse, or the result for a file without text."""
         try:
             return decode_text(self._tree.read(path))
         except UnreadableFileError as error:
@@ -230,7 +228,7 @@ class PlainFiles:
         if role.is_unlisted and _has_cluster_object(parsed_file, kind_filter.relevant):
             if _has_cluster_object(parsed_file, _CONTEXT_KINDS):
                 return ParsedFile(reason=UnreadReason.UNREFERENCED_CONTEXT)
-            # It is usually a disabled patch, which can look like a complete object.
+            # The file is usually a disabled patch, which can look like a complete object.
             return ParsedFile(reason=UnreadReason.UNREFERENCED)
         if _is_patch(parsed_file):
             return ParsedFile(reason=UnreadReason.PATCH)
@@ -243,7 +241,7 @@ def _describe_skipped(reason: StrEnum | None) -> Contents:
 
 
 def _has_cluster_object(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
-    # Without `metadata`, it configures a tool, as the `kind: Cluster` of kind does.
+    # A document without `metadata` configures a tool, as the `kind: Cluster` of kind does.
     return any(
         get_kind(document.data) in kinds and get_field(document.data, "metadata")
         for document in parsed_file.documents
@@ -253,7 +251,7 @@ def _has_cluster_object(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
 def may_affect_pods(text: str, kind_filter: KindFilter) -> bool:
     """Return whether a text, which may be a template, looks like a relevant manifest."""
     kinds = find_kinds(text) if "apiVersion" in text else frozenset()
-    # A Service is relevant only if it is Knative's, which has containers.
+    # Only Knative's Service is relevant, and that has containers.
     is_known = any(
         kind in kind_filter.relevant or kind in DEPLOYING_KINDS for kind in kinds - {"Service"}
     )
@@ -277,7 +275,7 @@ def _parse_template(
     source: Source, as_yaml: ParsedFile, kind_filter: KindFilter, alias_budget: AliasBudget
 ) -> ParsedFile | None:
     """Parse a file again with placeholders, or return None if the result `as_yaml` stands."""
-    if is_ytt_template(source.text):  # It is valid YAML, but its comments are code.
+    if is_ytt_template(source.text):  # The YAML is valid, but its comments are code.
         template = parse_source(source, kind_filter, alias_budget)
         return None if as_yaml.invalid else template._replace(invalid=())
     is_yaml = source.path.lower().endswith(MANIFEST_SUFFIXES)

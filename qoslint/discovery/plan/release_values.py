@@ -1,8 +1,8 @@
-"""The values of a release as context, for the injectors and operators that it configures.
+"""The values of a release as context, for the injectors and operators that read them.
 
-The proxy of every pod in a mesh is sized by the values of one release of the chart istiod. Those
-may be in a values file, a parameter, a ConfigMap or the values of a chart that wraps istiod, and
-the chart itself may not be fetched. The resolvers have already turned all of that into layers.
+The proxy of every pod in a mesh is sized by the values of one release of the chart istiod. The
+values may be in a values file, a parameter, a ConfigMap or the values of a chart that wraps istiod,
+and the chart itself may not be fetched. The resolvers have already turned all of that into layers.
 
 A data file asks for a chart and a path. Each such pair is a *kind* (see `name_values_kind`), and
 each release of the chart gets a document of that kind, with the route of the release:
@@ -12,7 +12,7 @@ each release of the chart gets a document of that kind, with the route of the re
     value: {requests: {cpu: 200m}}
 
 Like a LimitRange, the document is then found by its cluster, loaded for a selection and compared
-between revisions. If some values cannot be read, it has only those that they cannot override.
+between revisions. If a layer cannot be read, the document has only the values of later layers.
 """
 
 from __future__ import annotations
@@ -95,7 +95,7 @@ def iter_release_documents(
 
 
 def _iter_chart_values(release: Release, read: ReadText) -> Iterator[tuple[str, Fields, bool]]:
-    """Yield the chart and each enabled dependency, its values, and whether those are all."""
+    """Yield the chart and each enabled dependency, its values, and whether all are known."""
     spec, is_complete = release.spec, release.spec.unread_after is None
     layers = spec.layers[spec.unread_after :]
     if is_complete and release.metadata and not spec.skip_default_values:
@@ -117,7 +117,7 @@ def _iter_chart_values(release: Release, read: ReadText) -> Iterator[tuple[str, 
 
 
 def _select_value(values: Fields, path: Sequence[str]) -> Fields:
-    """Return the value at a path under the key `value`, or nothing if it is not set."""
+    """Return the value at a path under the key `value`, or nothing for an unset path."""
     for depth in range(1, len(path)):
         if isinstance(placeholder := get_field(values, *path[:depth]), str):
             return {"value": placeholder}

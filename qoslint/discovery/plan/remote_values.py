@@ -21,7 +21,7 @@ class ValuesSourceMap:
     layers: Sequence[ValuesLayer]
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
-        """Return the location of each key in the last layer that sets it."""
+        """Return the location of each key in the last layer with that key."""
         return [self.guess_location(query) for query in queries]
 
     def guess_location(self, query: LocationQuery) -> Location:
@@ -34,7 +34,7 @@ class ValuesSourceMap:
 
 
 def build_values_documents(unresolved: Iterable[UnresolvedTarget]) -> Iterator[Document]:
-    """Yield the merged values of each unresolved target that has valid, non-empty ones."""
+    """Yield the merged values of each unresolved target, unless invalid or empty."""
     for target in unresolved:
         try:
             values = merge_layers(target.layers)

@@ -1,17 +1,17 @@
 """The entry point of discovery: one walk over the files for all clusters.
 
-A YAML file is not always a manifest. It may be a template, a patch, or the input of a build whose
-output is checked in its place. That is known for certain only after rendering, so the order is:
+A YAML file may be a manifest, a template, a patch, or the input of a build whose output is checked
+in its place. A file's role is certain only after rendering, so the order is:
 
 1. List the files, and read the layout: which directories are charts and kustomizations.
-2. Parse the *plain* files, which no root kustomization reads. They may hold GitOps objects.
+2. Parse the *plain* files, which no root kustomization reads, to find GitOps objects.
 3. Render the targets; see `work_list`.
 4. Parse the files left out in step 2 that no build used after all, and render again.
 5. Give each file its final status; see `accounting`.
 
 "Parse" and "render" are what a cold run does. Each step first asks the stored plan, which knows
-all that discovery needs of an unchanged file or target; see `source.recorder`. Their documents are
-loaded later, and only if the selection needs them.
+all that discovery needs of an unchanged file or target; see `source.recorder`. Documents are loaded
+later, and only if the selection needs them.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ _UNUSED_IF_UNREACHED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, Unread
 
 
 class Scanner:
-    """The discovery of one revision. It keeps its renders, so that it can be asked for more."""
+    """The discovery of one revision. Renders are kept, so that more parts can be loaded later."""
 
     @stage("reading manifests")
     def __init__(
@@ -145,7 +145,7 @@ class Scanner:
 
     @stage("discovering targets")
     def discover(self) -> Discovery:
-        """Find all targets and their clusters, and load the wanted and the broken ones."""
+        """Find all targets and their clusters, and load the wanted and the broken targets."""
         self._settle()
         return self._build_discovery()
 
@@ -153,8 +153,8 @@ class Scanner:
     def load(self, keys: Collection[PartKey]) -> Discovery:
         """Load more parts of the plan, and the GitOps objects that deploy them.
 
-        This does not discover again, unless a target turns out to be other than it was presumed:
-        if it fails, for example, then the files that it would have read are checked on their own.
+        Discovery is repeated only if a target differs from what was presumed. For example, the
+        inputs of a target that fails to render are then checked on their own.
         """
         if self._work_list:
             keys = self._work_list.add_declarers(keys)
@@ -166,7 +166,7 @@ class Scanner:
         return self._build_discovery()
 
     def describe(self) -> Discovery:
-        """Return the same targets, with the reasons why their sources were not fetched since."""
+        """Return the result again, with any fetch errors that have occurred since."""
         self._files = None
         return self._build_discovery()
 
@@ -192,7 +192,7 @@ class Scanner:
         return add_targets(self._files, batch)
 
     def _classify_files(self, batch: RenderBatch) -> Discovery:
-        """Give each file its final status, which depends on the targets that read it."""
+        """Give each file its final status, which depends on the targets' inputs."""
         tree, entries, layout = self._tree, self._entries, self._layout
         files = {path: file.result for path, file in self._plain.by_path.items()}
         for file, reason in batch.raw_inputs.items():
@@ -299,7 +299,7 @@ class Scanner:
 def _open_store(
     tree: WorkTree, kind_filter: KindFilter, options: RenderOptions, shared: SharedRenders
 ) -> PlanStore:
-    """Return the stored plan of the project. Its key has all that no row records."""
+    """Return the stored plan of the project. The key has every input that no row records."""
     key = "plan " + compute_digest(
         hash_own_code(),
         str(options.work_tree or tree.root),
@@ -328,7 +328,7 @@ def _include_templates(
     kind_filter: KindFilter,
     named: frozenset[str],
 ) -> list[_Entry]:
-    """Count templates, and PATH arguments with any suffix, as manifests if they look like one."""
+    """Count templates, and PATH arguments with any suffix, as manifests if their text fits."""
     paths = {item.path for item in entries}
 
     def is_candidate(path: str) -> bool:

@@ -1,4 +1,4 @@
-"""Values files that no target reads, such as those of a script or a templated helmfile."""
+"""Values files that no target reads, such as the files of a script or a templated helmfile."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def list_skipped_values(
     tree: RecordingTree, files: Mapping[str, ParsedFile], batch: RenderBatch
 ) -> list[str]:
     """Return the skipped YAML files that have requests or limits."""
-    # These are checked after they are merged.
+    # The layers of a release are checked after merging.
     layers = {layer.file for target in batch.unresolved for layer in target.layers}
     inputs = {file for result in batch.results for file in result.inputs}
     candidates = []
@@ -49,7 +49,7 @@ def list_skipped_values(
         if not is_skipped or file in layers or file.endswith(".json"):
             continue
         real_file = tree.resolve(file)
-        if real_file == file or real_file not in inputs:  # It may only link to rendered values.
+        if real_file == file or real_file not in inputs:  # Skip links to rendered values.
             candidates.append(file)
     return tree.recorder.search_files("resource list", candidates, partial(_has_quantities, tree))
 
@@ -60,7 +60,7 @@ def _has_quantities(tree: WorkTree, file: str) -> bool:
 
 
 def read_skipped_values(tree: WorkTree, files: Iterable[str]) -> Iterator[Document]:
-    """Yield the documents of such files. In a template, each literal block of them is one."""
+    """Yield the documents of the files. In a template, each literal resource block is one."""
     alias_budget = AliasBudget()
     for file in files:
         source = Source(file, file, read_text(tree, file) or "", is_template=is_yaml_template(file))

@@ -1,7 +1,7 @@
-"""The resource settings that no release uses, at the lines where they are written.
+"""The resource settings that no release uses, with their source lines.
 
-One line can reach several releases, or several keys of one: through a shared values file, a
-Kustomize patch or a YAML alias. It is a mistake only if none of them reads it. So each setting
+One line can reach several releases, or several keys of one release: through a shared values file, a
+Kustomize patch or a YAML alias. The line is a mistake only if no release reads it. So each setting
 that is unread in a selected release is traced to its source, and so are the settings of all other
 releases, selected or not, that may come from the same file.
 """
@@ -48,7 +48,7 @@ _RENDERED = (None, UnreadReason.REMOTE, UnreadReason.FETCH_FAILED)
 
 
 class _Release(NamedTuple):
-    """A chart target, and the target that is listed for it: itself, or the build that has it."""
+    """A chart target. `status` describes the chart, or the build that inflates the chart."""
 
     status: TargetStatus
     target: RenderTarget
@@ -153,7 +153,7 @@ class UnreadValueSearch:
         return releases
 
     def _list_readers(self, files: Iterable[str]) -> list[TargetStatus]:
-        """Return the targets that read one of the files, or take values from one that does."""
+        """Return the readers of the files, and the targets whose values those readers render."""
         plan, files = self._discovery.plan, set(files)
         found: list[TargetStatus] = []
         for status in plan.targets:
@@ -170,7 +170,7 @@ class UnreadValueSearch:
         status, files = release.status, [release.target.file]
         if release.target is status.definition:
             files += status.inputs
-        else:  # The other files of the build do not concern it.
+        else:  # The build's other files do not affect the release.
             files += self._checkout.list_chart_files(release.chart.directory)
         for layer in release.chart.layers:
             if layer.document is None:
@@ -222,7 +222,7 @@ class UnreadValueSearch:
             layers = {item.source for item in settings if isinstance(item.source, ValuesLayer)}
             unused = use.unused
             for setting in (*settings, *self._iter_possible_aliases(layers, values_by_file)):
-                # A null that another release overrides or honors is still ignored in this one.
+                # A null that another release overrides or honors is still ignored here.
                 is_unused = setting.key in unused or setting.value is None
                 if is_unused or not self._may_be_among(setting, values_by_file):
                     continue
@@ -271,7 +271,7 @@ class UnreadValueSearch:
         return any(setting.value in values_by_file.get(file, ()) for file in files)
 
     def _trace(self, settings: Sequence[tuple[_Release | None, Setting]]) -> list[_Origin]:
-        """Return the origin of each setting. This may render the objects that hold them again."""
+        """Return the origin of each setting. This may render the deployers again."""
         steps = [self._enter_source(release, setting) for release, setting in settings]
         located = locate_queries(step for step in steps if isinstance(step, LocationQuery))
         origins = []

@@ -1,16 +1,16 @@
-"""The render loop: root charts and kustomizations, and the targets that they declare.
+"""The render loop: root charts and kustomizations, and the targets that deployers name.
 
-A *root* is a chart or kustomization that no other includes. Whether it is deployed, and with which
-values, is not known in advance, because a rendered Application can name more targets. Each round
-resolves the GitOps objects found so far, renders their targets, and then renders as *standalone*
-the roots that those do not cover. The loop ends when another round would only repeat the last:
+A *root* is a chart or kustomization that no other includes. Whether a root is deployed, and with
+which values, is not known in advance, because a rendered Application can name more targets. Each
+round resolves the GitOps objects found so far, renders their targets, and then renders the other
+roots as *standalone*. The loop ends when another round would only repeat the last:
 
     round 1   root.yaml deploys argocd/, which renders to Application web
     round 2   Application web deploys charts/web, so that chart is not standalone
 
 A round starts from scratch: `argocd/web.yaml` looks like an entry point until it turns out to be an
-input of the root. That is cheap, because the rounds only join rows of the stored plan. They parse,
-resolve and render nothing that is unchanged; see `builds` and `gitops.deployer_rows`.
+input of the root. That is cheap, because the rounds only join rows of the stored plan. Nothing
+unchanged is parsed, resolved or rendered; see `builds` and `gitops.deployer_rows`.
 """
 
 from __future__ import annotations
@@ -118,7 +118,7 @@ def _iter_root_overlays(
 
 
 class _RoundPlan(NamedTuple):
-    """All that a round takes from the previous one."""
+    """The inputs that a round takes from the previous round."""
 
     resolutions: list[TargetResolution]
     """What the configuration, the release files and the known GitOps objects deploy."""
@@ -130,7 +130,7 @@ class _Root(NamedTuple):
 
     deployers: frozenset[str]
     files: tuple[str, ...] = ()
-    """The inputs of a kustomization, even missing ones."""
+    """The inputs of a kustomization, including missing files."""
     charts: tuple[str, ...] = ()
     """The directories of the charts that a kustomization inflates."""
 
@@ -252,7 +252,7 @@ class WorkList:
         return self._results
 
     def add_declarers(self, keys: Iterable[PartKey]) -> set[PartKey]:
-        """Return the parts, and those with the GitOps objects that lead to them."""
+        """Return the parts, plus the parts that hold their deployers, recursively."""
         declared_by = {result.target.id: result.target.declared_by for result in self._results}
         for target in self._list_unresolved():
             declared_by[_identify_unresolved(target)[0]] = target.declared_by
@@ -267,7 +267,7 @@ class WorkList:
         return found
 
     def load(self, keys: Collection[PartKey]) -> bool:
-        """Load parts of the targets. Return whether the last round still holds for them."""
+        """Load parts of the targets. Return False if discovery must run again."""
         self._required.update(keys)
         self._builds.require(keys)
         builds = [self._builds.by_id[result.target.id] for result in self._results]
@@ -281,10 +281,10 @@ class WorkList:
         return is_as_presumed and objects == list(self._builds.iter_objects(self._results))
 
     def _iter_likely_entry_points(self) -> Iterator[list[RenderTarget]]:
-        """Yield growing lists of roots to try before all of them.
+        """Yield growing lists of roots to render before trying all roots.
 
         Most other roots turn out to be deployed, so rendering them as standalone would be wasted.
-        That includes those with ApplicationSets, which are costly to expand.
+        That includes roots with ApplicationSets, which are costly to expand.
         """
         deployers = {root.id: self._describe_root(root).deployers for root in self._roots}
         roots = [root for root in self._roots if deployers[root.id]]
@@ -311,7 +311,7 @@ class WorkList:
             last_outputs = _identify_outputs(previous)
             is_stable = next_plan == plan or _identify_outputs(current) == last_outputs
             if not is_stable and (merged := _merge_cycle(current, history)):
-                # If the last round ended in the same merge, the next would be this one again.
+                # If the last round ended in the same merge, the next round would repeat this round.
                 is_stable = _identify_outputs(merged) == last_outputs
                 if not is_stable:
                     current, next_plan = merged, self._plan_round(merged)
@@ -330,7 +330,7 @@ class WorkList:
     def _update_custom_apis(
         self, results: Sequence[RenderResult], resolutions: Sequence[TargetResolution]
     ) -> bool:
-        """Tell charts about the CRDs in their cluster. Return whether any must render again."""
+        """Tell charts about the CRDs in their cluster. Return whether any chart gained an API."""
         return self._custom_apis.update(
             results, self._iter_crds(results), lambda: self._build_graph(results, resolutions)[0]
         )
@@ -360,7 +360,7 @@ class WorkList:
         return [*plain, *self._builds.iter_objects(results)]
 
     def _plan_round(self, results: Sequence[RenderResult]) -> _RoundPlan:
-        """Plan the round that follows the one with these results."""
+        """Plan the next round from the results of the last round."""
         objects = self._list_objects(results)
         self._builds.add_needs(results, objects)
         deployed = self._gitops.resolve_targets(objects)
@@ -437,7 +437,7 @@ class WorkList:
         return report_stubbed_files(result, graph, is_missing, self._runner.context)
 
     def find_enclosing_charts(self, files: Iterable[str]) -> dict[str, str]:
-        """Return the chart around each file, if it could read the file's settings as values."""
+        """Return the chart around each file, if the chart could read the file's settings."""
         return self._standalone.matcher.find_enclosing_charts(files)
 
     def list_template_data(self, chart: str) -> Sequence[str]:
@@ -509,7 +509,7 @@ class WorkList:
         return completed
 
     def _collect_notices(self, results: Iterable[RenderResult]) -> list[Notice]:
-        """Return each notice once, even if many releases use the remote chart that it is about."""
+        """Return each notice once, even if many releases use the same remote chart."""
         first_targets: dict[Notice, RenderTarget] = {}
         for result in results:
             for notice in result.notices:
@@ -522,7 +522,7 @@ class WorkList:
     def _build_graph(
         self, results: Sequence[RenderResult], resolutions: Iterable[TargetResolution]
     ) -> tuple[DeploymentGraph, FailedInputs]:
-        # Targets are compared, so all are given as outlines, whether they are loaded or not.
+        # Targets are compared, so all are given as outlines, loaded or not.
         targets = [self._builds.by_id[result.target.id].target for result in results]
         _, unresolved = _split_resolutions(resolutions)
         failed = find_failed_inputs(results, self._checkout)
@@ -543,7 +543,7 @@ class WorkList:
         """Render roots, without Kustomize's load restriction if the deploying tool has none."""
         if not self._is_unrestricted:
             results = self._render(roots)
-            # The resolver is asked last, because it may read every YAML file to answer.
+            # `is_unrestricted` is tested last, because it may read every YAML file.
             self._is_unrestricted = _has_restriction_error(results) and self._gitops.is_unrestricted
             if not self._is_unrestricted:
                 return results
@@ -600,7 +600,7 @@ class WorkList:
 def _split_resolutions(
     resolutions: Iterable[TargetResolution],
 ) -> tuple[list[RenderTarget], list[UnresolvedTarget]]:
-    """Return the targets that can be rendered and those that cannot, without the notices."""
+    """Return the render targets and the unresolved targets, without the notices."""
     targets, unresolved = [], []
     for resolution in resolutions:
         if isinstance(resolution, RenderTarget):
@@ -705,7 +705,7 @@ def _expand_inputs(command: RenderTarget, checkout: Checkout) -> RenderTarget:
 
 
 def _deduplicate_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetResolution]:
-    """Keep the first target with each id. A different one with that id is unresolved."""
+    """Keep the first target with each id. A different target with that id is unresolved."""
     by_id: dict[str, RenderTarget] = {}
     for resolution in resolutions:
         if not isinstance(resolution, RenderTarget):
@@ -743,7 +743,7 @@ def _merge_cycle(
         by_entry[result.target.file][result.target.id] = result
 
     def rank_entry(file: str) -> tuple[int, bool, str]:
-        """Prefer the entry point with the most targets, then one in a `clusters` directory."""
+        """Prefer the entry point with the most targets, then a file under `clusters`."""
         return -len(by_entry[file]), "clusters/" not in file, file
 
     merged: list[RenderResult] = []
@@ -760,7 +760,7 @@ def _merge_cycle(
 def _find_repeated_rounds(
     current: Iterable[RenderResult], history: Sequence[list[RenderResult]]
 ) -> Sequence[list[RenderResult]]:
-    """Return the rounds from the first one with the same output as `current`, if there is one."""
+    """Return the rounds since the first round with the same output as `current`, or nothing."""
     outputs = _identify_outputs(current)
     for index, results in enumerate(history):
         if _identify_outputs(results) == outputs:

@@ -91,10 +91,10 @@ class ComparedRevisions:
     @cached_property
     def orphaned_patches(self) -> list[PatchUse]:
         """The selected patches that had an object at the base revision, and now have none."""
-        return [use for use in self.head.patches.unmatched if self._had_object(use)]
+        return [use for use in self.head.patches.unmatched if self._has_object_at_base(use)]
 
-    def _had_object(self, use: PatchUse) -> bool:
-        """Find the patch at the base by its `target` or, if that was edited, by its text."""
+    def _has_object_at_base(self, use: PatchUse) -> bool:
+        """Find the patch at the base by its `target` or, after an edit of that, by its text."""
         patch = use.patch
         origin = self.files.find_origin(patch.file) if patch.file else ""
         kept = {(item.target, item.digest) for item in _iter_siblings(self.head, use, patch.file)}
@@ -105,11 +105,11 @@ class ComparedRevisions:
         return False
 
     def _iter_lost_settings(self) -> Iterator[LostSettings]:
-        yield from self.lost_settings  # Only if a rule asks for them.
+        yield from self.lost_settings  # Computed only if a rule iterates.
 
     @cached_property
     def lost_settings(self) -> list[LostSettings]:
-        """Those of all workloads but the upgraded ones, whose summary has the amounts."""
+        """The lost settings, except in upgraded workloads, whose summary has the amounts."""
         upgraded = {change.after for upgrade in self.upgrades for change in upgrade.changes}
         changes = (item for item in self.comparison.workloads if item.after not in upgraded)
         return list(find_lost_settings(changes, self.base, self.head, self.files))
@@ -131,19 +131,19 @@ class ComparedRevisions:
     def _is_external_at_base(self, name: str) -> bool:
         """Return whether the base relies on an object from elsewhere, such as `Secret db`.
 
-        Its other users are not affected by the change, so they may have to be loaded first.
+        The object's other users are not affected by the change, so may have to be loaded first.
         """
         base, word = self.base, name.rpartition(" ")[2].rpartition("/")[2]
         if _read_references(base).relies_on(name):
             return True
         files = tuple(file for file in base.discovery.files if word in (base.read_text(file) or ""))
-        if not files:  # It is a typo.
+        if not files:  # No file mentions the name, so the name is a typo.
             return False
         users = load_request(replace(base.request, selection=Selection(files)))
         return _read_references(users).relies_on(name)
 
     def _is_only_excluded(self, broken: BrokenReference) -> bool:
-        """Return whether the provider is as it was, but no longer checked, which is a warning."""
+        """Return whether the provider's file is unchanged but now excluded, which is a warning."""
         after, before = broken
         if after.name != before.name or before.provider is None:
             return False
@@ -204,7 +204,7 @@ class DiffResult:
 
     document: DiffDocument
     notices: tuple[Notice, ...]
-    """The head revision's notices, followed by those unique to the base revision."""
+    """The head revision's notices, then the notices that only the base revision has."""
     base: Coverage
     head: Coverage
 

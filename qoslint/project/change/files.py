@@ -1,4 +1,4 @@
-"""The files and lines that a change edits. Moving or reindenting a line does not edit it."""
+"""The files and lines that a change edits. A moved or reindented line is not edited."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ class ChangedFiles:
         read_base: SourceTextLookup,
         read_head: SourceTextLookup,
     ) -> None:
-        """Store both revisions without comparing them yet.
+        """Store both revisions. Nothing is compared yet.
 
-        `base_files` must include those that the change edits or deletes.
+        `base_files` must include every file that the change edits or deletes.
         """
         self._base_files = base_files
         self._read_base, self._read_head = read_base, read_head
@@ -52,18 +52,18 @@ class ChangedFiles:
         return _has_change(self._diff_file(file, _remove_blanks), span, margin=0)
 
     def is_near_edit(self, file: str, span: Span) -> bool:
-        """Return whether the change edits the span, or deletes a line next to it."""
+        """Return whether the change edits the span, or deletes an adjacent line."""
         return _has_change(self._diff_file(file, _remove_blanks), span, margin=1)
 
     def is_near_edit_or_indent(self, file: str, span: Span) -> bool:
-        """Return whether the change edits or reindents the span, or deletes a line next to it.
+        """Return whether the change edits or reindents the span, or deletes an adjacent line.
 
         Indentation counts here, because indenting a comment can put a suppression into effect.
         """
         return _has_change(self._diff_file(file, str), span, margin=1)
 
     def has_written_line(self, file: str, line: int) -> bool:
-        """Return whether the change adds or edits a line, and does not only move it."""
+        """Return whether the change adds or edits a line. A moved line does not count."""
         old, new = self._split_file(file)
         if not 0 < line <= len(new):
             return False
@@ -71,7 +71,7 @@ class ChangedFiles:
         return bool(changes and line in changes.edited) and new.count(text) > old.count(text)
 
     def find_kept_line(self, file: str, line: int) -> int | None:
-        """Return the new number of a line of the base; None if it or an equal line is gone."""
+        """Return the new number of a base line, or None if any copy of the line is gone."""
         old, new = self._split_file(file)
         if not 0 < line <= len(old) or new.count(old[line - 1]) < old.count(old[line - 1]):
             return None
@@ -116,7 +116,7 @@ class ChangedFiles:
         return changes._replace(edited=changes.edited - moved)
 
     def _find_origin(self, file: str) -> str:
-        """Return the path that a file had at the base, or the same path if it did not move.
+        """Return the path that a file had at the base, or `file` if the file did not move.
 
         A new file counts as moved from the most similar file that the change edits or deletes,
         if that old file had at least half of the new file's lines.
@@ -138,7 +138,7 @@ class ChangedFiles:
         best = max(common_counts, key=rank, default=None)
         if best is None or 2 * common_counts[best] < lines.total():
             return file
-        # One large old file can match thousands of small new ones.
+        # One large old file can match thousands of small new files.
         self._line_budget -= self._old_lines.lines[best].total()
         return best if self._line_budget >= 0 else file
 

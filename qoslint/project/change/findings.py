@@ -36,16 +36,16 @@ def is_touched(group: Sequence[Violation], compared: ComparedRevisions) -> bool:
             return True
         owner = violation.ref.object
         failure = head.documents.get((owner.source, owner.document))
-        if isinstance(failure, InvalidDocument) and _affects_edit(failure, is_error, compared):
+        if isinstance(failure, InvalidDocument) and _is_blocking(failure, is_error, compared):
             return True
     return False
 
 
-def _affects_edit(failure: InvalidDocument, is_error: bool, compared: ComparedRevisions) -> bool:
-    """Return whether a failure keeps an edited file from being checked as it is deployed."""
+def _is_blocking(failure: InvalidDocument, is_error: bool, compared: ComparedRevisions) -> bool:
+    """Return whether a failure keeps an edited file from being checked as deployed."""
     head = compared.head
     if any(item.source == failure.source for item in head.broken_context):
-        # It may deploy an edited target. Outside the paths, it is only a gap.
+        # The broken file may deploy an edited target. Outside the paths, the file is only a gap.
         return head.selector.paths.contains(failure.source.path)
     rendered = failure.source.rendered
     if not is_error or rendered is None or failure.route is None:
@@ -62,7 +62,7 @@ def _affects_edit(failure: InvalidDocument, is_error: bool, compared: ComparedRe
 class RepairedInput:
     """The files and targets that were broken at the base revision, and no longer are.
 
-    The base has no findings for what they deploy, so all that is behind them looks new.
+    The base has no findings for what broken input deploys, so every such finding looks new.
     """
 
     def __init__(self, compared: ComparedRevisions) -> None:
@@ -80,7 +80,7 @@ class RepairedInput:
         self.names = tuple(dict.fromkeys(map(_name_failure, failures)))
         self._error_files = set(chain.from_iterable(map(_iter_error_files, failures)))
 
-    def hid(self, group: Sequence[Violation]) -> bool:
+    def is_uncovered(self, group: Sequence[Violation]) -> bool:
         """Return whether a finding is in unedited input that the base could not reach."""
         if not self.names:
             return False
@@ -97,7 +97,7 @@ class RepairedInput:
 
     @cached_property
     def _other_edits(self) -> PathFilter:
-        """The objects that are built from an edited file, other than one that had an error."""
+        """The objects that are built from an edited file, except a file that had an error."""
         base, head = self._compared.base.loader.tree, self._compared.head.loader.tree
         discovery = self._compared.head.discovery
         files = set(discovery.files) - self._error_files
@@ -119,7 +119,7 @@ def _iter_broken(state: ProjectState) -> Iterator[InvalidDocument]:
 
 
 def _iter_error_files(failure: InvalidDocument) -> Iterator[str]:
-    """Yield the files that a repair is expected to edit: the declaration, and the one in error."""
+    """Yield the files that a repair is expected to edit: the declaration and the broken file."""
     yield failure.source.path
     if failure.source.rendered:
         yield from failure.source.rendered.inputs
@@ -145,8 +145,8 @@ def list_new_groups(
 ) -> list[bool]:
     """Return, for each finding, whether the base revision lacks one of its occurrences.
 
-    Each occurrence at the base matches only one of the same or a lower severity, so a second copy
-    of an old finding is new.
+    Each occurrence at the base matches one occurrence at the head, of the same or a lower severity.
+    So a second copy of an old finding is new.
     """
     base, head = compared.base, compared.head
     renames = {

@@ -56,7 +56,7 @@ def list_uncompared_input(base: ProjectState, head: ProjectState) -> list[str]:
 def drop_uncompared_workloads(
     comparison: Comparison, base: ProjectState, head: ProjectState
 ) -> Comparison:
-    """Leave out the workloads that one revision lacks only because it could not read them."""
+    """Leave out the workloads that one revision lacks only because of unreadable input."""
     unread_at_base, unread_at_head = _find_unread_parts(base), _find_unread_parts(head)
     changes = []
     for change in comparison.workloads:
@@ -78,7 +78,7 @@ def _find_unread_parts(state: ProjectState) -> set[TargetName | str]:
 
 
 def _iter_parts(document: Document, state: ProjectState) -> Iterator[TargetName | str]:
-    """Yield the target and file of a document, and of each GitOps object that leads to it."""
+    """Yield the target and file of a document, and of each deployer above the document."""
     seen = set()
     current: Document | InvalidDocument | None = document
     while current is not None and id(current) not in seen:
@@ -90,7 +90,7 @@ def _iter_parts(document: Document, state: ProjectState) -> Iterator[TargetName 
 
 
 def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, Hashable]]:
-    """Yield the name of each, and a value that changes with it."""
+    """Yield the name of each unread target or file, and a value that changes with its content."""
     selected, identify = state.selected, state.loader.tree.identify
     declarations = {(item.source.id, item.number): item for item in state.discovery.documents}
     explained: set[str] = set()
@@ -110,7 +110,7 @@ def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, Hashable]]:
 
 
 def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
-    """Yield the objects that `head` checks less, if they are selected at either revision."""
+    """Yield the objects that `head` checks less, if selected at either revision."""
     plan = head.discovery.plan
     entry_points = {route.file for route in plan.graph.routes}
     # A target that is skipped or fails may still deploy its inputs.
@@ -146,7 +146,7 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
 def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[str]:
     """Describe each entry point that still exists, but has left a cluster of `base`.
 
-    Clusters are detected from all files, so adding one could otherwise separate existing pods from
+    Clusters are detected from all files, so a new file could otherwise separate existing pods from
     their LimitRanges, quotas and configured nodes.
     """
     graph = head.discovery.plan.graph
@@ -155,7 +155,7 @@ def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator
             routes = [route]
         elif route.destination or route.variant:
             continue
-        else:  # Either it was deleted, or another entry point now deploys it.
+        else:  # The file was deleted, or is now deployed by another entry point.
             routes = [
                 item.route
                 for item in head.discovery.plan.targets
@@ -181,7 +181,7 @@ def promote_new_failures(
                 replace(item, reason=UnreadReason.UNSUPPORTED, is_optional=False, help=advice)
             )
         else:
-            invalid.append(_require(item) if item in broken else item)
+            invalid.append(_promote_to_error(item) if item in broken else item)
     invalid += _iter_new_missing_values(base, head, files)
     failed = set(map(name_target, broken))
     statuses = tuple(
@@ -216,7 +216,7 @@ def _iter_new_failures(
 
 
 def _iter_broken_roots(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
-    """Yield the missing paths of roots that look unused only because they now deploy nothing."""
+    """Yield the missing paths of roots that look unused only because of the missing path."""
     before, after = base.discovery.plan, head.discovery.plan
     for item in head.discovery.invalid:
         route = get_route(item)
@@ -224,7 +224,7 @@ def _iter_broken_roots(base: ProjectState, head: ProjectState) -> Iterator[Inval
             readers = {
                 target.route.file for target in before.targets if route.file in target.inputs
             }
-            if readers <= {route.file}:  # Otherwise a kustomization listed it, and no longer does.
+            if readers <= {route.file}:  # Otherwise a kustomization has dropped the root.
                 yield item
 
 
@@ -258,8 +258,8 @@ def _has_unknown_path(target: TargetStatus) -> bool:
     return target.directory is None or "${" in target.directory
 
 
-def _require(failure: InvalidDocument) -> InvalidDocument:
-    """Make a failure an error. A syntax error, which has no reason, stays one."""
+def _promote_to_error(failure: InvalidDocument) -> InvalidDocument:
+    """Make a failure an error. A syntax error has no reason, and keeps none."""
     reason = UnreadReason.RENDER_FAILED if failure.reason else None
     return replace(failure, reason=reason, is_optional=False)
 
@@ -274,7 +274,7 @@ def _iter_new_missing_values(
         old = before.get((target.name, target.route))
         for key, failure in target.missing_values.items():
             origins = tuple(map(files.find_origin, target.files))
-            # A new environment is deployed like the other ones of its chart.
+            # A new environment is deployed like the chart's other environments.
             is_known = key in old.missing_values if old else (origins, key) in supplied
             if not is_known:
                 yield failure
@@ -298,7 +298,7 @@ def promote_new_assumptions(
 def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice]:
     """Return the rendering assumptions that a change adds, which count as gaps of the change.
 
-    A condition that only the cluster can answer, for example, may hide the pod that it encloses.
+    A condition that only the cluster can answer, for example, may hide a pod.
     """
     known = Counter(item.message for item in base.discovery.assumptions)
     old = {(item.message, item.file) for item in base.discovery.assumptions}
@@ -315,7 +315,7 @@ def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice
 def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
     """Yield the identity and description of each unchecked target, file and pod."""
     discovery, coverage = state.selected, state.coverage
-    # The message names the missing source, so a second one in the same target is a new gap.
+    # The message names the missing source, so a second source in the same target is a new gap.
     for invalid in discovery.invalid:
         if rendered := invalid.source.rendered:
             yield (rendered.target, invalid.message), rendered.target

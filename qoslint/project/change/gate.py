@@ -1,9 +1,9 @@
 """`check --since` and `--staged`: the findings that a change is responsible for.
 
-A finding is reported if the base revision lacks it or has it at a lower severity, or if the change
-edits its line, or an input of its target that does not render. Rules about changes, such as the one
-for broken references, run with the head. So lowering a LimitRange's maximum reports the pods that
-it now rejects, although their files did not change, but not a pod that was already rejected.
+A finding is reported if it is new, if its severity rose, or if the change edits its line or an
+input of its failed target. Rules about changes, such as the rule for broken references, run with
+the head. So after a LimitRange's maximum is lowered, the newly rejected pods are reported, although
+their files did not change. A pod that was already rejected is not reported.
 
 A merge is checked against each parent, and a change to the configuration under each version.
 """
@@ -39,7 +39,7 @@ class ChangeCheckResult(NamedTuple):
 
     result: CheckResult
     full_report: Report
-    """Without the rules that compare revisions."""
+    """The head's report, without the rules that compare revisions."""
     compared: ComparedRevisions
 
     def select_change_findings(self) -> Report:
@@ -66,7 +66,7 @@ def check_change(revisions: Revisions, cluster: str, needs: Needs) -> ChangeChec
 def _check_against_parents(
     pairs: Sequence[RevisionPair], cluster: str, needs: Needs, shared: SharedRenders
 ) -> ChangeCheckResult:
-    """Keep what is new to every parent. The first one is described in the result."""
+    """Keep what is new to every parent. The result describes the first parent."""
     first, *others = (_check_against(pair, cluster, needs, shared) for pair in pairs)
     report = first.result.report
     for other in (item.result.report for item in others):
@@ -116,11 +116,11 @@ def _check_against(
 def _select_findings(
     findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions, skipped: SkippedProbes
 ) -> tuple[list[Finding], list[Notice]]:
-    """Keep the findings that the change touches or the base lacks, and count the others."""
+    """Keep the findings that the change touches or the base lacks, and count the rest."""
     groups = run.baseline_match.new  # One for each finding.
     touched = [is_touched(group, compared) for group in groups]
     guessed = [any(violation.is_guessed for violation in group) for group in groups]
-    # Any other touched finding is reported as it is, so its rule need not run at the base.
+    # Any other touched finding is always reported, so its rule need not run at the base.
     codes = {
         item.rule
         for item, is_kept, is_guessed in zip(findings, touched, guessed, strict=True)
@@ -131,11 +131,12 @@ def _select_findings(
     reported, promoted, existing, uncovered = [], [], [], []
     rows = zip(findings, groups, touched, guessed, new, strict=True)
     for finding, group, is_edited, is_guessed, is_new in rows:
+        is_minor = finding.severity is not Severity.ERROR
         if is_new and is_guessed:  # The guess excuses only what was already there.
             promoted.append(replace(finding, severity=Severity.ERROR))
         elif not (is_edited or is_new):
             existing.append(finding)
-        elif not is_edited and finding.severity is not Severity.ERROR and repaired.hid(group):
+        elif is_minor and not is_edited and repaired.is_uncovered(group):
             uncovered.append(finding)
         else:
             reported.append((finding, group))
@@ -161,7 +162,7 @@ def _select_findings(
 def _run_rules_at_base(
     base: ProjectState, codes: Collection[str], skipped: SkippedProbes
 ) -> ViolationGroups:
-    """Run those of the rules that the base revision's configuration selects."""
+    """Run the rules in `codes` that the base revision's configuration selects."""
     all_rules = [
         rule for rule in base.request.rules if rule.check.kind.requires is not Input.CHANGE
     ]
@@ -188,7 +189,7 @@ def _drop_change_rules(report: Report, run: RuleRun) -> Report:
 def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tuple[Finding, ...]:
     """Drop the warnings and notes about a field for which a rule about changes has an error.
 
-    Also drop the failure of a target that lacks a path, if that rule says what became of the path.
+    Also drop the failure of a target that lacks a path, if a rule about changes explains the path.
     """
     failing = {
         (key.object, key.field)
@@ -205,7 +206,7 @@ def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tup
 
 
 def _combine(trusted: CheckResult, own: CheckResult, config_from: str) -> CheckResult:
-    """Join the results under both configurations, and mark what only one of them finds."""
+    """Join the results under both configurations, and mark the findings of only one."""
     first, second = trusted.report, own.report
     rules = {rule.code: rule for rule in (*second.rules, *first.rules)}
 

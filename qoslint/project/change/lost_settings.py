@@ -112,7 +112,7 @@ def _find_line(
 
 
 def _is_written(new: Location, item: _Candidate, files: ChangedFiles) -> bool:
-    """Return whether the change writes the new value, or what removes the old one, like a null."""
+    """Return whether the change writes the new value, or a null that removes the old value."""
     if new.remote_file or (item.edit.after is None and _is_default(new.file, item.after)):
         return False
     return files.has_written_line(new.file, new.span.start.line)
@@ -123,7 +123,7 @@ def _is_overridden_default(
 ) -> bool:
     """Return whether a default gives way on purpose, as when a change repairs or adds a patch.
 
-    It is also no finding of its own if it gives way to a setting that another container has lost.
+    The result is also True if the default gives way to a setting that another container has lost.
     """
     if not _is_default(old.file, item.before):
         return False

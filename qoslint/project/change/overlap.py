@@ -1,15 +1,15 @@
-"""One finding for each cause: the findings of a change that another one already explains.
+"""One finding for each cause: the findings of a change that another finding already explains.
 
 A new chart version that moves `resources` to `controller.resources` could be reported five times:
 
-    QOS005  the upgrade removes the requests and limits     kept: it has the amounts
-    QOS711  `resources` has no effect; did you mean ...     kept: it has the remedy
+    QOS005  the upgrade removes the requests and limits     kept for the amounts
+    QOS711  `resources` has no effect; did you mean ...     kept for the remedy
     QOS001  the pod changes from Guaranteed to BestEffort   in the summary of the upgrade
     QOS003  the edit affects two workloads                  in the summary of the upgrade
-    QOS103  the pod is BestEffort; set requests             they are set, under the old key
+    QOS103  the pod is BestEffort; set requests             requests are set, under the old key
 
-The page of a rule lists the rules that it `explains`. A finding explains theirs for the workloads
-that it accounts for, which are found here.
+A rule page lists other rules under `explains`. A finding explains the findings of those rules, but
+only for the workloads that it accounts for. This module finds the workloads.
 
 This is decided among the findings to report, so a rule that is switched off or suppressed explains
 nothing. An error is never dropped, and neither is a warning in favor of a note.
@@ -33,7 +33,7 @@ from qoslint.project.selection.types import name_target
 
 
 def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) -> list[bool]:
-    """Return, for each finding, whether the others explain all of its occurrences."""
+    """Return, for each finding, whether other findings explain all of its occurrences."""
     causes: dict[ObjectId, list[Violation]] = defaultdict(list)
     for violation in chain.from_iterable(groups):
         if violation.rule.page.explains:
@@ -51,13 +51,13 @@ def _iter_accounted_workloads(
 ) -> Iterator[EvaluatedWorkload]:
     """Yield the workloads whose change a finding reports, or the reason for that change."""
     if cause.affected.evaluated:
-        if not cause.group_key:  # Otherwise it is about an object that workloads share.
+        if not cause.group_key:  # Otherwise the finding is about a shared object.
             yield cause.affected.evaluated
         return
     for upgrade in compared.upgrades:
         for change in upgrade.changes:
             has_fewer_amounts = any(item.after is None for item in change.differences)
-            is_loser = has_fewer_amounts and _shares_target(cause, change.after, compared)
+            is_loser = has_fewer_amounts and _has_same_target(cause, change.after, compared)
             if change.after and (upgrade.ref == cause.ref or is_loser):
                 yield change.after
 
@@ -72,7 +72,7 @@ def _iter_accounted_workloads(
             is_cause = lost.workload.cluster == cause.affected.cluster and _has_settings(uses, lost)
         else:
             is_same_file = lost.location.file == cause.location.file
-            is_cause = is_same_file and _shares_target(cause, lost.workload, compared)
+            is_cause = is_same_file and _has_same_target(cause, lost.workload, compared)
         accounted[lost.workload] = is_cause and accounted.get(lost.workload, True)
     yield from (workload for workload, is_cause in accounted.items() if is_cause)
 
@@ -83,7 +83,7 @@ def _has_settings(uses: list[PatchUse], lost: LostSettings) -> bool:
     return all(f"{edit.field.rpartition(' ')[2]} {edit.before}" in settings for edit in lost.edits)
 
 
-def _shares_target(
+def _has_same_target(
     cause: Violation, evaluated: EvaluatedWorkload | None, compared: ComparedRevisions
 ) -> bool:
     document = compared.head.documents.get((cause.ref.object.source, cause.ref.object.document))

@@ -2,11 +2,11 @@
 
 Up to three revisions take part. For `check --since main --config-from main`, the base is the merge
 base with main, the head is the working tree, and main itself supplies the configuration of both.
-Without --config-from, each side uses its own.
+Without --config-from, each side uses its own configuration.
 
 That third revision is *trusted*: a pull request that adds `rules: {ignore: [QOS101]}` is still
 checked with that rule. If the change edits the configuration or its context, both sides are checked
-again with their *own*, so that it cannot break the check of the merged result either.
+again with their *own*, so that the change cannot break the check of the merged result either.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ _OPTIONS_WITH_PATHS = ("allow_exec", "nodes", "snapshot")
 
 
 class RevisionArguments(NamedTuple):
-    """The revisions, paths and configuration of a comparison, as the user gave them."""
+    """The revisions, paths and configuration of a comparison, from the command line."""
 
     options: Options
     base: str
@@ -113,7 +113,7 @@ class RevisionInput(NamedTuple):
     tree: WorkTree | None = None
     """The tree to read files from; None reads the config's root directory."""
     config_error: str = ""
-    """The reason why the revision's own config is invalid, if it is."""
+    """The reason why the revision's own config is invalid, or ""."""
     submodules: Mapping[str, str] = MappingProxyType({})
     """See `RevisionListing.submodules`."""
 
@@ -125,7 +125,7 @@ class RevisionPair(NamedTuple):
     head: RevisionInput
 
     def build_request(self, cluster: str, needs: Needs) -> Request:
-        """Return the request that loads both."""
+        """Return the request that loads both revisions."""
         base, head = self
         before = Request(base.config, Selection(base.paths, cluster), needs, base.tree)
         return Request(head.config, Selection(head.paths, cluster), needs, head.tree, before)
@@ -136,7 +136,7 @@ class Revisions(NamedTuple):
 
     pairs: Sequence[RevisionPair]
     own_pairs: Sequence[RevisionPair] = ()
-    """The same with each side's own configuration, if --config-from hides an edit to it."""
+    """The pairs with each side's own configuration, if --config-from hides an edit of that."""
     config_from: str = ""
 
 
@@ -279,7 +279,7 @@ def _may_name_other_paths(checkouts: _Checkouts) -> bool:
 
 
 def _validate_paths(checkouts: _Checkouts) -> None:
-    """Raise UsageError for a path that suits neither revision: it is probably a typo."""
+    """Raise UsageError for a path that neither revision has, which is probably a typo."""
     roots = [checkout.tree.root for checkout in (*checkouts.bases, checkouts.head)]
     for path in (*checkouts.paths, *checkouts.context):
         if not any(os.path.lexists(root / path) for root in roots):
@@ -325,12 +325,12 @@ def _load_base(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) 
 def _fall_back_to_head_config(
     error: QoslintError, base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry
 ) -> RevisionPair:
-    """Replace an invalid older configuration, so that a change can repair it."""
+    """Replace an invalid older configuration, so that a change can repair the file."""
     try:
         before = _load_revision(base, checkouts.head, checkouts, plugins)
         head = _load_revision(checkouts.head, checkouts.head, checkouts, plugins)
     except QoslintError as head_error:
-        # Both are invalid. Report the one that the head should have been checked with.
+        # Both are invalid. Report the configuration that the head should be checked with.
         raise error if checkouts.trusted else head_error from None
     notice = Notice(f"Using the new configuration, because the old one is invalid {error}")
     pair = RevisionPair(before, _replace_notices(head, (notice, *head.config.notices)))
@@ -344,7 +344,7 @@ def _fall_back_to_head_config(
 def _add_own_config(
     head: RevisionInput, checkouts: _Checkouts, plugins: PluginRegistry
 ) -> RevisionInput:
-    """Load the configuration that takes effect after merging. An invalid one suppresses nothing."""
+    """Load the configuration that takes effect after merging. If invalid, it suppresses nothing."""
     own = replace(checkouts, trusted=None)
     try:
         config = _load_revision(checkouts.head, checkouts.head, own, plugins).config
@@ -386,7 +386,7 @@ def _follow_moved_charts(head: RevisionInput, base: Config, tree: WorkTree) -> R
 def _update_environments(
     trusted: Sequence[ChartEnvironment], own: Sequence[ChartEnvironment], tree: WorkTree
 ) -> tuple[ChartEnvironment, ...]:
-    """Return the trusted environments of a chart. Those that lack a file follow the change's."""
+    """Return the trusted environments of a chart, with the change's files where one is gone."""
     successors = {item.name: item for item in own}
     updated, has_missing_file = [], False
     for environment in trusted:
@@ -398,7 +398,7 @@ def _update_environments(
         has_missing_file = True
         if successor and remaining.issubset(successor.values):
             updated.append(environment._replace(values=successor.values))
-        elif successor:  # It also drops a file that still exists, which would relax the check.
+        elif successor:  # Dropping an existing file too would relax the check.
             updated.append(environment)
     # The environment may have been renamed with its file.
     return (*updated, *successors.values()) if has_missing_file else tuple(trusted)
@@ -407,13 +407,13 @@ def _update_environments(
 def _load_own_pair(
     base: _Checkout, pair: RevisionPair, checkouts: _Checkouts, plugins: PluginRegistry
 ) -> RevisionPair | None:
-    """Return both sides with their own configuration, if the change edits it or its context."""
+    """Return both sides with their own configuration, or None if no setting or context differs."""
     head_config = pair.head.own_config
     if head_config is None or pair.head.config_error:
         return None
     before = pair.base
     if checkouts.trusted and base.tree is not checkouts.trusted.tree:
-        with suppress(QoslintError):  # The trusted configuration stands in for an invalid one.
+        with suppress(QoslintError):  # The trusted configuration replaces an invalid one.
             before = _load_base(base, replace(checkouts, trusted=None), plugins)
     paths = head_config.local_context
     is_same_context = _read_files(base.tree, paths) == _read_files(checkouts.head.tree, paths)
@@ -431,7 +431,7 @@ def _read_files(tree: WorkTree, paths: Sequence[str]) -> dict[str, str | None]:
 
 
 def _limit_permissions(pair: RevisionPair, allowed: RenderOptions) -> RevisionPair:
-    """An untrusted configuration must not choose the hosts to contact or the programs to run."""
+    """Use the hosts and programs of `allowed`, which an untrusted configuration must not choose."""
 
     def limit(revision: RevisionInput) -> RevisionInput:
         rendering = revision.config.rendering._replace(
@@ -488,7 +488,7 @@ def _find_repository(path: str) -> Path:
 
 
 def _make_relative(paths: tuple[str, ...], root: Path) -> tuple[str, ...]:
-    """Return `paths` relative to the repository. They need not exist."""
+    """Return `paths` relative to the repository. A path need not exist."""
     resolved = [make_absolute(path) for path in paths]
     for path in resolved:
         if not path.is_relative_to(root):
@@ -616,7 +616,7 @@ def _resolve_file_argument(file: str, checkouts: _Checkouts, config_root: Path |
 
 
 def _map_into_checkout(file: str, root: Path, source: Path) -> str:
-    """Return the path of `file` in the checkout `source`, unless it is outside `root`."""
+    """Return the path of `file` in the checkout `source`. A file outside `root` stays there."""
     return str(source / format_relative_path(file, root))
 
 

@@ -1,7 +1,7 @@
 """The submodules whose commit a change edits, and that something deploys.
 
-Git stores only the commit id of a submodule, so its files cannot be compared. It is often not even
-checked out. Whether it matters is therefore decided by the paths that the project names.
+Git stores only the commit id of a submodule, so its files cannot be compared. A submodule is often
+not even checked out, so the paths that the project names decide whether the submodule matters.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ _GENERATOR_PATH = re.compile(r"""\bpath["']?: *["']?([\w.*][^\s"',}]*)""")
 def report_changed_submodules(
     before: Mapping[str, str], after: Mapping[str, str], head: ProjectState
 ) -> Iterator[Notice]:
-    """Yield a gap for each one that the selection uses. The mappings are commits by directory."""
+    """Yield a gap for each changed submodule in use. The mappings have commits by directory."""
     changed = sorted({path for path, _ in before.items() ^ after.items()})
     used = PathSet.from_paths(_iter_used_paths(head) if changed else ())
     for path in changed:
-        is_selected = _overlaps(head.selector.paths, path)
-        is_used = _overlaps(used, path) or (is_selected and _is_deployed_by_pattern(path, head))
+        is_selected = _has_overlap(head.selector.paths, path)
+        is_used = _has_overlap(used, path) or (is_selected and _is_deployed_by_pattern(path, head))
         if is_used:
             message = (
                 f"Submodule {path} changed, and its files cannot be compared. "
@@ -37,7 +37,7 @@ def report_changed_submodules(
             yield Notice(message, kind=NoticeKind.UNCHECKED, subjects=(f"submodule {path}",))
 
 
-def _overlaps(paths: PathSet, directory: str) -> bool:
+def _has_overlap(paths: PathSet, directory: str) -> bool:
     return paths.contains(directory) or any(is_under_any([directory], item) for item in paths.paths)
 
 
@@ -73,4 +73,4 @@ def _is_deployed_by_pattern(directory: str, head: ProjectState) -> bool:
             paths += (
                 join_path("", get_literal_prefix(item)) for item in _GENERATOR_PATH.findall(text)
             )
-    return _overlaps(PathSet.from_paths(paths), directory)
+    return _has_overlap(PathSet.from_paths(paths), directory)

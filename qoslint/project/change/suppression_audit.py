@@ -1,7 +1,7 @@
 """Reporting of the suppressions that a change adds (QOS007, not suppressible).
 
 A comment or annotation is new if its line changed. Exceptions, the baseline and the rule settings
-are compared with those of the base revision. Neither needs another run of the rules.
+are compared with the base revision's. Neither needs another run of the rules.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from qoslint.source.locations import locate_refs
 
 @dataclass(frozen=True)
 class AuditedChange:
-    """A change, with each revision's own configuration, whichever one the check used."""
+    """A change, with each revision's own configuration, even if the check used another."""
 
     base_name: str
     base_config: Config
@@ -59,7 +59,7 @@ class AuditedChange:
 def report_new_suppressions(result: CheckResult, change: AuditedChange) -> CheckResult:
     """Add findings about new suppressions, new baseline entries and relaxed rules to `result`.
 
-    The rule runs if either revision selects it, and the settings of the base win, so a change
+    QOS007 runs if either revision selects the rule, and the base's settings win, so a change
     cannot disable its own audit.
     """
     head_rules = _select_rules(change.head_config)
@@ -119,7 +119,7 @@ def _describe_inline_suppressions(change: AuditedChange) -> Iterator[CheckSubjec
 def _is_changed(location: Location, ref: FieldRef, change: AuditedChange) -> bool:
     if location.exact:
         return change.touches(location.file, location.span)
-    # A template can assemble a suppression that is on no line. Its whole object stands in for it.
+    # A template can assemble a suppression that is on no line. Compare the whole object instead.
     document = change.head_state.documents[ref.object.source, ref.object.document]
     return not isinstance(document, Document) or document.text not in change.base_texts
 

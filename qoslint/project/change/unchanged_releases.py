@@ -1,4 +1,4 @@
-"""The upgraded releases that need no probe, because they have nothing new to report.
+"""The upgraded releases that have nothing new to report, and so need no probe.
 
 Most upgrades only change labels and images. Two searches would still render each release again, at
 both revisions:
@@ -72,7 +72,7 @@ def _iter_own_files(target: TargetStatus) -> Iterator[str]:
 
 
 def _collect_settings(target: TargetStatus, state: ProjectState) -> set[Hashable] | None:
-    """Return the settings that the repository gives a release; None if it is none, or invalid."""
+    """Return the repository's settings for a release; None for invalid values or a non-chart."""
     chart = target.definition.spec if target.definition else None
     if not isinstance(chart, ChartSpec):
         return None
@@ -89,7 +89,7 @@ def _collect_settings(target: TargetStatus, state: ProjectState) -> set[Hashable
 def _iter_findings(
     state: ProjectState, change: ChangeInput
 ) -> Iterator[tuple[TargetName, Severity, Hashable]]:
-    """Yield the identity of each occurrence of a finding, for each target that it refers to."""
+    """Yield the identity of each occurrence of a finding, once for each target involved."""
     everything = frozenset((item.name, item.route) for item in state.discovery.plan.targets)
     run = run_rules(state, state.request.rules, change, SkippedProbes(everything, everything))
     targets = {item.source.id: name_target(item) for item in state.documents.values()}

@@ -2,7 +2,7 @@
 
 A version comes from the record of a fetched source, from a Chart.yaml, or from the name of a chart
 archive. All pods of a Helm release belong to its upgrade, because even a library chart can change
-them. Of a Kustomize build, only those that come from the upgraded source do.
+them. In a Kustomize build, only the pods from the upgraded source belong to the upgrade.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class _Source(NamedTuple):
     version: str
     path: str
     digest: str = ""
-    """Empty unless it is fetched."""
+    """Empty unless the source is fetched."""
 
     def contains(self, file: str) -> bool:
         return not self.path or f"{file}/".startswith(f"{self.path}/")
@@ -65,7 +65,7 @@ class _SourceChange(NamedTuple):
 
 
 class UpgradedTarget(NamedTuple):
-    """A target at both revisions, and its sources that differ, those of third parties first."""
+    """A target at both revisions, and its changed sources, with third-party sources first."""
 
     before: TargetStatus
     after: TargetStatus
@@ -73,7 +73,7 @@ class UpgradedTarget(NamedTuple):
 
     @property
     def is_release(self) -> bool:
-        """Whether it is a Helm release, and not a build or a directory."""
+        """Whether the target is a Helm release, and not a build or a directory."""
         return bool(self.after.definition and isinstance(self.after.definition.spec, ChartSpec))
 
 
@@ -164,7 +164,7 @@ def find_upgrades(
 def _iter_template_changes(
     comparison: Comparison, base: ProjectState, head: ProjectState
 ) -> Iterator[WorkloadChange]:
-    """Yield the changes that are not only due to the context, and those of the replicas."""
+    """Yield the changes that are not only due to the context, and the changes of replicas."""
     compared = set()
     for change in comparison.workloads:
         is_retained = change.change_type is WorkloadChangeType.RETAINED

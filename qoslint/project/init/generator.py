@@ -32,7 +32,7 @@ _MAX_NODES = 8
 def generate_config(defaults: Config, directory: str = ".") -> str:
     """Generate a `.qoslint.yaml` for a directory, relative to the root of `defaults`.
 
-    It states what a run without a configuration guesses, as far as that changes no result.
+    The file states the guesses of a run without a configuration, except any that change a result.
     Clusters without pods, context or unchecked targets are left out.
     """
     shared = SharedRenders()
@@ -50,7 +50,7 @@ def generate_config(defaults: Config, directory: str = ".") -> str:
     try:
         _parse_config(text, defaults, directory)
     except ConfigError:
-        # A detected node profile may be invalid, or have the name of another one.
+        # A detected node profile may be invalid, or have a duplicate name.
         versions = [hint for hint in hints if hint.key == "kubernetes"]
         return _format_config(proposal, versions, directory)
     return text
@@ -70,7 +70,7 @@ def _select_hints(proposal: Proposal, state: ProjectState, directory: str) -> li
     used = _list_environments(proposal)
     hints = []
     for hint in find_hints(state.loader.tree, state.discovery, state.inventory):
-        if not used or _concerns_any(hint, used, clusters):
+        if not used or _is_for_used_cluster(hint, used, clusters):
             hints.append(_rebase_hint(hint, directory))
     return hints
 
@@ -176,12 +176,12 @@ def _format_values_path(file: str, chart: str) -> str:
 
 
 def _comment_out(lines: Iterable[str], indent: str) -> list[str]:
-    """Put `# ` after the indent. A reason may quote a stranger's names, so it is sanitized."""
+    """Put `# ` after the indent. Lines are sanitized, because a reason may quote any name."""
     return [f"{indent}# {sanitize_text(line.removeprefix(indent))}" for line in lines]
 
 
 def _find_owners(hint: Hint, clusters: Sequence[Cluster]) -> list[Cluster]:
-    """Return the clusters that a hint is named after or deployed to, unless that is all of them."""
+    """Return the clusters that a hint is named after or deployed to; none if all are."""
     words = _split_words(f"{hint.name}/{posixpath.splitext(hint.route.file)[0]}")
     named = [cluster for cluster in clusters if _split_words(cluster.name) <= words]
     # nodes/prod-eu.yaml belongs to prod-eu, and not also to prod.
@@ -193,7 +193,7 @@ def _find_owners(hint: Hint, clusters: Sequence[Cluster]) -> list[Cluster]:
     return owners if len(owners) < len(clusters) else []
 
 
-def _concerns_any(hint: Hint, used: Sequence[Cluster], clusters: Sequence[Cluster]) -> bool:
+def _is_for_used_cluster(hint: Hint, used: Sequence[Cluster], clusters: Sequence[Cluster]) -> bool:
     """Return False for a hint that belongs only to clusters that are left out."""
     owners = _find_owners(hint, clusters)
     return not owners or any(owner in used for owner in owners)

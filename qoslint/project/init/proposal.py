@@ -1,11 +1,11 @@
-"""The guesses of a run, as the `clusters` and `charts` entries that would state them.
+"""The guesses of a run, as the `clusters` and `charts` entries of a configuration.
 
     web/overlays/prod/kustomization.yaml    clusters:
     platform/prod/limits.yaml                 - name: prod
     platform/classes.yaml                       paths: [platform/prod, web/overlays/prod]
                                                 context: [platform/classes.yaml]
 
-A path is a directory where possible, so that the applications that are added to it are found.
+A path is a directory where possible, so that applications added later are found.
 """
 
 from __future__ import annotations
@@ -155,7 +155,7 @@ def _add_paths(
         is_leftover = not cluster.is_environment
         if not (cluster.is_guessed or is_leftover):
             continue
-        # A cluster needs all of its objects, but a leftover matters only if it affects pods.
+        # A cluster needs all of its objects, but a leftover needs only what affects pods.
         candidates = sorted({route.file for route in (relevant if is_leftover else routes)})
         files = [file for file in candidates if cluster.name in groups[file]]
         for path, file in layout.find_paths(files, cluster.name).items():
@@ -168,7 +168,7 @@ def _add_paths(
 
 
 def _find_omissions(routes: Iterable[Route], state: ProjectState) -> dict[str, str]:
-    """Return the reason not to state that a file is deployed, for those that have one."""
+    """Return the files that must not be stated as deployed, each with the reason."""
     plan = state.discovery.plan
     reasons = {}
     for route in routes:
@@ -216,7 +216,7 @@ def _is_named_after(path: str, cluster: str) -> bool:
 
 
 def _list_shared_context(cluster: Cluster, state: ProjectState) -> list[str]:
-    """Return the files outside a cluster or variant whose policies and classes apply to it."""
+    """Return the files outside a cluster or variant that supply its policies and classes."""
     if not cluster.workloads:
         return []
     inventory, workload = state.inventory, cluster.workloads[0].object

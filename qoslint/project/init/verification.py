@@ -1,9 +1,9 @@
 """The trial of a proposal: stating a guess must change no pod, lose no finding and add no error.
 
 A stated cluster is stricter than a variant. For example, a LimitRange without a namespace stays in
-its directory while the cluster is guessed, but applies to all of `default` once it is stated.
+its directory while the cluster is guessed, but applies to all of `default` in a stated cluster.
 Rather than predict such effects, the project is checked with the proposal. Entries that change the
-result are commented out, until it is the same as without a configuration.
+result are commented out, until the result is the same as without a configuration.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ _OTHER_ENTRY = "it depends on the entries that are commented out"
 
 @dataclass(frozen=True)
 class _Fact:
-    """A pod or a finding, and the entries that it may depend on."""
+    """A pod or a finding, and the entries that may affect the fact."""
 
     label: str
-    """What it is, to follow "this would change"."""
+    """The name of the pod or finding, to follow "this would change"."""
     content: Hashable = None
     entries: tuple[str, ...] = field(default=(), compare=False)
     """The clusters of its objects, and the files that start the routes of its targets."""
@@ -43,7 +43,7 @@ class _Outcome(NamedTuple):
     required: Counter[_Fact]
     """The pods and errors, which must be the same."""
     findings: frozenset[_Fact]
-    """The other findings. There may be more of them, and a note may become a warning."""
+    """The other findings. A proposal may add findings, or turn a note into a warning."""
 
 
 def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadProposal) -> None:
@@ -56,7 +56,7 @@ def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadPr
         except ConfigError:  # A name or a path that the configuration cannot hold.
             return [_Fact("the result")]
 
-    # Charts come first, so that a change is attributed to the kind of entry that causes it.
+    # Charts come first, so that a change is attributed to the right kind of entry.
     charts = {chart.file: chart for chart in proposal.charts}
     _comment_out_entries(charts, partial(list_changes, Proposal([], proposal.charts)))
     clusters = {entry.cluster.name: entry for entry in proposal.clusters if entry.paths}

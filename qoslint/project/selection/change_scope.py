@@ -79,8 +79,8 @@ def _load_both(before: RevisionLoader, after: RevisionLoader, requests: Sequence
 def _narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Request, Request]:
     """Return the requests of both revisions for only what the change can affect.
 
-    Nothing is left out if that may be anything. Context that changes under the paths also selects
-    the objects that it affects elsewhere. This loads the changed parts in both revisions.
+    Nothing is left out if the change may affect anything. Changed context under the paths also
+    selects the affected objects elsewhere. The changed parts are loaded in both revisions.
     """
     request = after.request
     is_narrowed = (
@@ -109,7 +109,7 @@ def _narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Re
 def _widen_to_priorities(
     revisions: Sequence[RevisionLoader], requests: Sequence[Request], admit: _Admit
 ) -> Sequence[Request]:
-    """Add the clusters in which a rule compares priorities, if the change alters one.
+    """Add the clusters in which a rule compares priorities, if the change alters a priority.
 
     Only admission can tell, so what the requests select must be loaded. A new image changes no
     priority, and selects nothing more.
@@ -135,8 +135,8 @@ def _widen_to_priorities(
 def _load_counterparts(before: RevisionLoader, after: RevisionLoader) -> bool:
     """Load at each revision the parts that only the other has loaded. Return whether any were.
 
-    A new workload needs its quota, and so the quota's other users, only at the head. Without them
-    at the base, their findings would look new.
+    A new workload needs its quota, and so the quota's other users, only at the head. Unless the
+    base loads those users too, their findings would look new.
     """
     has_loaded = False
     for revision, other in ((before, after), (after, before)):
@@ -264,7 +264,7 @@ def _load_parts(revision: RevisionLoader, changed: set[_PartName]) -> None:
 
 
 def _find_extent(revision: RevisionLoader, touched: Footprint, wanted: Extent) -> Extent:
-    """Return how much the rules read in the touched clusters, if that may be `wanted`."""
+    """Return the extent of the rules, after loading the parts that may raise it to `wanted`."""
     request, router = revision.request, _build_selector(revision).router
     # Only its output can tell whether a rule reads the whole cluster because of a part.
     parts = [
@@ -291,10 +291,10 @@ def _list_edited_inputs(
 def _iter_reformatted_releases(
     before: RevisionLoader, after: RevisionLoader, changed: set[_PartName]
 ) -> Iterator[_PartName]:
-    """Yield the releases whose values may be written differently, although they are the same.
+    """Yield the releases whose values are equal, but may be written differently.
 
-    The parent of such a release renders it unchanged. But a finding on an edited line is reported,
-    and so is one whose suppression comment is gone.
+    The parent renders such a release unchanged. But a finding on an edited line is reported, and so
+    is a finding whose suppression comment is gone.
     """
     reformatted = {
         file
@@ -350,7 +350,7 @@ def _find_unedited(
 
 
 def _find_blockers(plan: Plan, changed: frozenset[TargetName]) -> set[TargetName]:
-    """Return the failed targets that keep changed ones from being checked."""
+    """Return the failed targets that keep changed targets from being checked."""
     files = {item.blocked_by for item in plan.unrendered if (item.name, item.route) in changed}
     return {(item.name, item.route) for item in plan.unrendered if item.files[0] in files}
 
@@ -388,11 +388,11 @@ def _index_objects(
 def _iter_touched(
     revision: RevisionLoader, documents: Iterable[Document | SkippedDocument], edited: PathSet
 ) -> Iterator[Document | SkippedDocument]:
-    """Yield the documents whose findings may be on an edited line, even if they are unchanged."""
+    """Yield the documents whose findings may be on an edited line, even with the same text."""
     plan = revision.discovery.plan
     sources = (item.source for item in revision.discovery.documents)
     path_filter = PathFilter(edited, sources, plan.layout.kustomizations)
-    # Values can come from other objects than the one that declares the release.
+    # Values can come from other objects than the release's deployer.
     releases = {
         (target.name, target.route)
         for target in plan.targets
@@ -434,7 +434,7 @@ def _widen_to_clusters(
     names: set[str] = set()
     for footprint in footprints:
         names |= footprint.clusters
-    # Even a target without objects counts, because it may have failed.
+    # Even a target without objects counts, because the target may have failed.
     for _, route in targets:
         names |= head.router.find_names(route)
     return Footprint(frozenset(names), frozenset(), is_cluster_wide=True)

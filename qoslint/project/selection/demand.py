@@ -1,14 +1,14 @@
-"""The skipped parts that a selection needs: those that it selects, and their context.
+"""The skipped parts that a selection needs: the selected parts, and their context.
 
 Suppose that the selection is one Deployment, in the namespace shop of cluster prod. The run then
 loads the parts of prod that have:
 
 - an object in shop that the Deployment depends on: a LimitRange, its autoscaler, and if there is a
-  quota, every other user of it;
+  quota, the quota's other users;
 - an object that acts on all namespaces: a PriorityClass, a webhook for pods, or an operator's
   configuration if an operator builds pods in shop.
 
-If a rule reads whole clusters (see `engine.kinds`), it loads all of prod. It never loads staging.
+If a rule reads whole clusters (see `engine.kinds`), all of prod is loaded. Staging never is.
 For the charts of a collection, see `project.selection.footprint`.
 """
 
@@ -34,10 +34,10 @@ from qoslint.source.paths import PathSet
 
 @stage("loading the selection and its context")
 def load_needed_parts(revision: RevisionLoader, request: Request) -> None:
-    """Load skipped parts until the selection of `request` needs none of the remaining ones.
+    """Load skipped parts until the selection of `request` needs no further part.
 
     That takes several steps, because the context is derived from the selected objects that are
-    loaded: first the selected parts, then those that their objects depend on.
+    loaded: first the selected parts, then the parts that their objects depend on.
     """
     while needed := _find_needed(request, revision.discovery):
         revision.load_parts(needed)
@@ -53,7 +53,7 @@ def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
     demand = _build_demand(selector, request, discovery)
     needed = []
     for part in skipped:
-        # A path selects all that the GitOps objects under it deploy.
+        # A path selects all that its GitOps objects deploy.
         may_select = not request.has_all_paths and part.summary.has_any_kind(DEPLOYING_KINDS)
         is_declarer = may_select and selector.has_part_under_paths(part)
         if is_declarer or selector.may_have_objects(part) or demand.is_context(part):
@@ -62,13 +62,13 @@ def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
 
 
 def _needs_all_clusters(selector: Selector, discovery: Discovery) -> bool:
-    """Return whether --cluster names one that cannot be evaluated apart from the others."""
+    """Return whether --cluster names a cluster that cannot be evaluated on its own."""
     cluster = selector.selection.cluster
     if not cluster:
         return False
     if selector.has_cluster(""):  # Findings without a cluster depend on all clusters.
         return True
-    # An unknown one may have been renamed.
+    # An unknown cluster may have been renamed.
     return not any(
         cluster in selector.router.find_names(item.route) for item in discovery.plan.parts
     )
@@ -93,7 +93,7 @@ class _Demand:
         summary = part.summary
         if self.context_paths.contains_any(part.target.files if part.target else [part.file]):
             return True
-        if not self._can_reach(part):
+        if not self._may_reach_selection(part):
             return False
         if self.footprint.is_cluster_wide:
             return True
@@ -105,7 +105,7 @@ class _Demand:
             summary = summary._replace(keywords=summary.keywords - self.reader.operator_keywords)
         return self.footprint.depends_on(self.reader.read_part(part, summary))
 
-    def _can_reach(self, part: Part) -> bool:
+    def _may_reach_selection(self, part: Part) -> bool:
         """Return whether the objects of a part may apply in a cluster of the selection."""
         router, clusters, route = self.reader.router, self.footprint.clusters, part.route
         if not clusters:

@@ -1,10 +1,10 @@
 """Footprints: the clusters and namespaces in which an object or target has an effect.
 
-Within a namespace, an object depends only on those that it has a link to, such as its autoscaler
-and a LimitRange. If a rule adds up the namespace, as for a quota, it depends on all of them.
+Within a namespace, an object depends only on linked objects, such as its autoscaler and a
+LimitRange. If a rule adds up the namespace, as for a quota, each object depends on all the others.
 
-Standalone charts are all rendered into `default`, yet nothing that one puts there reaches another.
-They do not count as sharing it, so checking one chart of a collection does not render the rest.
+Standalone charts are all rendered into `default`, yet no chart's objects reach another chart. The
+charts do not share a namespace, so checking one chart of a collection does not render the rest.
 Only a rule that reads whole namespaces makes their pods depend on each other.
 """
 
@@ -35,7 +35,7 @@ from qoslint.source.stream import CRD_KIND
 
 _NAMESPACE_WIDE_KINDS = ("LimitRange", "ResourceQuota", "Namespace")
 _CHART_LOCAL_KINDS = frozenset({"MutatingWebhookConfiguration"})
-"""Without a namespace, these never leave a standalone chart; see `assembly.standalone`."""
+"""The cluster-scoped kinds that never leave a standalone chart; see `assembly.standalone`."""
 
 
 # Each step of loading a selection asks about every document.
@@ -78,7 +78,7 @@ class FootprintReader:
         return self._footprints[document]
 
     def read_part(self, part: Part, summary: TargetSummary) -> Footprint:
-        """Return the footprint of a skipped part, if it had this summary."""
+        """Return the footprint that a skipped part would have with `summary`."""
         definition = part.target.definition if part.target else None
         return self._add_totals(self._build(summary, part.route, definition))
 
@@ -86,25 +86,25 @@ class FootprintReader:
         """Return the footprint of a change to a document, which can reach other clusters."""
         footprint, route = self.read_document(document), document.source.route
         if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
-            footprint = replace(footprint, is_cluster_wide=True)  # Charts test for it.
+            footprint = replace(footprint, is_cluster_wide=True)  # Charts test for CRDs.
         summary = _summarize(document, self._kind_filter)
         if self._context_paths.contains(route.file) or self.may_apply_anywhere(summary, route):
             return replace(footprint, clusters=frozenset([ANY]))
         return replace(footprint, clusters=footprint.clusters | self.find_related_names(route))
 
     def may_apply_anywhere(self, summary: TargetSummary, route: Route) -> bool:
-        """Return whether these are context objects that a script may apply to any cluster."""
+        """Return whether a summary has context objects that a script may apply to any cluster."""
         return self.router.is_standalone(route) and summary.has_any_kind(SCOPE_KINDS)
 
     def _find_related_names(self, route: Route) -> frozenset[str]:
-        """Return the other clusters and variants that share objects with those of a route."""
+        """Return the other clusters and variants that share objects with a route's clusters."""
         router, graph = self.router, self.graph
         if router.is_standalone(route):
             # `prod` is related to `prod-eu`, and the empty variant to every other.
             words = split_variant(graph.variants.find(route))
-            related = (item for item in self._variants if _are_nested(words, split_variant(item)))
+            related = (item for item in self._variants if _is_nested(words, split_variant(item)))
             return frozenset(map(router.name_variant, related))
-        # The hub shares context with the environments that were split from it.
+        # The hub shares context with its environments.
         detected = router.find_detected(route)
         if graph.hub in detected:
             return frozenset(map(router.name_cluster, graph.environments))
@@ -133,7 +133,7 @@ class FootprintReader:
             return frozenset([ANY])
         namespaces: set[str] = set()
         for document in self._discovery.documents:
-            # By its kind, any Kyverno policy may generate a quota. Few of them do.
+            # By its kind, any Kyverno policy may generate a quota. Few policies do.
             if "quota" not in document.text.lower():
                 continue
             if self.reads(Extent.NAMESPACE, [document]):
@@ -208,10 +208,10 @@ class FootprintReader:
         is_independent = self._is_independent_chart(summary, route, target)
         wide_kinds = self._wide_kinds - _CHART_LOCAL_KINDS if is_independent else self._wide_kinds
         is_wide = self._is_wide(summary, wide_kinds)
-        if "" in namespaces:  # Some objects state none.
+        if "" in namespaces:  # Some objects state no namespace.
             defaults = {namespace} if namespace else self._default_namespaces
             namespaces = (namespaces - {""}) | defaults
-            # Without a namespace, these may apply in any.
+            # A LimitRange or quota without a namespace may apply in any namespace.
             has_policy = summary.has_any_kind(("LimitRange", "ResourceQuota"))
             is_wide |= has_policy and not namespace and not is_independent
         provides, reads = self._link_kinds(summary.kinds)
@@ -234,5 +234,5 @@ class FootprintReader:
         return frozenset(provides), frozenset(reads)
 
 
-def _are_nested(first: frozenset[str], second: frozenset[str]) -> bool:
+def _is_nested(first: frozenset[str], second: frozenset[str]) -> bool:
     return first <= second or second <= first

@@ -8,7 +8,7 @@ apps/web and apps/db:
     apps/web/release.yaml      that HelmRelease, and all that its chart renders
     clusters/prod              all that the Kustomizations there deploy
 
-apps/db is in the same build, but only the last path selects it.
+apps/db is in the same build, but is selected only by clusters/prod.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from collections.abc import Iterable
 from qoslint.discovery.targets import TargetStatus
 from qoslint.render.kustomize.references import Kustomizations, walk_includes
 from qoslint.source.document import DocumentKey, RenderInfo, Source
-from qoslint.source.paths import PathSet, iter_parents
+from qoslint.source.paths import PathSet, find_enclosing
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
@@ -30,7 +30,7 @@ class PathFilter:
     def __init__(
         self, paths: PathSet, sources: Iterable[Source], kustomizations: Kustomizations
     ) -> None:
-        """Store the arguments. `sources` must include those that have GitOps objects."""
+        """Store the arguments. `sources` must include every source with GitOps objects."""
         self._paths = paths
         self._sources = {source.id: source for source in sources}
         self._kustomizations = kustomizations
@@ -76,14 +76,14 @@ class PathFilter:
         directories = set()
         for file in filter(_is_kustomization, build.inputs):
             content = self._kustomizations.get(posixpath.dirname(file))
-            # A component changes the objects of whatever includes it.
+            # A component changes the objects of each including kustomization.
             if content is not None and content.get("kind") != "Component":
                 directories.add(posixpath.dirname(file))
 
         owners = set()
         for file in touched:
             if file not in origins or _is_kustomization(file):
-                owner = next((path for path in iter_parents(file) if path in directories), None)
+                owner = find_enclosing(file, directories)
                 if owner is None:
                     return origins
                 owners.add(owner)

@@ -5,7 +5,7 @@ the selection is applied to the outcome.
 
 Its three parts narrow each other. `check apps/web --cluster prod --since main` reports an object if
 
-- it is written or rendered from a file under apps/web,
+- the object is written or rendered from a file under apps/web,
 - its route ends in prod, and
 - its own target or file changed, or another change can affect it, such as a new LimitRange in its
   namespace; see `project.selection.change_scope`.
@@ -103,7 +103,7 @@ class Selector:
         ):
             return False
         if isinstance(document, InvalidDocument) and (rendered := document.source.rendered):
-            # A target whose input was deleted from the paths no longer has any there.
+            # A target stays selected if the change deletes its last input under the paths.
             is_former = (rendered.target, get_route(document)) in self.selection.former_targets
             if is_former or self.paths.contains_any(document.inputs):
                 return True
@@ -128,7 +128,7 @@ class Selector:
         return self.has_route(target.route) and self._filter.has_target(target)
 
     def has_values_of(self, target: TargetStatus) -> bool:
-        """Return whether to search a target for ineffective values, which renders it again."""
+        """Return whether to search a target for ineffective values, which needs more renders."""
         change = self.selection.change
         is_unedited = change is not None and (target.name, target.route) in change.unedited
         return self.has_target(target) and not is_unedited
@@ -168,7 +168,7 @@ class Selector:
         return (change is None or file in change.files) and self.paths.contains(file)
 
     def _iter_tool_files(self, discovery: Discovery, routes: set[Route]) -> Iterator[str]:
-        """Yield the files of other tools that are gaps in the selection, wherever they are."""
+        """Yield the files of other tools that are gaps in the selection, even outside its paths."""
         templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
         has_unrendered_chart = any(map(self._has_file, templates))
         for file, gap in discovery.tools.items():
@@ -180,7 +180,7 @@ class Selector:
                 yield file
 
     def _has_file(self, file: str) -> bool:
-        """Return whether a file is selected, and it or a target that reads it is in the cluster."""
+        """Return whether a file is selected, and its own or a reader's route is in the cluster."""
         if not self.has_path(file):
             return False
         if not self.selection.cluster:
@@ -255,11 +255,11 @@ class Selector:
             route = get_route(item)
             if self._discovery.plan.graph.is_ignored(route):
                 continue
-            # Under the paths, a failure is unselected only because it is older than the change.
+            # Under the paths, only a failure that predates the change is unselected.
             may_apply = not self._is_under_paths(item) and self._may_apply_in(route, clusters)
-            is_context = may_apply and _mentions_kind(item, _has_context, read)
-            # A target may look standalone only because what deploys it is broken.
-            if is_context or (has_standalone and _mentions_kind(item, find_deploying_kinds, read)):
+            is_context = may_apply and _has_mention(item, _has_context, read)
+            # A target may look standalone only because its deployer is broken.
+            if is_context or (has_standalone and _has_mention(item, find_deploying_kinds, read)):
                 problem = item.message if item.route else f"Cannot parse {OBJECT}: {item.message}"
                 message = f"{problem}. It is not selected, but may affect the selected pods"
                 yield replace(item, message=message, reason=UnreadReason.UNSUPPORTED)
@@ -283,7 +283,7 @@ def _has_context(text: str) -> bool:
     return bool(find_deploying_kinds(text))
 
 
-def _mentions_kind(
+def _has_mention(
     item: InvalidDocument, search: Callable[[str], object], read: Callable[[str], str | None]
 ) -> bool:
     """Search an invalid file, or the inputs of a failed target but not its declaration."""

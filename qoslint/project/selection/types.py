@@ -1,4 +1,4 @@
-"""What a command selects, as plain data. `project.selection.selector` applies it to a revision."""
+"""What a command selects, as plain data. `project.selection.selector` applies the selection."""
 
 from __future__ import annotations
 
@@ -11,27 +11,27 @@ from qoslint.render.summary import ANY, ANY_LINK
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route, SkippedDocument
 
 TargetName: TypeAlias = tuple[str, Route]
-"""The name and route of a target, which identify it across revisions."""
+"""The name and route of a target, which are its identity across revisions."""
 
 CHART_NAMESPACES = frozenset({"default"})
 
 
 @dataclass(frozen=True, slots=True)
 class Footprint:
-    """Where something is. Both sets may contain `ANY`."""
+    """The clusters and namespaces in which objects act. Both sets may contain `ANY`."""
 
     clusters: frozenset[str]
     namespaces: frozenset[str]
     is_cluster_wide: bool
-    """Whether it also concerns the other namespaces of those clusters."""
+    """Whether the objects also act on the other namespaces of the clusters."""
     is_independent_chart: bool = False
-    """Whether its objects in `default` are hidden from other standalone charts."""
+    """Whether the objects in `default` are hidden from other standalone charts."""
     provides: frozenset[int] = frozenset()
     reads: frozenset[int] = frozenset()
-    """With `provides`, its links to other objects of those namespaces; see `TargetSummary`."""
+    """With `provides`, the links to other objects in the namespaces; see `TargetSummary`."""
 
     def shares_namespace(self, other: Footprint) -> bool:
-        """Return whether both may have an object in the same namespace."""
+        """Return whether both footprints may have an object in the same namespace."""
         own, others = self.namespaces, other.namespaces
         if self.is_independent_chart and other.is_independent_chart:
             own, others = own - CHART_NAMESPACES, others - CHART_NAMESPACES
@@ -40,7 +40,7 @@ class Footprint:
         return may_overlap(own, others)
 
     def depends_on(self, other: Footprint) -> bool:
-        """Return whether its results can depend on the objects of `other`, in the same cluster."""
+        """Return whether results here can depend on the objects of `other`, in one cluster."""
         if other.is_cluster_wide:
             return True
         has_link = ANY_LINK in other.provides or ANY_LINK in self.reads
@@ -55,7 +55,7 @@ class Footprint:
 
 
 def may_overlap(names: frozenset[str], others: frozenset[str]) -> bool:
-    """Return whether two sets of names, which may contain `ANY`, can have one in common."""
+    """Return whether two sets of names, which may contain `ANY`, can share a name."""
     return ANY in names or ANY in others or not names.isdisjoint(others)
 
 
@@ -66,18 +66,18 @@ class Change:
     targets: frozenset[TargetName]
     """The targets that were added, removed or changed."""
     unedited: frozenset[TargetName]
-    """The charts among them in which only a file other than templates and values differs."""
+    """The changed charts in which only a file other than templates and values differs."""
     files: frozenset[str]
     """As `targets`, for the files that no target reads."""
     documents: frozenset[Hashable]
-    """The objects of those targets that differ, or whose source does; see `identify_document`."""
+    """The objects of `targets` that differ, or whose source does; see `identify_document`."""
     footprints: frozenset[Footprint]
-    """Those of the objects that differ, or their whole clusters if a rule reads that much."""
+    """The footprints of the changed objects, or their whole clusters if a rule reads that much."""
     own_footprints: frozenset[Footprint]
-    """Those of the objects that differ, whatever the rules read."""
+    """The footprints of the changed objects, whatever the rules read."""
 
     def has_source_of(self, document: AnyDocument) -> bool:
-        """Return whether a document, or the text that it is written in, changed."""
+        """Return whether a document, or its source text, changed."""
         rendered = document.source.rendered
         if rendered is None:
             return document.source.path in self.files
@@ -111,7 +111,7 @@ class Selection:
     """The name of a cluster or variant; "" for all."""
     change: Change | None = None
     reach: frozenset[Footprint] = frozenset()
-    """Where context that changed under the paths applies. It extends the paths."""
+    """The footprints of the changed context under the paths, which extend the selection."""
     former_targets: frozenset[TargetName] = frozenset()
     """The changed targets that the paths selected at the base. Their failures stay selected."""
 

@@ -97,7 +97,7 @@ class ProjectState:
 
     @cached_property
     def documents(self) -> DocumentIndex:
-        """All documents, including invalid ones, keyed by source id and document index."""
+        """All documents, valid or not, keyed by source id and document index."""
         config, discovery = self.config, self.discovery
         documents: list[Document | InvalidDocument] = [*config.extra_documents]
         if config.file and config.file.document:  # It can have inline node profiles.

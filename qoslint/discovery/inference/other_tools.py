@@ -113,7 +113,7 @@ class CheckedInput:
     tree: RecordingTree
     targets: Sequence[RenderTarget]
     kustomizations: Collection[str]
-    """The directories of all kustomizations, including those that are only bases."""
+    """The directories of all kustomizations, including bases."""
     manifests: Collection[str]
     """The paths of all YAML and JSON files."""
 

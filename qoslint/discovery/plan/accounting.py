@@ -247,7 +247,7 @@ def format_shadowing_advice(text: str) -> str:
     return ""
 
 
-def can_be_values(file: str, text: str) -> bool:
+def may_be_values(file: str, text: str) -> bool:
     """Return whether `helm -f` could take the settings of a file.
 
     Charts read settings from nested names. Lists of jobs, patterns and scripts are for other

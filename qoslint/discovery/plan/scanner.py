@@ -42,8 +42,8 @@ from qoslint.discovery.layout import (
 from qoslint.discovery.plan.accounting import (
     FileAccounts,
     FileGaps,
-    can_be_values,
     format_shadowing_advice,
+    may_be_values,
 )
 from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
 from qoslint.discovery.plan.skipped_values import list_skipped_values, read_skipped_values
@@ -228,7 +228,7 @@ class Scanner:
         )
         unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
         values = tree.recorder.search_files(
-            "values", unread, lambda file: can_be_values(file, read_text(tree, file) or "")
+            "values", unread, lambda file: may_be_values(file, read_text(tree, file) or "")
         )
         enclosing = self._work_list.find_enclosing_charts(values) if self._work_list else {}
         shadowed = discovery.not_understood.get(UnreadReason.SHADOWED, ())

@@ -130,7 +130,7 @@ def _has_metadata_reference(template: str) -> bool:
 
 
 def _select_clusters(selector: LabelSelector, context: GeneratorContext) -> list[ArgoCluster]:
-    """Return the known clusters that match, and stand-ins for those that are not in Git."""
+    """Return the known clusters that match, and stand-ins for clusters outside Git."""
     known = context.argo.clusters
     context.argo.budget.spend(len(known))
     matching = [cluster for cluster in known if selector.matches(cluster.labels)]
@@ -256,7 +256,7 @@ def _compile_patterns(entries: object, compile_glob: Callable[[str], _PathTest])
 
 
 def _match_directories(options: Fields, root: str, context: ArgoContext) -> Iterator[str]:
-    """Yield the matching directories, except hidden ones and their subdirectories."""
+    """Yield the matching directories, except under a name that starts with a dot."""
     patterns = _compile_patterns(options.get("directories"), compile_go_glob)
     files = context.repository.list_files(root)
     context.budget.spend(len(files) * patterns.size)

@@ -513,7 +513,7 @@ def _list_new_components(options: Fields, directory: str, repository: LocalRepos
 
 
 def parse_image_override(argument: str) -> dict[str, str]:
-    """Parse an argument of `kustomize edit set image`. Return {} if it is invalid.
+    """Parse an argument of `kustomize edit set image`. Return {} for an invalid argument.
 
     The forms are `name=other:tag`, `name:tag` and `name@digest`; `*` keeps the current value
     (kustomize/commands/edit/set/setimage.go parse).

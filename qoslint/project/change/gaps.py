@@ -128,7 +128,7 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
                     return Location(file, locate_field(document, ("kind",), FieldPart.ENTRY)[0])
         return None
 
-    def lacks_only_entry_point(obj: KubeObject) -> bool:
+    def has_lost_entry_point(obj: KubeObject) -> bool:
         rendered, entry_point = obj.document.source.rendered, obj.route.file
         files = set(rendered.inputs if rendered else ()) - {entry_point}
         is_complete = all(head.read_text(file) is not None for file in files)
@@ -136,7 +136,7 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
 
     selected = {obj for item in (*base.clusters, *head.clusters) for obj in item.cluster.objects}
     for loss in chain(
-        find_lost_workloads(base.all_clusters, head.all_clusters, lacks_only_entry_point),
+        find_lost_workloads(base.all_clusters, head.all_clusters, has_lost_entry_point),
         find_lost_objects(base.all_clusters, head.all_clusters, locate),
     ):
         if loss.before in selected or loss.after in selected:

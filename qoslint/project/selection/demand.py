@@ -48,7 +48,7 @@ def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
     if not skipped:
         return []
     selector = Selector(request, discovery)
-    if _needs_all_clusters(selector, discovery):
+    if _is_every_cluster_needed(selector, discovery):
         return skipped
     demand = _build_demand(selector, request, discovery)
     needed = []
@@ -61,7 +61,7 @@ def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
     return needed
 
 
-def _needs_all_clusters(selector: Selector, discovery: Discovery) -> bool:
+def _is_every_cluster_needed(selector: Selector, discovery: Discovery) -> bool:
     """Return whether --cluster names a cluster that cannot be evaluated on its own."""
     cluster = selector.selection.cluster
     if not cluster:

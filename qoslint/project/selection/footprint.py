@@ -185,7 +185,7 @@ class FootprintReader:
         return {_summarize(item, self._kind_filter) for item in self._discovery.documents}
 
     @cached_property
-    def _are_charts_independent(self) -> bool:
+    def _has_independent_charts(self) -> bool:
         """Whether no rule adds up the pods that standalone charts create in `default`."""
         request = self._request
         if self._context_paths.paths or self._default_namespaces != CHART_NAMESPACES:
@@ -198,7 +198,7 @@ class FootprintReader:
     ) -> bool:
         if target is None or not target.is_standalone_chart or summary.has_any_kind(["Namespace"]):
             return False
-        return self.router.is_standalone(route) and self._are_charts_independent
+        return self.router.is_standalone(route) and self._has_independent_charts
 
     def _build(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None

@@ -168,6 +168,14 @@ def test_nearest_object_is_the_namesake_of_another_kind(repository):
     assert finding.help.startswith("The nearest object is StatefulSet web.")
 
 
+def test_patch_of_a_workload_is_not_redirected_to_an_object_without_pods(repository):
+    content = f"resources: [a.yaml]\npatches: [{patch_for('web')}]"
+    namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: web}}"
+    repository.write({"kustomization.yaml": content, "a.yaml": namespace})
+    [finding] = list_findings(repository.check(), "QOS712")
+    assert finding.help.startswith("The build has no such workload.")
+
+
 def test_patch_for_the_output_of_a_release(repository):
     release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web}}"
     content = f"resources: [release.yaml]\npatches: [{patch_for('web')}]"

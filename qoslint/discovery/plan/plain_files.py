@@ -31,10 +31,10 @@ from qoslint.render.parsing import (
     parse_source,
     preload_texts,
 )
-from qoslint.source.document import AnyDocument, Source
+from qoslint.source.document import AnyDocument, Document, Source
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.loader import AliasBudget
-from qoslint.source.paths import PathSet
+from qoslint.source.paths import PathSet, iter_parents
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.templates import has_bare_variable, is_ytt_template
 from qoslint.source.text_fields import UNKNOWN, find_kinds
@@ -61,6 +61,8 @@ class _Role(NamedTuple):
     reason: UnreadReason | None
     is_release_file: bool
     is_kustomization: bool
+    is_below_kustomization: bool
+    """Whether a parent directory has a kustomization, and none applies the file."""
     is_unlisted: bool
     """Whether the file is next to a kustomization or patch, but not applied."""
 
@@ -181,6 +183,8 @@ class PlainFiles:
             reason,
             path in layout.release_files,
             path in layout.kustomization_files,
+            path not in layout.references.applied
+            and any(parent in layout.kustomizations for parent in iter_parents(path)),
             is_beside and path not in layout.references.applied,
         )
         return PlainFile(path, _describe_skipped(None), role)
@@ -225,7 +229,10 @@ class PlainFiles:
             return ParsedFile(parsed_file.documents, unparsed=parsed_file.unparsed)
         if role.reason and not has_relevant_objects(parsed_file, kind_filter.relevant):
             return ParsedFile(reason=role.reason)
-        if role.is_unlisted and _has_cluster_object(parsed_file, kind_filter.relevant):
+        is_unlisted = role.is_unlisted or (
+            role.is_below_kustomization and any(map(_is_partial_workload, parsed_file.documents))
+        )
+        if is_unlisted and _has_cluster_object(parsed_file, kind_filter.relevant):
             if _has_cluster_object(parsed_file, _CONTEXT_KINDS):
                 return ParsedFile(reason=UnreadReason.UNREFERENCED_CONTEXT)
             # The file is usually a disabled patch, which can look like a complete object.
@@ -263,6 +270,13 @@ def _has_only_other_kinds(text: str, kind_filter: KindFilter) -> bool:
     kinds = find_kinds(text)
     is_literal = bool(kinds) and not any(kind.endswith((UNKNOWN, "List")) for kind in kinds)
     return is_literal and "apiVersion" in text and not may_affect_pods(text, kind_filter)
+
+
+def _is_partial_workload(document: Document) -> bool:
+    """Return whether a workload has neither a selector nor pod labels, as is usual for a patch."""
+    spec = get_field(document.data, "spec")
+    is_selected = get_field(spec, "selector") or get_field(spec, "template", "metadata", "labels")
+    return get_kind(document.data) in ("Deployment", "StatefulSet", "DaemonSet") and not is_selected
 
 
 def _is_patch(parsed_file: ParsedFile) -> bool:

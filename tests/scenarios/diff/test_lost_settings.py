@@ -1,6 +1,7 @@
 """QOS011: settings that are unchanged in Git, but no longer reach their container."""
 
 import json
+import textwrap
 
 import pytest
 
@@ -155,6 +156,19 @@ def test_an_orphaned_patch_explains_only_its_own_workload(check):
         ("QOS010", "prod/kustomization.yaml: - target: {labelSelector: a=b}"),
         ("QOS011", "prod/web.yaml: memory: 2Gi"),
     ]
+
+
+def test_an_unlisted_patch_is_not_rejected_as_a_manifest(check):
+    start = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  template:\n"
+    containers = "    spec:\n     containers:\n" + textwrap.indent(CONTAINER, " ")
+    labels = "    metadata: {labels: {a: b}}\n  selector: {matchLabels: {a: b}}\n"
+    before = KUSTOMIZE | {
+        "base/web.yaml": start + containers.format("web", "256Mi") + labels,
+        "prod/kustomization.yaml": "{resources: [../base], patches: [path: patches/web.yaml]}",
+        "prod/patches/web.yaml": start + containers.format("web", "2Gi"),
+    }
+    findings = check(before, {"prod/kustomization.yaml": "resources: [../base]"})
+    assert [item[:2] for item in findings] == [("QOS011", "prod/patches/web.yaml: memory: 2Gi")]
 
 
 def test_an_unread_value_in_another_file_hides_nothing(check):

@@ -16,6 +16,7 @@ _LITERAL = re.compile(r"[\w./:-]+")
 _IDENTITY_FIELDS = ("kind", "name", "group", "version", "namespace")
 _SELECTOR_FIELDS = ("labelSelector", "annotationSelector")
 _RELEASE_KINDS = ("HelmRelease", "Application")
+_WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
 _MAX_LENGTH = 80
 _MAX_OBJECTS = 2000
 
@@ -45,6 +46,8 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
     if built["kind"] in _RELEASE_KINDS and wanted.get("kind", built["kind"]) != built["kind"]:
         means = "`postRenderers`" if built["kind"] == "HelmRelease" else "`kustomize.patches`"
         return f"{nearest}. A patch cannot reach what that deploys; use its values or {means}."
+    if wanted.get("kind") in _WORKLOAD_KINDS and "containers:" not in texts[index]:
+        return "The build has no such workload. Add it to `resources`, or delete the patch."
     for key, value in literal.items():
         if value not in (written[key], built[key]):
             actual = truncate(written[key], _MAX_LENGTH)

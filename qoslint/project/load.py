@@ -72,7 +72,8 @@ def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[Request]:
     # Most runs compare nothing.
     from qoslint.project.selection.change_scope import load_change
 
-    return load_change(*loaders, _evaluate_revisions)
+    base, head = loaders
+    return load_change(base, head, _evaluate_revisions)
 
 
 def _fetch_missing_sources(loaders: Iterable[RevisionLoader]) -> bool:
@@ -96,7 +97,7 @@ def _list_wanted_paths(request: Request) -> PathSet:
 
 def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, Request]]) -> ProjectState:
     """Assign the loaded objects to clusters and admit their pods. Return the state of the last."""
-    state = None
+    state: ProjectState | None = None
     for revision, request in revisions:
         discovery, config = revision.use_trusted_context(), request.config
         inventory = Inventory(discovery, config.plugins.kinds)

@@ -81,6 +81,8 @@ class ChartSpec(NamedTuple):
     """Whether some values are not in Git, so that the schema and `required` cannot be enforced."""
     is_standalone: bool = False
     """Whether nothing states how it is installed, so that a script may set further values."""
+    has_lookup: bool = True
+    """Whether a cluster answers `lookup` when the chart is deployed."""
     hidden: frozenset[str] = frozenset()
     """The files under the chart that Helm must not see, because the cache key lacks them."""
     unread_after: int | None = None

@@ -42,8 +42,6 @@ from qoslint.targets.checkout import Checkout
 from qoslint.targets.renderers import Renderers
 from qoslint.targets.source_maps import follow_layer
 
-_DEPLOYERS_WITHOUT_LOOKUP = ("Application", "ApplicationSet")
-"""Argo CD runs `helm template`, which asks no cluster."""
 _LOOKUP_CAVEAT = "The template calls `lookup`, which finds nothing without a cluster"
 _LOOKUP_HELP = "To have the release checked, set the values that the chart would look up."
 
@@ -149,7 +147,7 @@ class RenderContext(NamedTuple):
     ) -> Iterable[InvalidDocument]:
         for error in errors:
             caveat = "" if _is_independent_of_placeholders(target, error) else target.caveat
-            if error.depends_on_lookup and target.deployer not in _DEPLOYERS_WITHOUT_LOOKUP:
+            if error.depends_on_lookup:
                 caveat = _LOOKUP_CAVEAT
             local_reason = UnreadReason.UNSUPPORTED if caveat else UnreadReason.RENDER_FAILED
             reason = self._classify_remote(target, error.remote) if error.remote else local_reason
@@ -173,6 +171,8 @@ class RenderContext(NamedTuple):
                 advice = _LOOKUP_HELP
             elif key_line:
                 advice = f"Change or remove the value `{format_field_path(key)}`."
+            elif source_id and error.cause and not caveat:
+                advice = "Adapt your values to this version of the chart, or use another version."
             yield replace(
                 invalid, help=advice, remote=remote, depends_on_values=error.cause is not None
             )

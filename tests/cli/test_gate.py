@@ -111,7 +111,6 @@ class TestGitOpsExample:
                 'semverCompare ">=1.36.1-0" .Capabilities.KubeVersion.Version',
                 "patch version, assumed",
             ),
-            ('lookup "v1" "Namespace" "" "kube-system"', "calls lookup"),
         ],
     )
     def test_helm_condition_does_not_hide_pod(self, gate, condition, expected):

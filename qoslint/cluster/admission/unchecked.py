@@ -293,9 +293,13 @@ def _group_targets(
         remedy,
         rule,
         is_routine,
-        files=tuple(target.files[-1] for target in targets),
+        files=tuple(map(_find_declaring_file, targets)),
         is_cause_in_findings=is_cause_in_findings,
     )
+
+
+def _find_declaring_file(target: TargetStatus) -> str:
+    return target.definition.declared_at.file if target.definition else target.files[-1]
 
 
 def _iter_standalone_paths(targets: Sequence[TargetStatus], discovery: Discovery) -> Iterator[str]:
@@ -437,6 +441,8 @@ def _find_file(obj: KubeObject) -> str:
     source = obj.document.source
     inputs = source.rendered.inputs if source.rendered else ()
     candidates = [obj.origin_file] if obj.origin_file in inputs else []
+    if source.rendered and source.rendered.declared_at:
+        candidates.append(source.rendered.declared_at.file)
     candidates += (obj.file, obj.route.file)
     return next((file for file in candidates if not is_mounted(file)), obj.route.file)
 

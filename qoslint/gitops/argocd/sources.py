@@ -151,6 +151,7 @@ def _build_chart_spec(
         skip_crds=is_true(helm, "skipCrds"),
         skip_tests=is_true(helm, "skipTests"),
         skip_schema=is_true(helm, "skipSchemaValidation"),
+        has_lookup=False,  # Argo CD runs `helm template`.
     )
 
 

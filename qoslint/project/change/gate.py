@@ -27,6 +27,7 @@ from qoslint.project.change.overlap import list_explained_groups
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
 from qoslint.project.change.unchanged_releases import find_needless_probes
+from qoslint.project.change.upgrades import report_uncompared_upgrades
 from qoslint.project.check import CheckResult, RuleRun, SkippedProbes, build_report, run_rules
 from qoslint.project.load import load_request
 from qoslint.project.request import Needs
@@ -94,6 +95,7 @@ def _check_against(
         findings=_drop_superseded(findings, _list_change_rules(run)),
         notices=(
             *omissions,
+            *report_uncompared_upgrades(base, head),
             *promote_new_assumptions(result.report.notices, base, head),
         ),
         new_gaps=list_new_gaps(base, head, compared.losses),

@@ -43,7 +43,7 @@ def find_needless_probes(compared: ComparedRevisions) -> SkippedProbes:
     }
     unchanged, unlocated = set(), set()
     for name, (before, after, _) in compared.upgraded.items():
-        if name in changed or before.reason or after.reason:
+        if name in changed or name != (before.name, before.route) or before.reason or after.reason:
             continue
         old, new = _collect_settings(before, base), _collect_settings(after, head)
         own_files = {*_iter_own_files(before), *_iter_own_files(after)}

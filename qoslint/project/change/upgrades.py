@@ -15,8 +15,9 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.fields import as_list, get_field, get_str
-from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
+from qoslint.core.findings import FieldPart, FieldRef, Location, Notice, NoticeKind, ObjectId
 from qoslint.core.span import FieldPath, get_line_span
+from qoslint.diff.matching import pair_clusters, pair_workloads
 from qoslint.diff.records import (
     CauseKind,
     Comparison,
@@ -82,14 +83,42 @@ def find_upgraded_targets(
 ) -> dict[TargetName, UpgradedTarget]:
     """Return the selected targets that render at both revisions, from other versions."""
     before = {(item.name, item.route): item for item in base.discovery.plan.targets}
+    former_names = _find_former_names(base, head)
     upgraded = {}
     for new in head.selected.plan.targets:
-        old = before.get((new.name, new.route))
+        name = new.name, new.route
+        old = before.get(former_names.get(name, name))
         if old is None or old.digest == new.digest or not (old.definition and new.definition):
             continue
         if sources := tuple(_diff_sources(_list_sources(old, base), _list_sources(new, head))):
-            upgraded[new.name, new.route] = UpgradedTarget(old, new, sources)
+            upgraded[name] = UpgradedTarget(old, new, sources)
     return upgraded
+
+
+def _find_former_names(base: ProjectState, head: ProjectState) -> dict[TargetName, TargetName]:
+    """Follow the workloads of each target to the base, where it may have another name or file."""
+    names: dict[TargetName, TargetName] = {}
+    for clusters in pair_clusters(base.clusters, head.clusters):
+        for before, after, _ in pair_workloads(clusters):
+            if before and after:
+                old, new = (name_target(item.workload.object.document) for item in (before, after))
+                if old == new or new not in names:
+                    names[new] = old
+    return names
+
+
+def report_uncompared_upgrades(base: ProjectState, head: ProjectState) -> Iterator[Notice]:
+    """Yield a notice for each target whose remote source is missing only at the base."""
+    missing = {name_target(item): item.remote for item in base.discovery.invalid if item.remote}
+    incomplete = set(map(name_target, head.discovery.invalid))
+    for target in head.selected.plan.targets:
+        name = target.name, target.route
+        if name in missing and name not in incomplete and target.definition:
+            message = (
+                f"How the pods of {target.name} change, because the base revision's "
+                f"{missing[name].url} is not fetched. Review them with `qoslint pods -o wide`."
+            )
+            yield Notice(message, *target.definition.declared_at, NoticeKind.UNCHECKED)
 
 
 def _list_sources(target: TargetStatus, state: ProjectState) -> list[_Source]:
@@ -140,9 +169,11 @@ def find_upgrades(
     """Yield an upgrade for each target, cluster and set of versions that changes pods."""
     groups: dict[tuple[TargetName, str, tuple[_SourceChange, ...]], list[WorkloadChange]]
     groups = defaultdict(list)
+    new_names = {(item.before.name, item.before.route): name for name, item in targets.items()}
     for change in _iter_template_changes(comparison, base, head) if targets else ():
         workload = change.subject.workload
         name = name_target(workload.object.document)
+        name = name if change.after else new_names.get(name, name)
         if name in targets and "test" not in workload.tags:
             sources = _select_sources(targets[name], change.subject)
             if sources:

@@ -101,7 +101,7 @@ def _affects_pods(template: bytes) -> bool:
 
 
 def _iter_assumptions(template: bytes, chart: ChartSpec) -> Iterator[tuple[int, str]]:
-    if b"lookup" in template and (lookup := _LOOKUP.search(template)):
+    if chart.has_lookup and b"lookup" in template and (lookup := _LOOKUP.search(template)):
         yield lookup.end(), "calls lookup, which is assumed to find nothing"
     if (absent := find_absent_apis(template, chart)) and _affects_pods(template):
         yield min(absent.values()), f"tests for APIs that are assumed absent: {', '.join(absent)}"

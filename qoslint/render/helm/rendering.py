@@ -36,7 +36,8 @@ from qoslint.render.secrets import iter_scalars, iter_secret_fragments
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
-_MAX_MESSAGE_LENGTH = 300
+_MAX_MESSAGE_LENGTH = 800
+"""A chart's own message can be a paragraph that ends with the remedy."""
 _ERROR_EXCERPT_LENGTH = 5_000
 _ERROR_POSITION = re.compile(r"([^\s:()<>\"]+)(?::(\d{1,9})(?!\d))?(?::\d+)?")
 _ERROR_CAUSE = re.compile(
@@ -94,7 +95,8 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
     elif placeholders := _find_placeholders(prepared, text, stack[-1]):
         error = MissingValueError(message, file, line, cacheable=cacheable, cause=cause)
         error.placeholders = placeholders
-    if stack[0].file:  # Otherwise no action failed, but the schema or the YAML of the output.
+    # Without a call stack, no action failed, but the schema or the YAML of the output.
+    if prepared.chart.has_lookup and stack[0].file:
         merged = coalesce_values(prepared.tree, prepared.values)
         error.depends_on_lookup = may_depend_on_lookup(prepared.tree, merged, stack[0])
     return error

@@ -5,7 +5,8 @@ import time
 
 import pytest
 
-from tests.remote.download.manifests import BURSTABLE, application, chart, pod
+from tests.remote.download.manifests import BURSTABLE, application, chart, chart_files, pod
+from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
 
@@ -72,3 +73,47 @@ def test_unreachable_host_is_left_alone_for_an_hour(project, server, monkeypatch
     assert [item["name"] for item in run_hook(project, deploy(server, "1.0.3"))["pods"]] == [
         "a-web"
     ]
+
+
+def test_an_upgrade_has_its_summary_although_the_release_moves(project, server):
+    server.add_chart("web", "1.0.0", pack(chart_files() | {"web/templates/old.yaml": pod("old")}))
+    server.add_chart("web", "2.0.0", chart("2.0.0", BURSTABLE))
+    project.write(deploy(server, "1.0.0")).commit()
+    (project.root / "a.yaml").unlink()
+
+    report = run_hook(project, {"apps/web.yaml": deploy(server, "2.0.0")["a.yaml"]})
+
+    [finding] = (item for item in report["findings"] if item["rule"] == "QOS005")
+    assert "New memory limit 1Gi" in finding["message"]
+    assert "Removed Pod shop/old" in finding["message"]
+
+
+def test_an_upgrade_from_a_withdrawn_version_is_not_silent(project, server):
+    server.add_chart("web", "2.0.0", chart("2.0.0", BURSTABLE))
+    project.write(deploy(server, "1.0.0")).commit()
+    project.write(deploy(server, "2.0.0"))
+
+    result = project.run("check", "--since=HEAD", "--fetch", "--quiet", "--require-complete")
+
+    assert result.returncode == 0
+    assert "How the pods of Application shop/a change" in result.stdout
+
+
+def test_a_failed_upgrade_shows_the_remedy_of_the_chart(project, server):
+    notes = {"web/templates/NOTES.txt": '{{ fail (print (repeat 50 "Bad image. ") "Allow it") }}'}
+    server.add_chart("web", "1.0.0", chart())
+    server.add_chart("web", "2.0.0", pack(chart_files("2.0.0") | notes))
+    project.write(deploy(server, "1.0.0")).commit()
+
+    [finding] = run_hook(project, deploy(server, "2.0.0"))["findings"]
+
+    assert "Allow it" in finding["message"]
+    assert finding["help"].startswith("Adapt your values")
+
+
+def test_a_gap_in_a_fetched_chart_is_placed_at_its_release(project, server):
+    unknown = {"web/templates/pod.yaml": pod("web", BURSTABLE) + "  runtimeClassName: gpu\n"}
+    server.add_chart("web", "1.0.0", pack(chart_files() | unknown))
+    project.write(deploy(server, "1.0.0") | {"kustomization.yaml": "resources: [a.yaml]"})
+
+    assert "(admission unknown) in a.yaml" in project.run("check", "--fetch").stdout

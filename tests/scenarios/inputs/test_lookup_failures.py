@@ -28,6 +28,7 @@ FAILING = f'{{{{ if not ({LOOKUP}) }}}}\n{{{{ fail "no db" }}}}{{{{ end }}}}'
         ('{{ $tag := .Values.tag }}\n{{ required "no tag" $tag }}', False),
         (f'{{{{ {LOOKUP} }}}}\n{{{{ required "no tag" .Values.tag }}}}', False),
         ('{{ include "web.find" . }}{{ if .Values.old }}\n{{ fail "moved" }}{{ end }}', False),
+        (f'{{{{ merge (dict "db" ({LOOKUP})) . }}}}\n{{{{ fail "unknown image" }}}}', False),
         ('{{/* lookup "v1" */}}\n{{ fail "lookup" }}', False),
     ],
 )
@@ -87,3 +88,10 @@ def test_change_that_causes_it_fails_only_a_complete_check(history, files, templ
     for _ in ("cold", "warm"):
         assert history.status("check", "--since=HEAD~1") == 0
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("files", "status"), [(HELMFILE, 1), ({"app.yaml": APPLICATION}, 0)])
+def test_a_new_lookup_is_no_gap_under_argo_cd(history, files, status):
+    history.commit(CHART | files | {"web/templates/_helpers.tpl": ""}).commit(CHART)
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == status

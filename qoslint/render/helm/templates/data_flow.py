@@ -336,7 +336,7 @@ class _Tracer:
                     outer.pop(_COPY_PREFIX + name, None)
             else:
                 scope[name] = item
-                is_copy = action.keyword != "range" and _is_copy(action.expression)
+                is_copy = action.keyword != "range" and is_new_mapping(action.expression)
                 scope[_COPY_PREFIX + name] = _COMPUTED if is_copy else _NOTHING
         if not action.keyword:
             if action.variables == ("$_",) and _is_hidden_mutation(action.expression):
@@ -501,7 +501,8 @@ def _record_call(
 
 def _list_mutated_keys(call: Call, arguments: Sequence[_Value], variables: _Variables) -> list[Key]:
     """Return the keys that a call changes in the values themselves, rather than in a copy."""
-    if _is_copy(call.arguments[0]) or variables.get(_COPY_PREFIX + _get_mutated_variable(call)):
+    holds_copy = variables.get(_COPY_PREFIX + _get_mutated_variable(call))
+    if holds_copy or is_new_mapping(call.arguments[0]):
         return []
     keys = _list_keys(arguments[0])
     if call.function in ("set", "unset") and len(arguments) > 1:
@@ -509,7 +510,8 @@ def _list_mutated_keys(call: Call, arguments: Sequence[_Value], variables: _Vari
     return keys
 
 
-def _is_copy(expression: Expression) -> bool:
+def is_new_mapping(expression: Expression) -> bool:
+    """Return whether an expression builds a mapping, to which nothing else can refer yet."""
     return isinstance(expression, Call) and expression.function in _COPYING_FUNCTIONS
 
 

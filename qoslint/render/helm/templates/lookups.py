@@ -5,7 +5,7 @@
     {{ required "no tag" .Values.tag }}                         fails in any cluster
 
 Results are not followed through variables. In a template that reaches a `lookup`, any variable may
-hold what it found, and so may any mapping once `set` or `merge` is called.
+hold what it found, and so may any mapping once `set` or `merge` changes an existing one.
 """
 
 from __future__ import annotations
@@ -15,11 +15,15 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.core.span import FileLine
 from qoslint.render.helm.charts import ChartTree, walk_charts
-from qoslint.render.helm.templates.data_flow import MUTATING_FUNCTIONS, is_template, trace_steps
+from qoslint.render.helm.templates.data_flow import (
+    MUTATING_FUNCTIONS,
+    is_new_mapping,
+    is_template,
+    trace_steps,
+)
 from qoslint.render.helm.templates.steps import Step, walk_steps
+from qoslint.render.helm.templates.syntax import Call, walk_expression
 from qoslint.render.helm.values import HelmValues
-
-_SIDE_EFFECTS = MUTATING_FUNCTIONS | {"break", "continue"}
 
 
 def may_depend_on_lookup(tree: ChartTree, merged: HelmValues, position: FileLine) -> bool:
@@ -47,16 +51,24 @@ def may_depend_on_lookup(tree: ChartTree, merged: HelmValues, position: FileLine
         )
 
     steps = by_template[position.file]
-    functions = _list_functions(steps)
-    if not functions & callers:
+    if not _list_functions(steps) & callers:
         return False
     deciding = list(_iter_enclosing(steps, position))
-    if not deciding or functions & _SIDE_EFFECTS:
+    if not deciding or any(map(_has_side_effect, walk_steps(steps))):
         return True
     return any(
         step.has_variable or callers & (step.functions | _list_functions(step.included))
         for step in deciding
     )
+
+
+def _has_side_effect(step: Step) -> bool:
+    """Return whether a step leaves a loop, or changes a mapping that another step may read."""
+    for part in walk_expression(step.action.expression):
+        is_mutation = isinstance(part, Call) and part.function in MUTATING_FUNCTIONS
+        if is_mutation and not (part.arguments and is_new_mapping(part.arguments[0])):
+            return True
+    return not step.functions.isdisjoint(("break", "continue"))
 
 
 def _list_functions(*groups: Iterable[Step]) -> set[str]:

@@ -7,6 +7,7 @@ change. Each printed patch or values snippet that names a file is then merged in
 
 import argparse
 import datetime
+import os
 import random
 import re
 import resource
@@ -137,6 +138,7 @@ def main() -> None:
     parser.add_argument("--downsize", action="store_true", help="generate oversized requests")
     parser.add_argument("--keep", type=Path, help="directory in which to keep the fixed copy")
     options = parser.parse_args()
+    os.environ["COLUMNS"] = "10000"  # The summary is parsed, so its lines must not be wrapped.
     with tempfile.TemporaryDirectory() as temporary:
         directory = options.keep or Path(temporary)
         root = shutil.copytree(options.repository, directory / "repository", symlinks=True)

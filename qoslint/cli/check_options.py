@@ -29,7 +29,7 @@ from qoslint.project.request import Needs
 _STDIN = "-"
 _REPEATABLE_PARAMETERS = {
     *("paths", "staged", "since", "cluster"),
-    *("fetch", "quiet", "color", "fail_on", "require_complete"),
+    *("fetch", "jobs", "quiet", "color", "fail_on", "require_complete"),
 }
 """The parameters that `CheckOptions.command` repeats, or that do not change the findings."""
 _FAIL_LEVELS = ("error", "warning", "note", "never")

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from qoslint.analysis.priorities import is_stateful
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Severity
@@ -63,6 +64,8 @@ def get_list_order(
 
 def _rank_environment(name: str) -> int:
     """Put a name that says nothing, such as `default`, between production and the other stages."""
+    if name.partition("/")[0] == STANDALONE:
+        return 3  # The project has clusters, and none of them deploys this.
     if is_production(name):
         return 0
     return 2 if ENVIRONMENT_WORD.search(name) else 1

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from tests.cli.test_remedies import APPLICATION as PINNED_APPLICATION
 from tests.cli.test_remedies import LIMIT_RANGE, PROW_JOB
 from tests.cluster.mutation.builders import manifest, workload
 from tests.output.formats.test_summary import APPLICATION
@@ -53,7 +54,7 @@ def test_missing_requests_show_five_entries_by_importance(qoslint, repository):
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["my app"], "`qoslint check 'my app' --select QOS103 -o concise`"),
+        (["my app", "--jobs=1"], "`qoslint check 'my app' --select QOS103 -o concise`"),
         (["--kube-version", "1.33"], "-v"),
     ],
 )
@@ -114,12 +115,45 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
         "Application argocd/db",
         "1 file, 1 object for other reasons",
     ]
+
+
+@pytest.mark.slow
+def test_long_report_keeps_its_gaps_and_drops_the_excerpts_of_warnings(qoslint, repository):
+    repository.write(
+        {
+            "a.yaml": pod("unsized"),
+            "app.yaml": APPLICATION.replace("NAME", "db"),
+            "web.yaml": pod("web", "{limits: {cpu: '${CPU}', memory: 1Gi}}"),
+            "jobs/a.yaml": PROW_JOB,
+            "kiali.yaml": manifest("kiali.io/v1alpha1", "Kiali", ""),
+        }
+    )
+    assert qoslint("check").stdout.count(" ^") == 1
     repository.write({f"{n}.yaml": pod(f"p{n}", REJECTED % n) for n in range(2, 12)})
-    assert re.findall(r"(?m)^Not checked: (.*?) \(", qoslint("check").stdout) == [
-        "prod/limits.yaml",
-        "Application argocd/db",
-        "2 files, 1 pod, 1 object for other reasons",
-    ]
+    output = qoslint("check").stdout
+    assert (output.count(" ^"), output.count("Not checked:")) == (10, 4)
+
+
+def test_rules_for_missing_requests_share_their_entries(qoslint, repository):
+    repository.write({f"prod/{name}.yaml": pod(name, "{requests: {cpu: 1}}") for name in "abc"})
+    repository.write({f"dev/{name}.yaml": pod(name) for name in "abcde"})
+    entries = list_entries(qoslint("check").stdout)
+    assert [file.split("/")[0] for file in entries] == ["prod"] * 3 + ["dev"] * 2
+
+
+@pytest.mark.slow
+def test_undeployed_workloads_come_last_and_a_revision_is_named_once(qoslint, repository):
+    application = PINNED_APPLICATION.replace("in-cluster", "dev")
+    repository.write({"app.yaml": application, "ok/b.yaml": pod("b"), "a/a.yaml": pod("a")})
+    output = qoslint("check").stdout
+    assert list_entries(output) == ["ok/b.yaml", "a/a.yaml"]
+    assert output.count("`revisions:") == 1
+
+
+def test_entry_for_a_missing_class_is_its_name(qoslint, repository):
+    for name in "ab":
+        repository.write({f"{name}.yaml": pod(name, GUARANTEED) + f"  priorityClassName: {name}"})
+    assert re.findall(r"(?m)^  \S+:\d+  (.*)", qoslint("check").stdout) == ["'a'", "'b'"]
 
 
 @pytest.mark.slow

@@ -150,7 +150,7 @@ def test_remedies_for_a_render_failure_can_be_followed(qoslint, repository, comm
     [arguments] = re.findall(r"`qoslint (check .*?)`", qoslint(*command.split()).stderr)
     output = qoslint(*arguments.split()).stdout
     assert "gone.yaml does not exist" in output
-    assert "skip its directory with `--exclude`" in output
+    assert "`--exclude` the overlay" in output
     assert qoslint("check", "--require-complete", "--exclude", "old").returncode == 0
 
 

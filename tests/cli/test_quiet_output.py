@@ -81,8 +81,8 @@ def test_note_is_one_line(qoslint, repository):
 def test_findings_that_differ_keep_their_messages(qoslint, repository):
     repository.write({f"{n}.yaml": pod(n) + f"  priorityClassName: class-{n}\n" for n in "ab"})
     _, first, second, *_ = qoslint("check", "--select", "QOS301").stdout.splitlines()
-    assert "a.yaml:10:3  PriorityClass 'class-a'" in first
-    assert "b.yaml:10:3  PriorityClass 'class-b'" in second
+    assert "a.yaml:10:3  'class-a'" in first
+    assert "b.yaml:10:3  'class-b'" in second
 
 
 @pytest.mark.slow

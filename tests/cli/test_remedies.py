@@ -9,6 +9,7 @@ import pytest
 from qoslint.source.document import load_yaml
 from tests.cli.test_other_tools import CHART, POD, RELEASE, VALUES, real_tools  # noqa: F401
 from tests.cluster.mutation.builders import workload
+from tests.remote.download.manifests import pod
 
 pytestmark = pytest.mark.slow
 
@@ -108,6 +109,7 @@ EXCLUDABLE = {
     "JSON patch": {"p.yaml": "- {op: add, path: /a, value: {limits: {cpu: 1}}}"},
     "no kind": {"a.yaml": WEB + "---\nresources: {limits: {cpu: 1}}"},
     "without `---`": {"a.yaml": WEB + POD % ("api", "1Gi")},
+    "Talos": {"talos/a.yaml": "cluster:\n  apiServer:\n    resources: {requests: {cpu: 1}}"},
     "Terraform": {"a.tf": TERRAFORM, "infra/b.tf": TERRAFORM, "infra/c.tf": TERRAFORM},
     "each run completes": {"a.yaml": TASK},
 }
@@ -320,3 +322,49 @@ def test_separator_completes_the_output_of_a_command(repository, qoslint):
     assert "without `---`" in qoslint("check", "--allow-exec").stdout
     repository.write({"pods.txt": "\n---\n".join(pods)})
     assert_complete(qoslint, "--allow-exec")
+
+
+@pytest.mark.parametrize(
+    ("kind", "group", "field", "body"),
+    [
+        ("PriorityClass", "scheduling", "priorityClassName", "value: 1"),
+        ("RuntimeClass", "node", "runtimeClassName", "handler: a"),
+    ],
+)
+def test_missing_class_is_added(read_remedy, repository, qoslint, kind, group, field, body):
+    files = {"web.yaml": pod("web") + f"  {field}: a"}
+    key = read_remedy(files, f"Add each missing {kind}")
+    definition = f"apiVersion: {group}.k8s.io/v1\nkind: {kind}\nmetadata: {{name: a}}\n{body}"
+    repository.write({".qoslint.yaml": f"{key}: [class.yaml]", "class.yaml": definition})
+    assert_complete(qoslint)
+
+
+def test_templated_values_are_listed_with_their_helmfile(repository, qoslint):
+    values = "resources: {limits: {cpu: 1}}"
+    files = {"a/helmfile.yaml.gotmpl": "{{ .Values.a }}", "a/sizes/web.yaml.gotmpl": values}
+    repository.write({**files, "b/web.yaml.gotmpl": values})
+    output = qoslint("check").stdout
+    assert "Not checked: 2 files (qoslint does not run helmfile)" in output
+    assert "Not checked: b/web.yaml.gotmpl" in output
+
+
+def test_helmfile_beside_gitops_asks_for_the_option(repository, qoslint):
+    helmfile = "releases:\n  - name: a\n    chart: a/a\n    version: '{{ .Values.a }}'\n"
+    repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, "bootstrap/apps.yaml": helmfile})
+    assert "Pass --allow-exec." in qoslint("check").stdout
+
+
+def test_overlay_with_a_broken_base_is_excluded_by_the_name_in_the_error(repository, qoslint):
+    base = {"base/kustomization.yaml": "resources: [gone.yaml]"}
+    overlay = {"overlays/prod/kustomization.yaml": "resources: [../../base]"}
+    repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, **base, **overlay})
+    [name] = re.findall(r"error QOS901 (\S+)", qoslint("check").stdout)
+    assert qoslint("check", "--exclude", name).returncode == 0
+
+
+def test_fix_is_not_offered_for_a_field_that_a_template_misplaces(repository, qoslint):
+    template = pod("web") + "      priorityClassName: system-cluster-critical\n"
+    repository.write({**CHART, "charts/web/templates/pod.yaml": template})
+    output = qoslint("check").stdout
+    assert "QOS710" in output
+    assert "--fix" not in output

@@ -33,7 +33,7 @@ from qoslint.gitops.objects import DataReference, list_data_objects
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.render.parsing import UnreadReason, find_data_settings, format_revision_advice
 from qoslint.source.exclusion import format_exclude_option
-from qoslint.source.paths import PathSet, iter_parents
+from qoslint.source.paths import PathSet, find_enclosing, iter_parents
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason
 
@@ -182,16 +182,23 @@ def group_unread_inputs(discovery: Discovery, exclusions: Exclusions) -> Iterato
     unbuilt = discovery.not_understood.get(UnreadReason.KUSTOMIZATION, ())
     components = PathSet.from_paths(filter(None, map(posixpath.dirname, unbuilt)))
     causes = dict(discovery.not_understood)
-    tool_files = causes.pop(UnreadReason.OTHER_TOOL, ())
-    yield from _group_tool_files(set(tool_files), discovery, exclusions)
-    has_helmfile = any(map(HELMFILE.search, tool_files))
+    tool_files = set(causes.pop(UnreadReason.OTHER_TOOL, ()))
+    tools = {file: gap for file, gap in discovery.tools.items() if file in tool_files}
+    helmfiles = {posixpath.dirname(file): tools[file] for file in filter(HELMFILE.search, tools)}
+    for file in causes.get(UnreadReason.NO_TARGET, ()):
+        # Only helmfile can evaluate its templates for values.
+        if file.endswith(".gotmpl") and (root := find_enclosing(file, helmfiles)) is not None:
+            tools[file] = helmfiles[root]
+    yield from _group_tool_files(tools, exclusions)
     for cause, files in causes.items():
+        if cause == UnreadReason.NO_TARGET:
+            files = tuple(file for file in files if file not in tools)
         if cause in TARGET_INPUT_REASONS:
             files = tuple(file for file in files if not failed.contains(file))
         if cause == UnreadReason.PATCH:
             files = tuple(file for file in files if not components.contains(file))
         # The line about a helmfile covers its charts.
-        if not (cause == UnreadReason.CHART_TEMPLATE and has_helmfile):
+        if not (cause == UnreadReason.CHART_TEMPLATE and helmfiles):
             yield from _group_files(cause, files, discovery, exclusions)
 
 
@@ -228,12 +235,11 @@ def _merge_settings(settings: Iterable[Fields]) -> Fields:
 
 
 def _group_tool_files(
-    files: set[str], discovery: Discovery, exclusions: Exclusions
+    tools: Mapping[str, ToolFile], exclusions: Exclusions
 ) -> Iterator[UncheckedGroup]:
     by_remedy: dict[str, dict[str, ToolFile]] = defaultdict(dict)
-    for file, gap in discovery.tools.items():
-        if file in files:
-            by_remedy[gap.remedy][file] = gap
+    for file, gap in tools.items():
+        by_remedy[gap.remedy][file] = gap
     for advice, gaps in by_remedy.items():
         tools = join_with_or(dict.fromkeys(gap.tool for gap in gaps.values()))
         cause = f"qoslint does not run {tools}"
@@ -261,7 +267,8 @@ def _has_untried_source(discovery: Discovery) -> bool:
 
 
 def _needs_permission(target: TargetStatus) -> bool:
-    return target.reason is UnreadReason.UNSUPPORTED and "; pass --allow-exec" in target.failure
+    is_skipped = target.reason in (UnreadReason.UNSUPPORTED, UnreadReason.STANDALONE)
+    return is_skipped and "; pass --allow-exec" in target.failure
 
 
 def _group_targets(
@@ -283,7 +290,7 @@ def _group_targets(
         files=shlex.join(roots),
         revision_advice=format_revision_advice(*(target.failure for target in targets)),
     )
-    if first.reason is UnreadReason.STANDALONE:
+    if first.reason is UnreadReason.STANDALONE and not is_routine:
         paths = list(_iter_standalone_paths(targets, discovery))
         remedy = exclusions.offer(remedy, paths) if len(paths) == len(targets) else f"{remedy}."
     return UncheckedGroup(
@@ -358,7 +365,7 @@ def _offer_skipping(items: Iterable[EvaluatedWorkload]) -> str:
     entries = []
     for group, kinds in kinds_by_group.items():
         entries.append(f"{{groups: [{group}], kinds: [{', '.join(kinds)}]}}")
-    return f"configure `kinds: [{', '.join(entries)}]`."
+    return f"skip with `kinds: [{', '.join(entries)}]`."
 
 
 def group_unknown_settings(
@@ -474,9 +481,7 @@ def group_unknown_pods(
     """Yield the pods that a line of configuration makes known, and then the others."""
     by_remedy = defaultdict(list)
     for item in pods:
-        mutations = item.effective.injection.unknown if item.effective else ()
-        remedies = dict.fromkeys(mutation.remedy for mutation in mutations)
-        by_remedy[" ".join(remedies) if all(remedies) else ""].append(item)
+        by_remedy[_find_pod_remedy(item)].append(item)
     others = by_remedy.pop("", [])
     for remedy, items in by_remedy.items():
         yield _group_workloads("pod", cause, items, remedy)
@@ -489,6 +494,19 @@ def group_unknown_pods(
         missing = join_truncated(causes or ["the admission order"], limit=1)
         remedy = f"The result depends on {missing}; see `{command}`."
         yield _group_workloads("pod", cause, others, remedy)
+
+
+def _find_pod_remedy(item: EvaluatedWorkload) -> str:
+    """Return what makes an unknown pod known, or "" if only `explain` can tell."""
+    if item.effective is None:
+        return ""
+    remedies = [mutation.remedy for mutation in item.effective.injection.unknown]
+    for unknown in item.effective.primary_outcome.unknowns:
+        if unknown.kind in ("PriorityClass", "RuntimeClass"):
+            remedies.append(f"Add each missing {unknown.kind} to Git, or to a `context` file.")
+        elif not item.effective.injection.unknown:
+            return ""
+    return " ".join(dict.fromkeys(remedies)) if all(remedies) else ""
 
 
 def group_run_templates(

@@ -4,7 +4,7 @@
 - name: helmfile
   files: '(?:^|/)(?:helmfile|helmfile\.d/[^/]+)\.ya?ml(?:\.gotmpl)?$'
   workloads: [[]]
-  remedy: {advice: Pass --allow-exec.}
+  remedy: {advice: 'Pass --allow-exec, which also runs any `prepare` and `cleanup` hooks.'}
 
 # Providers hashicorp/helm 2 and 3, hashicorp/kubernetes 2, and gavinbunney/kubectl 1
 - name: Terraform
@@ -154,6 +154,13 @@
   workloads: [[]]
   remedy:
     command: {run: [jsonnet, '{file}']}
+
+# Talos v1alpha1: the machine configuration sizes the static pods of the control plane.
+- name: Talos
+  files: '(?i)talos.*\.ya?ml$'
+  keywords: ['resources:']
+  workloads: [['^cluster:', '^ ++(?:apiServer|controllerManager|scheduler):', '\b(?:requests|limits):']]
+  remedy: {pipe: kubectl get pods -n kube-system -o yaml}
 
 # The formats below are not for Kubernetes, so their requests and limits are no gap.
 

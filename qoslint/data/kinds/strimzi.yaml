@@ -96,7 +96,7 @@ kinds:
         partial:
           - $if: =not has(kafka) and not has(spec.resources)
             unknown: resources
-            reason: the pool inherits resources from a Kafka object that was not found
+            reason: the pool inherits resources from a Kafka object that is not in its namespace
   - groups: [kafka.strimzi.io]
     kinds: [KafkaConnect, KafkaBridge, KafkaMirrorMaker, KafkaMirrorMaker2]
     let:

@@ -84,7 +84,8 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
         else:
             by_rule[finding.severity, finding.rule].append(finding)
     items = list(_group_errors(errors, report))
-    sharing = [findings for findings in by_rule.values() if _shares_entries(findings)]
+    sharing = sum(_shares_entries(findings[0]) for findings in by_rule.values())
+    missing_room = LISTED_MISSING_REQUESTS
     for (severity, _), findings in by_rule.items():
         if any(finding.details for finding in findings):
             items += findings  # An entry has no room for the summary of an upgrade.
@@ -92,17 +93,20 @@ def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding |
             items.append(_summarize_notes(findings, report))
         elif len(findings) == 1:
             items += findings
-        else:
-            limit = LISTED_MISSING_REQUESTS
-            if _shares_entries(findings):
-                limit = max(_MAX_WARNING_ENTRIES // len(sharing), _MIN_ENTRIES)
+        elif _shares_entries(findings[0]):
+            limit = max(_MAX_WARNING_ENTRIES // sharing, _MIN_ENTRIES)
             items.append(_shorten_list(_build_list(findings, report), limit))
+        elif severity is Severity.NOTE:
+            items.append(_shorten_list(_build_list(findings, report), _MIN_ENTRIES))
+        else:
+            group = _shorten_list(_build_list(findings, report), max(missing_room, 1))
+            missing_room -= len(group.entries)
+            items.append(group)
     return items
 
 
-def _shares_entries(findings: Sequence[Finding]) -> bool:
-    first = findings[0]
-    return len(findings) > 1 and first.severity is Severity.WARNING and not first.is_missing_request
+def _shares_entries(finding: Finding) -> bool:
+    return finding.severity is Severity.WARNING and not finding.is_missing_request
 
 
 def _shorten_list(group: FindingGroup, limit: int) -> FindingGroup:
@@ -319,8 +323,7 @@ def _summarize_notes(findings: Sequence[Finding], report: Report) -> FindingGrou
         return FindingGroup(first.rule, first.severity, title, help=advice)
     places = []
     if located:
-        names = [_find_named_object(item) or format_location(item.location) for item in located]
-        places.append(join_truncated(dict.fromkeys(names), limit=1))
+        places.append(format_count(len(located), "finding"))
     if defaults := [finding for finding in findings if finding.is_chart_default]:
         charts = {target for finding in defaults for target in finding.targets}
         pods = format_count(len({name for item in defaults for name in item.objects}), "pod")

@@ -19,6 +19,7 @@ from qoslint.core.findings import (
     Notice,
     NoticeKind,
     Report,
+    SetField,
     Severity,
     UncheckedGroup,
     fold_chart_defaults,
@@ -38,7 +39,7 @@ _MAX_ROWS = 6
 _MAX_LISTED = 3
 MAX_CAVEAT_LINES = 3
 """The room for unchecked input and notices after the result of any command, without `-v`."""
-MAX_GAPS = 5
+_MAX_GAPS = 5
 """The number of entries for unchecked input in the report of `check`, without `-v`."""
 _MAX_NAMED_FILES = 5
 _MAX_NAMES_LENGTH = 60
@@ -58,7 +59,7 @@ class _Gap(NamedTuple):
 def omit_summarized_findings(report: Report, style: Style) -> Report:
     """Drop the per-target findings that `describe_unchecked` summarizes, except with `-v`.
 
-    Errors are always shown. So are a few warnings, unless their cause is routine.
+    Errors are always shown. So are a few warnings, unless the remedy says all that they do.
     """
     findings = report.findings
     for group in report.coverage.unchecked if style.verbosity <= 0 else ():
@@ -69,7 +70,8 @@ def omit_summarized_findings(report: Report, style: Style) -> Report:
             if item.rule == group.rule and not names.isdisjoint(item.objects)
         }
         warnings = sum(item.severity is Severity.WARNING for item in covered)
-        is_repetitive = warnings > _MAX_LISTED or group.is_routine
+        has_same_advice = all(item.help == group.remedy for item in covered)
+        is_repetitive = warnings > _MAX_LISTED or group.is_routine or has_same_advice
         threshold = Severity.ERROR if is_repetitive else Severity.WARNING
         findings = tuple(
             item for item in findings if item.severity >= threshold or item not in covered
@@ -167,7 +169,7 @@ def join_remedy(text: str, remedy: str) -> str:
 
 def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
     """Yield the unchecked input for formats without a summary; nothing if all was checked."""
-    for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=MAX_GAPS):
+    for gap in describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=_MAX_GAPS):
         yield f"Not checked: {join_remedy(*gap)}"
     if style.verbosity > 0:
         yield from format_unchecked_names(report.coverage)
@@ -176,7 +178,7 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
 
 
 def format_summary(
-    report: Report, style: Style, *, is_published: bool = False, max_gaps: int = MAX_GAPS
+    report: Report, style: Style, *, is_published: bool = False
 ) -> Iterator[Cell | Table]:
     """Yield the closing lines of a report, ending with the overall result.
 
@@ -185,7 +187,7 @@ def format_summary(
     hint_style = replace(style, verbosity=1) if is_published else style
     if style.verbosity >= 0:
         yield from _format_checked(report)
-    yield from _format_gaps(report, hint_style, max_gaps)
+    yield from _format_gaps(report, hint_style)
     yield from _format_notices(report, style)
     for line in report.failed_checks:
         yield styled(f"A check failed: {sanitize_text(line)}", "error")
@@ -242,8 +244,8 @@ def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
     return [notice for notice in report.notices if notice.kind is kind]
 
 
-def _format_gaps(report: Report, style: Style, limit: int = MAX_GAPS) -> Iterator[Cell]:
-    gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=limit)
+def _format_gaps(report: Report, style: Style) -> Iterator[Cell]:
+    gaps = describe_unchecked(report, is_shortened=style.verbosity <= 0, limit=_MAX_GAPS)
     label = styled("Not checked: ", "warning")
     for text, remedy in gaps:
         if style.verbosity > 0:  # `format_settings` has printed it.
@@ -256,17 +258,17 @@ def _format_gaps(report: Report, style: Style, limit: int = MAX_GAPS) -> Iterato
             yield line
 
 
-def _get_notice_limit(report: Report) -> int:
+def _get_notice_limit(report: Report, style: Style) -> int:
     """Give notices the lines that unchecked input leaves, but only one in a clean run."""
     if report.findings or _is_incomplete(report):
-        return max(MAX_CAVEAT_LINES - len(list(_format_gaps(report, Style()))), 0)
+        return max(MAX_CAVEAT_LINES - len(list(_format_gaps(report, style))), 0)
     return 1
 
 
 def _format_notices(report: Report, style: Style) -> Iterator[Cell]:
     notices = _select_notices(report, NoticeKind.HINT)
     if style.verbosity == 0:
-        notices += _select_notices(report, NoticeKind.INFO)[: _get_notice_limit(report)]
+        notices += _select_notices(report, NoticeKind.INFO)[: _get_notice_limit(report, style)]
     # With -v, `format_details` lists them all. Even a quiet hook says what it left out.
     if style.verbosity == 0 or (style.verbosity < 0 and report.new_gaps is not None):
         for notice in notices:
@@ -323,7 +325,7 @@ def _format_conclusion(report: Report, style: Style, remarks: str) -> Cell:
 def _format_remarks(report: Report, style: Style) -> Iterator[str]:
     if fixable := sum(bool(finding.fixes) for finding in report.findings):
         yield f"{fixable} fixable with --fix"
-    if unverified := sum(bool(item.edits and not item.fixes) for item in report.findings):
+    if unverified := sum(map(_may_be_fixable, report.findings)):
         yield f"try --fix for {unverified}{' more' if fixable else ''}"
     if resizable := sum(finding.is_resizable for finding in report.findings):
         yield f"try --fix --unsafe-fixes for {resizable}"
@@ -333,12 +335,20 @@ def _format_remarks(report: Report, style: Style) -> Iterator[str]:
         yield f"-v shows {', '.join(hidden)}"
 
 
+def _may_be_fixable(finding: Finding) -> bool:
+    """Return whether `--fix` would try to replace a value in the source of a rendered object."""
+    is_replacement = any(isinstance(edit, SetField) for edit in finding.edits[:1])
+    return is_replacement and finding.location.exact and not finding.fixes
+
+
 def _describe_hidden(report: Report, style: Style) -> Iterator[str]:
     shown = set(omit_summarized_findings(report, style).findings)
     if summarized := [finding for finding in report.findings if finding not in shown]:
         yield f"{join_with_and(_count_severities(summarized))} on unchecked input"
     notices = {
-        "more notice": len(_select_notices(report, NoticeKind.INFO)[_get_notice_limit(report) :]),
+        "more notice": len(
+            _select_notices(report, NoticeKind.INFO)[_get_notice_limit(report, style) :]
+        ),
         "assumption": len(_select_notices(report, NoticeKind.ASSUMPTION)),
     }
     yield from (format_count(count, noun) for noun, count in notices.items() if count)

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from rich.cells import cell_len
 
 from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
-from qoslint.core.findings import Finding, Location, PodSummary, Report, SourceTextLookup
+from qoslint.core.findings import Finding, Location, PodSummary, Report, Severity, SourceTextLookup
 from qoslint.core.span import Span
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
@@ -27,8 +27,6 @@ from qoslint.output.formats.findings import (
 )
 from qoslint.output.formats.grouping import FindingGroup, describe_other_objects, group_findings
 from qoslint.output.formats.summary import (
-    MAX_CAVEAT_LINES,
-    MAX_GAPS,
     SEVERITY_ROLES,
     format_details,
     format_settings,
@@ -127,16 +125,19 @@ _SCREEN_LINES = 40
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render the report for a terminal, ending with the overall result."""
-    body = console.render(_format_body(report, make_line_lookup(texts), style), style)
-    # The least suspicious gaps give up their room if the report would not fit on a screen.
-    for max_gaps in range(MAX_GAPS, MAX_CAVEAT_LINES - 1, -1):
-        text = body + console.render(format_summary(report, style, max_gaps=max_gaps), style)
-        if text.count("\n") <= _SCREEN_LINES:
-            break
+    lines, summary = make_line_lookup(texts), list(format_summary(report, style))
+    text = console.render([*_format_body(report, lines, style, Severity.NOTE), *summary], style)
+    if text.count("\n") > _SCREEN_LINES and style.verbosity <= 0:
+        text = console.render(
+            [*_format_body(report, lines, style, Severity.ERROR), *summary], style
+        )
     return escape_ci_commands(text)
 
 
-def _format_body(report: Report, lines: LineLookup, style: Style) -> Iterator[Block]:
+def _format_body(
+    report: Report, lines: LineLookup, style: Style, min_excerpt: Severity
+) -> Iterator[Block]:
+    """Yield the findings, with source excerpts from the severity `min_excerpt` up."""
     advice = {rule.code: rule.help for rule in report.rules}
     shown = omit_summarized_findings(report, style)
     items = prepare_findings_by_severity(shown) if style.verbosity > 0 else group_findings(shown)
@@ -145,7 +146,7 @@ def _format_body(report: Report, lines: LineLookup, style: Style) -> Iterator[Bl
             yield from _format_group(item, report, style)
             text = item.help
         else:
-            yield from _format_finding(item, lines, style)
+            yield from _format_finding(item, lines, style, min_excerpt)
             text = item.help or advice.get(item.rule, "")
             if (
                 item.details
@@ -192,14 +193,16 @@ def _format_pointer(marker: str, location: Location, text: str, style: Style) ->
         yield join(pointer, f"  {text}", wrap=bool(text))
 
 
-def _format_finding(finding: Finding, lines: LineLookup, style: Style) -> Iterator[Block]:
+def _format_finding(
+    finding: Finding, lines: LineLookup, style: Style, min_excerpt: Severity
+) -> Iterator[Block]:
     role, location = SEVERITY_ROLES[finding.severity], finding.location
     yield _format_title(finding, finding.message)
     affected = sanitize_text(describe_other_objects(finding, is_shortened=style.verbosity <= 0))
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
     remark = "" if location.exact else f" nearest source of {_shorten_field(finding.field)}"
-    if not has_private_field(finding):
+    if finding.severity >= min_excerpt and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
     yield from (f"  - {sanitize_text(line)}" for line in finding.details)
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]

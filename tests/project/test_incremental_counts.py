@@ -266,3 +266,23 @@ def test_undeployed_webhook_selects_no_cluster(repository):
     )
     _, report = check_edit(repository, generate_environments(), {"draft/webhook.yaml": webhook})
     assert not report["pods"]
+
+
+CRD = """\
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: queues.example.com
+  labels: {chart: queue-1.0.0}
+spec:
+  group: example.com
+  names: {kind: Queue}
+  versions: [{name: v1alpha1, served: true}]
+"""
+
+
+@pytest.mark.parametrize(("old", "new", "pods"), [("1.0.0", "1.0.1", 0), ("v1alpha1", "v1", 2)])
+def test_a_crd_selects_its_cluster_only_if_its_apis_change(repository, old, new, pods):
+    before = generate_applications(2, "256Mi") | {"platform/crd.yaml": CRD}
+    _, report = check_edit(repository, before, {"platform/crd.yaml": CRD.replace(old, new)})
+    assert len(report["pods"]) == pods

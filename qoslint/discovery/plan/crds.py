@@ -80,11 +80,12 @@ def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
             yield from iter_crd_apis(document.data)
     for skipped in parsed_file.unparsed:
         if skipped.kind == CRD_KIND:
-            yield from _read_apis(skipped.text)
+            yield from read_crd_apis(skipped.text)
 
 
 @lru_cache(maxsize=4096)  # Many clusters have the same CRDs.
-def _read_apis(crd: str) -> tuple[str, ...]:
+def read_crd_apis(crd: str) -> tuple[str, ...]:
+    """Return the APIs that the text of a CRD adds."""
     try:
         return tuple(iter_crd_apis(load_yaml(strip_crd_schemas(crd))))
     except YamlError:

@@ -25,6 +25,7 @@ from qoslint.config.loader import Config
 from qoslint.core.progress import stage
 from qoslint.core.span import split_lines
 from qoslint.discovery.inference.left_out import LeftOutKind
+from qoslint.discovery.plan.crds import read_crd_apis
 from qoslint.discovery.targets import Part, Plan
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import find_provided_data, list_data_objects
@@ -48,6 +49,7 @@ from qoslint.source.document import Document, Route, SkippedDocument
 from qoslint.source.encoding import read_text
 from qoslint.source.line_diff import find_changed_lines
 from qoslint.source.paths import PathSet
+from qoslint.source.stream import CRD_KIND
 
 _Value = TypeVar("_Value")
 _PartName: TypeAlias = tuple[str, Route, str]
@@ -381,7 +383,11 @@ def _index_objects(
         footprint, info = selector.reader.read_effect(document), document.source.rendered
         settings = info and (info.apply_method, info.uncertainty, info.is_partial)
         place = selector.locate_route(document.source.route), footprint.namespaces
-        index[identify_document(document), place, settings] = document, footprint
+        identity = identify_document(document)
+        if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
+            # Every upgrade edits its labels, but other charts can test only for its APIs.
+            identity = name_target(document), read_crd_apis(document.text)
+        index[identity, place, settings] = document, footprint
     return index
 
 

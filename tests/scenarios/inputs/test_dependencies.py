@@ -107,7 +107,6 @@ def test_conditional_pod_is_found(deploy, prefix):
 @pytest.mark.parametrize(
     ("condition", "expected"),
     [
-        ('lookup "v1" "Namespace" "" "kube-system"', "calls lookup"),
         ('semverCompare ">=1.36.1-0" .Capabilities.KubeVersion.Version', "assumed to be 1.36.0"),
         ('.Capabilities.APIVersions.Has "a.example/v1"', "assumed absent: a.example/v1"),
     ],

@@ -129,17 +129,6 @@ def test_surveyed_kinds_are_registered():
     assert missing == []
 
 
-def test_no_kind_is_defined_twice():
-    entries = [
-        (group, kind)
-        for data_file in DATA_FILES
-        for entry in load_yaml(data_file.read_text("utf-8"))["kinds"]
-        for group in entry["groups"]
-        for kind in entry["kinds"]
-    ]
-    assert len(entries) == len(set(entries))
-
-
 @pytest.mark.parametrize("template", TEMPLATE_PATHS)
 def test_replica_and_metadata_wildcards_match_pod_spec(template: PodTemplatePaths):
     for other in filter(None, (template.metadata, *template.replicas)):

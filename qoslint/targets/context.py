@@ -8,7 +8,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.core.findings import OBJECT, FieldPart, Location, Notice
-from qoslint.core.span import FieldPath, FileLine, format_field_path, get_line_span
+from qoslint.core.span import FileLine, format_field_path, get_at_path, get_line_span
 from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.gitops.argocd.options import RESTRICTION_ERROR, RESTRICTION_HELP
 from qoslint.remote.store import FetchFailure
@@ -159,7 +159,7 @@ class RenderContext(NamedTuple):
             location = self.checkout.find_reference(target, FileLine(error.file, error.line))
             if target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
-            key, key_line = self._locate_named_key(target, error)
+            key_advice, key_line = self._locate_named_key(target, error)
             files = {location.file, key_line.file} if key_line else {location.file}
             invalid = self._build_invalid_document(
                 target, message, key_line or location, reason, tuple(sorted(files))
@@ -170,7 +170,7 @@ class RenderContext(NamedTuple):
             elif caveat == _LOOKUP_CAVEAT:  # The named key may be right, such as a Secret's name.
                 advice = _LOOKUP_HELP
             elif key_line:
-                advice = f"Change or remove the value `{format_field_path(key)}`."
+                advice = key_advice
             elif source_id and error.cause and not caveat:
                 advice = "Adapt your values to this version of the chart, or use another version."
             yield replace(
@@ -179,23 +179,26 @@ class RenderContext(NamedTuple):
 
     def _locate_named_key(
         self, target: RenderTarget, error: RenderError
-    ) -> tuple[FieldPath, FileLine | None]:
-        """Return the key that an error names, and the line of the values that sets the key.
+    ) -> tuple[str, FileLine | None]:
+        """Return advice about the values key that an error names, and the line that sets the key.
 
-        No key is returned for an expression in the repository's own template, which may be wrong.
+        Nothing is returned for an expression in the repository's own template, which may be wrong.
         """
         if not (isinstance(target.spec, ChartSpec) and error.cause):
-            return (), None
+            return "", None
         is_third_party = is_mounted(error.file) or is_vendored(error.file)
         if error.cause.expression and not is_third_party:
-            return (), None
+            return "", None
         key = find_named_key(error.cause, target.spec.layers)
         if not key:
-            return (), None
+            return "", None
         layer, _ = locate_key_in_layers(target.spec.layers, key, FieldPart.KEY)
         step = follow_layer(layer, key, self.checkout.read_text)
         found = locate_query(step) if isinstance(step, LocationQuery) else step
-        return key, None if is_mounted(found.file) else FileLine(found.file, found.span.start.line)
+        line = None if is_mounted(found.file) else FileLine(found.file, found.span.start.line)
+        is_empty = get_at_path(merge_layers(target.spec.layers), key) in (None, "")
+        verb = "Set" if is_empty else "Change or remove"
+        return f"{verb} the value `{format_field_path(key)}`.", line
 
     def _classify_remote(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency

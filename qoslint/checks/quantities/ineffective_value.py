@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
@@ -54,15 +55,23 @@ def _suggest_fix(value: UnreadValue) -> str:
     elif value.has_own_templates:
         template = f"the template {value.template}" if value.template else "a template"
         sentences.append(f"Read it in {template}.")
-    if value.open_keys:
-        keys = _join_keys(value.open_keys[:_MAX_OPEN_KEYS])
-        if omitted := value.open_keys[_MAX_OPEN_KEYS:]:
+    if open_keys := _fold_siblings(value.open_keys):
+        keys = _join_keys(open_keys[:_MAX_OPEN_KEYS])
+        if omitted := open_keys[_MAX_OPEN_KEYS:]:
             keys += f", and {len(omitted)} more"
         verb = "Or move" if sentences else "Move"
         sentences.append(f"{verb} it to the right one of the keys that the chart reads: {keys}.")
     if not sentences:
         return "Remove it."
     return " ".join([*sentences, "Remove it only if you do not need it."])
+
+
+def _fold_siblings(keys: Sequence[FieldPath]) -> list[FieldPath]:
+    """Write `jobs.NAME.resources` for keys like `jobs.backup.resources`, if there are too many."""
+    patterns = {key: (*key[:-2], "NAME", key[-1]) for key in keys if key[:-2]}
+    counts = Counter(patterns.values())
+    folded = {key: pattern for key, pattern in patterns.items() if counts[pattern] > _MAX_OPEN_KEYS}
+    return list(dict.fromkeys(folded.get(key, key) for key in keys))
 
 
 def _join_keys(keys: Iterable[FieldPath]) -> str:

@@ -495,6 +495,11 @@ def build_defaults(*keys):
             "route: {resources: {mon: {limits: {cpu: 1}}, osd: {limits: {memory: 1Gi}}}}",
             "`db.store.resources`",
         ),
+        (
+            " ".join(["store.resources", *(f"jobs.job{number}.resources" for number in range(21))]),
+            nest("route:", MISPLACED),
+            "`db.store.resources` or `db.jobs.NAME.resources`",
+        ),
     ],
 )
 def test_without_a_certain_match_the_open_keys_are_listed(repository, check, read, values, listed):

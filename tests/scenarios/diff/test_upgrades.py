@@ -162,6 +162,17 @@ def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
 
 
 @slow
+def test_a_required_value_that_is_empty_must_be_set(upgrade):
+    template = workload("web", {"app": SIZED})
+    check = '{{ $_ := required "auth.user is required" .Values.auth.user }}\n'
+    before = chart("1.0.0", template) | release(auth={"user": ""})
+
+    [finding] = upgrade(before, chart("2.0.0", check + template))
+
+    assert finding["help"] == "Set the value `auth.user`."
+
+
+@slow
 def test_a_failure_points_at_the_key_and_removes_nothing(history, upgrade):
     template = workload("web", {"app": SIZED})
     check = '{{ if .Values.auth.legacy }}{{ fail "auth.legacy is gone" }}{{ end }}\n'

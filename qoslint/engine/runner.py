@@ -301,6 +301,8 @@ def _build_violation(
         keys = keys[1:]
     if sentence := describe_values_keys(location, keys):
         advice = f"{advice or rule.describe().help} {sentence}"
+    elif rule.page.advice == "sizing" and location.remote_file and not (keys or advice):
+        advice = f"{rule.describe().help} No setting for that was found, so patch the output."
     return Violation(
         rule=rule,
         severity=severity,

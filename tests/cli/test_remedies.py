@@ -195,7 +195,9 @@ def test_helm_is_mentioned_only_for_possible_values(repository, qoslint, file, t
 def test_unlisted_file_is_checked_once_it_is_in_resources(repository, qoslint, file):
     text = LIMIT_RANGE if file == "limits.yaml" else POD % ("api", "1Gi")
     repository.write({**OVERLAY, f"app/{file}": text})
-    assert "Add it to `resources`" in qoslint("check").stdout
+    output = qoslint("check").stdout
+    assert "Add it to `resources`" in output
+    assert ("check again for rejected pods" in output) is (file == "limits.yaml")
     repository.write({"app/kustomization.yaml": f"resources: [web.yaml, {file}]"})
     assert_complete(qoslint)
 
@@ -368,3 +370,8 @@ def test_fix_is_not_offered_for_a_field_that_a_template_misplaces(repository, qo
     output = qoslint("check").stdout
     assert "QOS710" in output
     assert "--fix" not in output
+
+
+def test_undeployed_syntax_error_gets_advice_about_syntax(repository, qoslint):
+    repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, "old/a.yaml": WEB + "- ["})
+    assert "help: Check the indentation" in qoslint("check").stdout

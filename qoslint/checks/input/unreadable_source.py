@@ -38,7 +38,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         )
     elif document.reason is UnreadReason.UNREACHED:
         message = f"Cannot parse {subject}, which GitOps does not reach: {document.message}."
-        yield Problem(ref, message, severity=Severity.WARNING)
+        yield Problem(ref, message, severity=Severity.WARNING, help=_SYNTAX_HELP)
     elif document.reason is None:
         yield Problem(ref, f"Cannot parse {subject}: {document.message}.", help=_SYNTAX_HELP)
 

@@ -79,7 +79,7 @@ _FILE_REMEDIES: Mapping[str, str] = {
     SkipReason.SOPS: "Run `sops -d {file} | qoslint check -`",
     SkipReason.GIT_CRYPT: "Run `git-crypt unlock`",
     UnreadReason.UNREFERENCED: "Add it to `resources`, or to `patches` if it is a patch",
-    UnreadReason.UNREFERENCED_CONTEXT: "Add it to `resources`",
+    UnreadReason.UNREFERENCED_CONTEXT: "Add it to `resources` and check again for rejected pods",
     UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
     UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",
     UnreadReason.JOINED: "Add a line with `---` before each further `apiVersion`",
@@ -241,8 +241,8 @@ def _group_tool_files(
     for file, gap in tools.items():
         by_remedy[gap.remedy][file] = gap
     for advice, gaps in by_remedy.items():
-        tools = join_with_or(dict.fromkeys(gap.tool for gap in gaps.values()))
-        cause = f"qoslint does not run {tools}"
+        names = join_with_or(dict.fromkeys(gap.tool for gap in gaps.values()))
+        cause = f"qoslint does not run {names}"
         remedy = advice.replace(EXCLUSION, exclusions.format_options(gaps))
         setting = _merge_settings(gap.setting for gap in gaps.values())
         yield UncheckedGroup("file", cause, tuple(gaps), remedy, setting=setting)

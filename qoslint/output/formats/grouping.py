@@ -177,7 +177,7 @@ def _build_list(findings: Sequence[Finding], report: Report) -> FindingGroup:
     for row in map(_Row, findings, texts, own_advice):
         # Releases of different clusters can have the same name.
         release = (row.finding.targets, row.finding.location.file)
-        place = release if _is_named_by_keys(row) else row.finding.location
+        place = release if _is_named_by_keys(row) else format_location(row.finding.location)
         if row.finding.is_traced:
             by_place[place, row.advice].append(row)
     entries, previous_advice = [], ""

@@ -138,3 +138,13 @@ def test_releases_that_share_a_line_are_traced_and_counted_once(check, repositor
     assert probed == {"web"}
     assert "web/values.yaml:2" in output
     assert output.splitlines()[-1].startswith("1 warning")
+
+
+def test_pods_that_no_value_sizes_are_one_entry_that_asks_for_a_patch(project, server):
+    files = chart_files() | {f"web/templates/{name}.yaml": pod(name) for name in "ab"}
+    server.add_chart("web", "1.0.0", pack(files))
+    project.write({"app.yaml": application(server.url, "1.0.0", "chart: web")})
+    output = project.run("check", "--fetch").stdout
+    [entry] = [line for line in output.splitlines() if "patch the output" in line]
+    assert re.search(r"Pod \S+/a and Pod \S+/b", entry)
+    assert ": app.resources\n" in output

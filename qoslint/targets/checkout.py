@@ -27,6 +27,7 @@ from qoslint.render.helm.charts import (
     iter_available_dependencies,
     iter_readable_prefixes,
 )
+from qoslint.render.helm.templates.file_access import FileAccess
 from qoslint.render.kustomize.inputs import BuildInputs, KustomizationLoader, collect_build_inputs
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
@@ -54,6 +55,7 @@ _SUBCHART_ENVIRONMENT = re.compile(r"(?:charts/[^/]+/)+values[-._][^/]+\.ya?ml")
 """Matches a file such as `charts/api/values-prod.yaml`, which Helm does not read by itself."""
 _ENVIRONMENT_VALUES = re.compile(r"(?:^|/)(?:ci/|envs?/|environments?/|[^/]*values).*\.ya?ml$")
 """Matches the path in a chart of a file that probably holds the values of one environment."""
+_ENCODED_YAML = re.compile(r"\\[xuU]|\w\\\r?\n|!!binary")
 _REWRITTEN_FILES = (*DEPENDENCY_FILES, *KUSTOMIZATION_FILE_NAMES)
 
 
@@ -82,6 +84,7 @@ class Checkout:
         self._hash_files = tree.memoize(self._combine_digests)
         self._find_chart_directories = tree.memoize(self._list_chart_directories)
         self._find_readable_prefixes = tree.memoize(self._scan_file_access)
+        self._find_access = tree.memoize(self._trace_file_access)
         self._find_build_inputs = tree.memoize(self._collect_build_inputs)
         self._additions: dict[str, Mapping[str, object]] = {}
         self._kustomizations = KustomizationLoader(self.read_text, tree.memoize)
@@ -175,15 +178,38 @@ class Checkout:
             file
             for file in self.list_chart_inputs(chart.directory)
             if _ENVIRONMENT_VALUES.search(file.removeprefix(f"{chart.directory}/"))
+            and not is_mounted(file)
         ).difference(self.list_chart_files(chart.directory))
-        return candidates.difference(self.list_readable_inputs(chart)) if candidates else candidates
+        with suppress(RecursionError):
+            if candidates and not self._may_read_unnamed_files(chart):
+                return candidates.difference(self.list_readable_inputs(chart))
+        return frozenset()
+
+    def _may_read_unnamed_files(self, chart: ChartSpec) -> bool:
+        files = self.list_readable_inputs(chart)
+        local = [file for file in files if not is_mounted(file) and not file.endswith(".tgz")]
+        access = self._find_access(tuple(file for file in local if "/templates/" in f"/{file}"))
+        if access.has_tpl:
+            texts = [*map(self._read_template, local), *_list_value_texts(chart)]
+            if any(map(_ENCODED_YAML.search, texts)):
+                return True
+            access = FileAccess({*texts, *(text.replace('\\"', '"') for text in texts)})
+        # A dependency gets the files of this chart only as the argument of a named template.
+        return access.is_indirect() or (local != files and access.has_foreign_include())
+
+    def _trace_file_access(self, files: tuple[str, ...]) -> FileAccess:
+        return FileAccess(map(self._read_template, files))
+
+    def _read_template(self, file: str) -> str:
+        with suppress(UnreadableFileError):
+            return self._read(file).decode(errors="replace")
+        return ""
 
     def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
         """Return the chart files, and any other file that the release may read with `.Files`."""
         files = self.list_chart_inputs(chart.directory)
         prefixes = [*self._find_readable_prefixes(chart.directory)]
-        # `tpl` makes a template of any value.
-        for text in (*(item.text for item in chart.layers), *(i.value for i in chart.parameters)):
+        for text in _list_value_texts(chart):
             prefixes += iter_readable_prefixes(text.encode(errors="replace"))
         readable = self._join_prefixes(chart.directory, prefixes)
         chart_files = set(self.list_chart_files(chart.directory))
@@ -329,6 +355,11 @@ class Checkout:
         if original is not None and get_str(original.data, "kind") == "Component":
             return json.dumps({"kind": "Component", "components": include}).encode()
         return json.dumps({"resources": include}).encode()
+
+
+def _list_value_texts(chart: ChartSpec) -> list[str]:
+    """Return the values of a release, of which `tpl` can make templates."""
+    return [*(layer.text for layer in chart.layers), *(item.value for item in chart.parameters)]
 
 
 def _hash_content(content: bytes) -> str:

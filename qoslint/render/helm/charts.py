@@ -159,8 +159,8 @@ def _normalize_member_path(member: str, display_path: str) -> str:
 
 
 _FILES_ACCESS = re.compile(
-    rb"""[.\"`]Files\b(?:\.(?:Get|GetBytes|Glob|Lines)\s+(?:\(\s*printf\s+)?"([\w./-]*))?"""
-    rb"|(?:index|get)\s+[.$]\s+[($.]"  # A computed key of the root may be `Files`.
+    rb"""[.\"`]Files\b(?:\.(?:Get|GetBytes|Glob|Lines)\s+"""
+    rb"""(?:\(\s*printf\s+(?=[^|()]{0,999}+\)))?"([\w./-]*))?"""  # A pipe can change the path.
 )
 
 
@@ -175,7 +175,7 @@ def iter_readable_prefixes(content: bytes) -> Iterator[str]:
             content = zlib.decompressobj(_GZIP_WBITS).decompress(content, MAX_CHART_BYTES)
         if b".tgz" in content:  # It may hold another archive.
             yield ""
-    if any(word in content for word in (b"Files", b"index", b"get ")):
+    if b"Files" in content:
         yield from (prefix.decode() for prefix in _FILES_ACCESS.findall(content))
 
 

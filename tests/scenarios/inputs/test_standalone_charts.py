@@ -308,6 +308,32 @@ def test_values_file_that_a_subchart_reads_is_an_input(repository):
         assert size in CliRunner().invoke(cli, ["facts", str(repository.root)]).stdout
 
 
+@pytest.mark.parametrize(
+    ("before", "read"),
+    [
+        ("$root := .", "(index $root .Values.key).Get PATH"),
+        ("$k := .Values.key", "(pluck $k . | first).Get PATH"),
+        ("$k := .Values.key", "(dig $k 0 (merge dict .)).Get PATH"),
+        ('$_ := set .Values "root" (omit $ "Values")', "(get .Values.root .Values.key).Get PATH"),
+        ('$d := dict "Values" $', "(index $d.Values .Values.key).Get PATH"),
+        ("$f := 0; range $k, $v := .; if eq $k $.Values.key; $f = $v; end; end", "$f.Get PATH"),
+        ('define "a"; (get .top .k).Get PATH; end', 'include "a" (dict "top" $ "k" .Values.key)'),
+        ('$t := print "{{ .Fi" "les.Get PATH }}"', "tpl $t ."),
+        ("$t := .Values.text", "tpl $t ."),
+        ("$p := PATH", '.Files.Get (printf "x/%s" $p | trimPrefix "x/")'),
+    ],
+)
+def test_values_file_is_visible_to_a_disguised_read(repository, before, read):
+    template = "".join(f"{{{{ {action} }}}}" for action in before.split(";")) + "\n"
+    template += (POD % "web").replace(".Values", f"({read} | replace `SIZE` `3Gi` | fromYaml)")
+    values = "key: Files\ntext: '{{ (index $ .Values.key).Get PATH }}'\n"
+    files = chart()
+    for name, text in (("templates/pod.yaml", template), ("values.yaml", values)):
+        files[f"deploy/web/{name}"] = text.replace("PATH", "`data/values.yaml`")
+    repository.write(files | {"deploy/web/data/values.yaml": LIMIT % "SIZE"})
+    assert "3Gi" in CliRunner().invoke(cli, ["facts", str(repository.root)]).stdout
+
+
 def test_defaults_without_the_tag_of_each_region_are_a_base(repository):
     files = chart(image=TAGGED) | {"deploy/web/values-eu.yaml": "image: {tag: v1}"}
     assert list_pods(repository.write(files)) == {"eu web 1Gi"}

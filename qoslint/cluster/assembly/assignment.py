@@ -4,7 +4,7 @@ The first of these that applies decides:
 
 1. A cluster has the target under its configured `paths`.
 2. An Argo CD or Flux entry point deploys it. Configured `paths` add to the cluster of the entry
-   point, unless that cluster is a guess, which they replace.
+   point. They replace a guessed cluster only if every configured cluster has `paths`.
 3. A configured cluster has the name of its variant.
 4. It is standalone, and is grouped with the other targets of its variant.
 """
@@ -30,7 +30,7 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.roots import ClusterEvidence
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet, iter_parents
 from qoslint.source.worktree import STDIN
@@ -59,10 +59,11 @@ class ClusterRouter:
             if spec.declared
         }
         """The configured clusters, by their name in the graph or the name of their variant."""
+        replaced = graph.guessed if specs[-1].declared else ()
         self.extended = {
             name: spec.name
             for name, spec in self.declared.items()
-            if spec.paths and name in graph.evidence and name not in graph.guessed
+            if spec.paths and name in graph.evidence and name not in replaced
         }
         """The configured names of the clusters of the graph to which `paths` add members."""
         self._names = {spec.name for spec in specs if spec.declared}
@@ -94,6 +95,11 @@ class ClusterRouter:
     def has_stated_variant(self, route: Route) -> bool:
         """Return whether the configuration or a helmfile names the environment of a route."""
         return bool(route.variant) and route.file not in self._detected_variants
+
+    def has_guessed_members(self, name: str) -> bool:
+        """Return whether a guess adds an entry point to the `paths` of a configured cluster."""
+        guessed = {item for item in self._graph.guessed if self.extended.get(item) == name}
+        return any(guessed & self.find_detected(route) for route in self._graph.routes)
 
     def name_cluster(self, detected: str) -> str:
         """Return the name of a cluster of the graph, which the configuration may change."""
@@ -165,7 +171,11 @@ class ClusterRouter:
         if self._graph.find_clusters(route) or self._graph.is_ignored(route):
             return ""
         variant = self._graph.variants.find(route)
-        names = f"{STANDALONE}/{variant}", variant
+        names = [f"{STANDALONE}/{variant}", variant]
+        if not self._graph.evidence:  # `production` would share the context of the variant `prod`.
+            names += (
+                name for name in self.declared if split_variant(name) == split_variant(variant)
+            )
         return next((name for name in names if name in self.declared), "")
 
 
@@ -182,7 +192,7 @@ def assign_members(
     items = [item for item in inventory.items if item not in exports]
     groups = [*_collect_by_paths(specs, items, router)]
     if not specs[-1].declared:
-        groups += _collect_detected(specs, items, router, inventory)
+        groups = [*_add_detected(groups, specs, items, router, inventory)]
     for spec, members in groups:
         context = (*list_configured_context(spec, inventory), *extra)
         yield spec, add_context(members, context, spec.namespace)
@@ -234,18 +244,22 @@ def _collect_by_paths(
             spec, checked, lambda route: spec.name in router.find_configured(route)
         )
         text = f"configured paths {join_truncated(spec.paths)}"
-        return members._replace(evidence=ClusterEvidence(text, _CONFIGURATION))
+        return members._replace(
+            evidence=ClusterEvidence(text, _CONFIGURATION),
+            is_guessed=router.has_guessed_members(spec.name),
+        )
 
     return ((spec, collect(spec)) for spec in specs if spec.declared and spec.paths)
 
 
-def _collect_detected(
+def _add_detected(
+    configured: Iterable[tuple[ClusterSpec, ClusterMembers]],
     specs: Sequence[ClusterSpec],
     items: Iterable[InventoryItem],
     router: ClusterRouter,
     inventory: Inventory,
 ) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
-    """Yield the clusters of the graph, and the variants. The last spec holds their defaults."""
+    """Yield `configured`, the detected clusters and the variants. The last spec has defaults."""
     graph = inventory.graph
     by_name = {spec.name: spec for spec in specs[:-1]}
     context = PathSet.from_paths(path for spec in specs for path in spec.context)
@@ -276,15 +290,17 @@ def _collect_detected(
     if not (clusters or variants or has_path_clusters):
         variants.add("")
 
+    for spec, members in configured:
+        yield spec, standalone.add_possible(members, spec.name)
     for cluster in sorted(clusters - router.extended.keys()):
         name = router.name_cluster(cluster)
         spec = by_name.get(name, specs[-1])
         members = _collect_cluster(spec._replace(name=name), cluster, by_cluster, router, graph)
-        possible = (*members.possible, *standalone.list_possible(cluster))
-        yield spec, members._replace(possible=possible)
+        yield spec, standalone.add_possible(members, cluster)
+    unlisted = specs[-1]._replace(context=by_name.get(STANDALONE, specs[-1]).context)
     for variant in sorted(variants, key=router.name_variant):
         name = router.name_variant(variant)
-        spec = by_name.get(name, specs[-1])
+        spec = by_name.get(name, unlisted)
         members = standalone.collect_members(spec._replace(name=name), variant)
         yield spec, members._replace(is_guessed=variant in guessed)
 

@@ -101,15 +101,16 @@ class StandaloneTargets:
             is_shared=lambda obj: self._is_shared(obj, variant),
         )
 
-    def list_possible(self, cluster: str) -> tuple[KubeObject, ...]:
-        """Return the context objects that a script may apply to a GitOps cluster."""
-        other_clusters = self._graph.evidence.keys() - {cluster}
-        return tuple(
+    def add_possible(self, members: ClusterMembers, cluster: str) -> ClusterMembers:
+        """Add the context objects that a script may apply to a cluster."""
+        # Without GitOps, each variant is an environment of its own.
+        others = {*(self._graph.evidence or self.by_variant)} - {cluster, ""}
+        possible = (
             item.object
             for item in self._exported
-            if not lacks_namespace(item.object)
-            and self._find_variant(item.object) not in other_clusters
+            if not lacks_namespace(item.object) and self._find_variant(item.object) not in others
         )
+        return members._replace(possible=(*members.possible, *possible))
 
     def _list_inherited(
         self, variant: str, own: Iterable[InventoryItem], default_namespace: str

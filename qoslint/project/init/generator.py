@@ -125,14 +125,23 @@ def _iter_lines(
         if any(hint.key == "nodes" for hint in own):
             yield from _iter_list("nodes", [*own, *shared], _INDENT)
         # Detected clusters share their context without being told.
-        common = (Hint("context", file, Route(file), is_path=True) for file in entry.context)
-        context = [_rebase_hint(hint, directory) for hint in common if has_paths]
+        context = _build_context_hints(proposal, entry.context if has_paths else (), directory)
         yield from _iter_list("context", context + (own if len(clusters) > 1 else shared), _INDENT)
     # If every entry had paths, a workload that is added elsewhere would not be checked.
     if has_paths and all(entry.has_paths for entry in proposal.clusters):
         yield AnnotatedLine(f"  - name: {STANDALONE}", "checks what is outside all paths")
         yield f"{_INDENT}complete: false"
+        yield from _iter_list(
+            "context", _build_context_hints(proposal, proposal.context, directory), _INDENT
+        )
     yield from _iter_chart_lines(proposal.charts, directory)
+
+
+def _build_context_hints(proposal: Proposal, files: Iterable[str], directory: str) -> list[Hint]:
+    paths = proposal.widen_context(files)
+    return [
+        _rebase_hint(Hint("context", path, Route(path), is_path=True), directory) for path in paths
+    ]
 
 
 def _iter_path_lines(entry: ClusterEntry, directory: str) -> Iterator[AnnotatedLine | str]:
@@ -155,6 +164,7 @@ def _iter_chart_lines(charts: Sequence[ChartEntry], directory: str) -> Iterator[
     if not charts:
         return
     yield "\n# The values are guessed. An environment is deployed to the cluster of its name."
+    yield "# Only these environments are checked, so add each new one."
     yield "# charts:" if all(chart.doubt for chart in charts) else "charts:"
     for chart in charts:
         home = posixpath.dirname(chart.file)

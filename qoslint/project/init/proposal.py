@@ -26,7 +26,7 @@ from qoslint.discovery.targets import TargetStatus
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Route
-from qoslint.source.paths import iter_parents
+from qoslint.source.paths import find_enclosing, iter_parents
 
 _MAX_NAME_LENGTH = 253
 _FAILURES = (UnreadReason.RENDER_FAILED, UnreadReason.STANDALONE)
@@ -73,6 +73,18 @@ class Proposal:
 
     clusters: list[ClusterEntry]
     charts: list[ChartEntry]
+
+    @property
+    def context(self) -> set[str]:
+        """The files without a variant that apply to other entries, and so to any new target."""
+        common = [entry.cluster for entry in self.clusters if entry.cluster.variant == ""]
+        files = {file for entry in self.clusters for file in entry.context}
+        return {file for file in files if any(item.contains(Route(file)) for item in common)}
+
+    def widen_context(self, files: Iterable[str]) -> list[str]:
+        """Replace each file with the stated path around it, so that later files are shared too."""
+        stated = {path for entry in self.clusters if entry.has_paths for path in entry.paths}
+        return sorted({find_enclosing(file, stated) or file for file in files})
 
 
 def build_proposal(state: ProjectState) -> Proposal:
@@ -149,6 +161,10 @@ def _add_paths(
     for file, reason in omissions.items():
         groups[file].add(reason)
     layout = _GroupedFiles(groups)
+    # The path of a leftover must not name a directory from which GitOps deploys something.
+    deployed = (target for target in plan.targets if plan.graph.is_deployed(target.route))
+    inputs = {file: set[str]() for target in deployed for file in target.inputs}
+    leftovers = _GroupedFiles(inputs | groups)
 
     for entry in entries:
         cluster = entry.cluster
@@ -158,7 +174,8 @@ def _add_paths(
         # A cluster needs all of its objects, but a leftover needs only what affects pods.
         candidates = sorted({route.file for route in (relevant if is_leftover else routes)})
         files = [file for file in candidates if cluster.name in groups[file]]
-        for path, file in layout.find_paths(files, cluster.name).items():
+        paths = (leftovers if is_leftover else layout).find_paths(files, cluster.name)
+        for path, file in paths.items():
             if file in omissions:
                 entry.omitted[path] = omissions[file]
             else:

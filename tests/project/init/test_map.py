@@ -77,7 +77,7 @@ def test_map_changes_no_pod_and_no_error(repository, layout):
 
 @pytest.mark.parametrize(
     ("layout", "context"),
-    [("shared context", "platform/limits.yaml"), ("hub and environments", "argo/platform.yaml")],
+    [("shared context", "platform"), ("hub and environments", "argo/platform.yaml")],
 )
 def test_stated_cluster_keeps_the_context_that_it_shared(repository, layout, context):
     clusters = load_yaml(write_config(repository, LAYOUTS[layout]))["clusters"]
@@ -130,6 +130,47 @@ def test_new_applications_are_found(repository):
     assert {name for cluster, name in list_pods(repository) if cluster == "prod"} == {
         *("web", "api", "db")
     }
+
+
+def test_new_component_joins_its_cluster(repository, run_clusters):
+    def component(name, text):
+        sync = flux_kustomization(name, f"k8s/{name}")
+        return {f"k8s/{name}/sync.yaml": sync, f"k8s/{name}/all.yaml": text}
+
+    write_config(
+        repository,
+        component("flux-system", "")
+        | component("policy", STRICT)
+        | {"k8s/manual/job.yaml": deployment("job", "lab")},
+    )
+    assert run_clusters(repository)["flux-system"] is False
+    repository.write(component("web", deployment("web")))
+    assert list_pods(repository)["flux-system", "web"] == "rejected"
+    assert run_clusters(repository)["flux-system"] is True
+
+
+def test_path_of_a_leftover_has_nothing_that_is_deployed(repository):
+    files = {f"apps/{name}/a.yaml": deployment(name) for name in ("web", "a", "b")}
+    text = write_config(repository, {"argo/web.yaml": application("web", "apps/web"), **files})
+    assert "#   - apps/a\n    #   - apps/b\n" in text
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "rule"),
+    [
+        ("platform/shop.yaml", STRICT, "QOS203"),
+        ("api/api.yaml", deployment("api", "lab"), "QOS203"),
+        ("api/production/api.yaml", deployment("api", "lab"), "QOS203"),
+        ("api/qa/api.yaml", deployment("api", "lab"), "QOS203"),
+        ("policy/shop.yaml", STRICT, "QOS216"),
+        ("policy/qa/shop.yaml", STRICT, None),
+    ],
+    ids=["shared path", "workload", "spelling", "environment", "context", "other variant"],
+)
+def test_map_hides_no_later_rejection(repository, file, text, rule):
+    write_config(repository, {**overlays(), "platform/lab.yaml": STRICT.replace("shop", "lab")})
+    rules = {finding.rule for finding in repository.write({file: text}).check().findings}
+    assert rules & {"QOS203", "QOS216"} == {rule} - {None}
 
 
 def test_workload_outside_all_paths_is_still_checked(repository):

@@ -16,6 +16,7 @@ clusters:
     complete: false
 
 # The values are guessed. An environment is deployed to the cluster of its name.
+# Only these environments are checked, so add each new one.
 charts:
   - path: api
     environments:

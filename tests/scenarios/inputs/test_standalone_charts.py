@@ -325,8 +325,12 @@ def test_values_file_that_a_subchart_reads_is_an_input(repository):
 )
 def test_values_file_is_visible_to_a_disguised_read(repository, before, read):
     template = "".join(f"{{{{ {action} }}}}" for action in before.split(";")) + "\n"
-    template += (POD % "web").replace(".Values", f"({read} | replace `SIZE` `3Gi` | fromYaml)")
-    values = "key: Files\ntext: '{{ (index $ .Values.key).Get PATH }}'\n"
+    template += (POD % "web").replace(
+        ".Values", f"({read} | replace `SIZE` (print 3 `Gi`) | fromYaml)"
+    )
+    values = "key: Files\n"
+    if ".Values.text" in before:
+        values += "text: '{{ (pluck .Values.key $ | first).Get PATH }}'\n"
     files = chart()
     for name, text in (("templates/pod.yaml", template), ("values.yaml", values)):
         files[f"deploy/web/{name}"] = text.replace("PATH", "`data/values.yaml`")

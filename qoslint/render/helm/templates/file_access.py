@@ -103,7 +103,7 @@ class FileAccess:
                 self._is_indirect |= origin is _Origin.ROOT
             case "dict", arguments:
                 for key, value in zip(arguments[::2], origins[1::2], strict=False):
-                    if not _is_literal(key) or key in map(Text, _DATA_FIELDS):
+                    if not _is_literal(key) or key in {*map(Text, _DATA_FIELDS)}:
                         self._store(value)
             case function, (target, *_) if function in MUTATING_FUNCTIONS:
                 if not (isinstance(target, Call) and target.function in ("dict", "deepCopy")):

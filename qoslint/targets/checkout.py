@@ -180,13 +180,17 @@ class Checkout:
             if _ENVIRONMENT_VALUES.search(file.removeprefix(f"{chart.directory}/"))
             and not is_mounted(file)
         ).difference(self.list_chart_files(chart.directory))
-        with suppress(RecursionError):
-            if candidates and not self._may_read_unnamed_files(chart):
-                return candidates.difference(self.list_readable_inputs(chart))
-        return frozenset()
+        return candidates.difference(self.list_readable_inputs(chart)) if candidates else candidates
 
-    def _may_read_unnamed_files(self, chart: ChartSpec) -> bool:
-        files = self.list_readable_inputs(chart)
+    def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
+        """Return an upper bound for the files that a release reads."""
+        files, named = self.list_chart_inputs(chart.directory), self.list_named_inputs(chart)
+        with suppress(RecursionError):
+            if named != files and not self._may_read_other_files(chart, named):
+                return named
+        return files
+
+    def _may_read_other_files(self, chart: ChartSpec, files: list[str]) -> bool:
         local = [file for file in files if not is_mounted(file) and not file.endswith(".tgz")]
         access = self._find_access(tuple(file for file in local if "/templates/" in f"/{file}"))
         if access.has_tpl:
@@ -205,8 +209,8 @@ class Checkout:
             return self._read(file).decode(errors="replace")
         return ""
 
-    def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
-        """Return the chart files, and any other file that the release may read with `.Files`."""
+    def list_named_inputs(self, chart: ChartSpec) -> list[str]:
+        """Return the chart files, and any other file that a literal `.Files` may be asked for."""
         files = self.list_chart_inputs(chart.directory)
         prefixes = [*self._find_readable_prefixes(chart.directory)]
         for text in _list_value_texts(chart):

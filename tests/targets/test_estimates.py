@@ -104,6 +104,10 @@ COMPUTED = {
     ),
     "values": build_chart("{{ .Values.extra | nindent 2 }}", {"extra": LIMITS}),
     "files": build_chart('{{ .Files.Get "a.txt" | nindent 2 }}') | {"a.txt": LIMITS},
+    "disguised-files": build_chart(
+        SERVICE + '  {{- (pluck (print "Fi" "les") . | first).Get "a.txt" | nindent 2 }}'
+    )
+    | {"a.txt": "namespace: shop"},
     "helper": build_chart(
         SERVICE + '  namespace: {{ include "web.namespace" . }}',
         helpers='{{ define "web.namespace" }}{{ .Chart.Name }}-prod{{ end }}',

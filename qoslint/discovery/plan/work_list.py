@@ -445,7 +445,7 @@ class WorkList:
 
         def list_files() -> list[str]:
             try:
-                return self._checkout.list_readable_inputs(ChartSpec(chart, "", "", ""))
+                return self._checkout.list_named_inputs(ChartSpec(chart, "", "", ""))
             except CopyLimitError:
                 return []
 

@@ -21,9 +21,9 @@ from qoslint.cluster.manifests.api_types import is_builtin_kind
 from qoslint.cluster.manifests.autoscalers import SCALER_KINDS, VPA_KIND, parse_target_reference
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects, truncate_label
 from qoslint.cluster.manifests.placeholders import has_placeholder
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.findings import FieldRef
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
@@ -63,16 +63,27 @@ class AutoscalerTarget:
     @property
     def ref(self) -> FieldRef:
         """The field to correct."""
-        return self.autoscaler.field_ref((*self.path, "kind" if self.other_kinds else "name"))
+        kinds = {obj.kind for obj in self.other_kinds}
+        key = "apiVersion" if self.kind in kinds else "kind"
+        return self.autoscaler.field_ref((*self.path, key if kinds else "name"))
+
+    def advise_kind(self) -> str:
+        """Return the remedy if the workload has another kind or group, or else ""."""
+        if not self.other_kinds:
+            return ""
+        obj = self.other_kinds[0]
+        if obj.kind == "DaemonSet" and self.autoscaler.kind != VPA_KIND:
+            return "Remove the autoscaler, because a DaemonSet has no replicas."
+        return f"Set `kind: {obj.kind}` and `apiVersion: {obj.api_version}` in {self.path[-1]}."
 
     @cached_property
     def matches(self) -> list[KubeObject]:
         """The definitions of the workload."""
-        return [obj for obj in self._namesakes if obj.kind == self.kind]
+        return [obj for obj in self._namesakes if obj.kind == self.kind and self._has_group(obj)]
 
     @cached_property
     def other_kinds(self) -> list[KubeObject]:
-        """The workloads with the right name and another kind, unless the target exists."""
+        """The workloads with the right name and another kind or group, unless the target exists."""
         return [] if self.matches else list(filter(self._is_scalable, self._namesakes))
 
     @cached_property
@@ -135,6 +146,14 @@ class AutoscalerTarget:
         if (info.target, own.route) in self.cluster.inventory.targets_with_invalid_documents:
             return False
         return not any(map(_may_create_workloads, self._release))
+
+    def _has_group(self, obj: KubeObject) -> bool:
+        """Only a HorizontalPodAutoscaler is known to look up even a built-in kind by its group."""
+        version = as_str(get_at_path(self.autoscaler.data, (*self.path, "apiVersion")))
+        group = version.rpartition("/")[0]
+        if self.autoscaler.kind != "HorizontalPodAutoscaler" or has_placeholder(group):
+            return True
+        return not (group and obj.group) or group == obj.group
 
     def _shares_namespace(self, obj: KubeObject) -> bool:
         own = self.autoscaler

@@ -89,6 +89,8 @@ class Reference:
     evaluated: EvaluatedWorkload | None = None
     creators: frozenset[str] = frozenset()
     """For a workload, the objects and targets that may create it without qoslint seeing it."""
+    advice: str = ""
+    """The remedy, if the workload exists with another kind."""
 
 
 class BrokenReference(NamedTuple):
@@ -164,6 +166,7 @@ class ReferenceReader:
                     self._find_provider(target.matches, user.route),
                     target.ref,
                     creators=target.creators,
+                    advice=target.advise_kind(),
                 )
 
     def _iter_values_references(self, values: Document) -> Iterator[Reference]:

@@ -75,6 +75,24 @@ def test_project_without_dead_patches_is_built_once(repository):
     assert builds.call_count == 2
 
 
+@pytest.mark.parametrize(
+    ("patch", "rules"),
+    [
+        ("{kind: Service, metadata: {name: a}, $patch: delete}", []),
+        ('[{"op": "remove", "path": "/absent"}]', ["QOS901"]),
+    ],
+    ids=["deletion of another kind", "failure"],
+)
+def test_other_patches_cause_no_further_build(repository, patch, rules):
+    files = shared_component("web")
+    files["api/app.yaml"] += "---\n{apiVersion: v1, kind: Service, metadata: {name: a}}"
+    entry = {"target": {"kind": "Service"}, "patch": patch}
+    files["api/kustomization.yaml"] += f"\npatches: [{json.dumps(entry)}]"
+    with mock.patch.object(build, "run_process", wraps=build.run_process) as builds:
+        assert [item.rule for item in repository.write(files).check("api", "web").findings] == rules
+    assert builds.call_count == 2
+
+
 @pytest.mark.parametrize("resource", ["https://example.com/base//web?ref=v1", "missing"])
 def test_patch_of_an_incomplete_build_is_unchecked(repository, resource):
     files = shared_component("wbe")
@@ -168,12 +186,28 @@ def test_nearest_object_is_the_namesake_of_another_kind(repository):
     assert finding.help.startswith("The nearest object is StatefulSet web.")
 
 
+@pytest.mark.parametrize(
+    ("target", "advice"),
+    [
+        ("{name: web-prod, namespace: shop}", "write `name: web` and remove `namespace`"),
+        ("{kind: Job, group: batch, name: web}", "`kind: Deployment` and write `group: apps`"),
+        ("{name: w*}", "regular expression"),
+    ],
+)
+def test_advice_names_every_field_that_differs(repository, target, advice):
+    patch = f"{{target: {target}, patch: '{RAISE}'}}"
+    content = f"resources: [a.yaml]\nnameSuffix: -prod\nnamespace: shop\npatches: [{patch}]"
+    repository.write({"kustomization.yaml": content, "a.yaml": deployment("web")})
+    [finding] = list_findings(repository.check(), "QOS712")
+    assert advice in finding.help
+
+
 def test_patch_of_a_workload_is_not_redirected_to_an_object_without_pods(repository):
     content = f"resources: [a.yaml]\npatches: [{patch_for('web')}]"
     namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: web}}"
     repository.write({"kustomization.yaml": content, "a.yaml": namespace})
     [finding] = list_findings(repository.check(), "QOS712")
-    assert finding.help.startswith("The build has no such workload.")
+    assert finding.help.startswith("The build has no such workload. If a chart")
 
 
 def test_patch_for_the_output_of_a_release(repository):
@@ -324,6 +358,19 @@ def test_dropped_settings(repository, name):
     findings = list_findings(report, "QOS713")
     assert [item.location.file for item in findings] == ([[*files][-1]] if expected else [])
     assert all(expected in f"{item.message} {item.help}" for item in findings)
+
+
+@pytest.mark.parametrize(("step", "container"), [(1, "app"), (-1, "proxy")])
+def test_dropped_setting_of_a_container_that_moves(repository, step, container):
+    texts = [
+        json_patch(("add", "/requests", {"memory": "200Mi"})),
+        deployment("web", f"[{SIDECAR}]"),
+    ]
+    patches = [{"target": {"name": "web"}, "patch": text} for text in texts[::step]]
+    content = json.dumps({"resources": ["web.yaml"], "patches": patches})
+    repository.write({"web.yaml": deployment("web"), "kustomization.yaml": content})
+    [finding] = list_findings(repository.check(), "QOS713")
+    assert f"requests.cpu 100m from container '{container}'" in finding.message
 
 
 @pytest.mark.parametrize("name", ["ap", "main"])

@@ -28,6 +28,10 @@ def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Probl
         yield _report_variable(broken)
         return
     is_path = after.kind == PATH
+    if after.advice:
+        message = f"{OBJECT} needs {after.name}, but that workload has another kind or API group."
+        yield Problem(after.ref, message, help=after.advice)
+        return
     if after.name != before.name:
         message = f"{OBJECT} now needs {after.name}, which is not in the repository."
         remedy = f"It used {before.name}. Correct the name, or add what it names."

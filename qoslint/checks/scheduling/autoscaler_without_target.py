@@ -7,7 +7,6 @@ from difflib import SequenceMatcher
 
 from qoslint.analysis.autoscaler_targets import AutoscalerTarget, iter_autoscaler_targets
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.manifests.autoscalers import VPA_KIND
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import OBJECT, Problem
 
@@ -15,7 +14,7 @@ from qoslint.core.findings import OBJECT, Problem
 def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
     """Report a missing target if a workload has its name, or is in the autoscaler's release."""
     for target in iter_autoscaler_targets(evaluated.cluster):
-        if candidates := target.other_kinds or target.list_release_workloads():
+        if candidates := target.other_kinds[:1] or target.list_release_workloads():
             nearest = max(candidates, key=lambda obj: _measure_similarity(obj, target))
             cause, remedy = _describe_difference(nearest, target)
             yield Problem(
@@ -35,10 +34,8 @@ def _describe_difference(obj: KubeObject, target: AutoscalerTarget) -> tuple[str
     field = target.path[-1]
     kind = f"`kind: {obj.kind}` and `apiVersion: {obj.api_version}`"
     if target.other_kinds:
-        remedy = f"Set {kind} in {field}."
-        if obj.kind == "DaemonSet" and target.autoscaler.kind != VPA_KIND:
-            remedy = "Remove the autoscaler, because a DaemonSet has no replicas."
-        return f"but the workload of that name is a {obj.kind}", remedy
+        actual = f"in the API group {obj.group}" if obj.kind == target.kind else f"a {obj.kind}"
+        return f"but the workload of that name is {actual}", target.advise_kind()
     if obj.name == target.name:
         return (
             f"which is in the namespace {obj.namespace}",

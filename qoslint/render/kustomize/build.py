@@ -58,6 +58,7 @@ from qoslint.render.kustomize.patching.markers import (
     build_marker,
     find_markers,
     list_patches,
+    may_be_marker_failure,
     may_lose_markers,
     remove_markers,
     select_marked,
@@ -289,9 +290,11 @@ def build_overlay(
             number: number in found for number, item in enumerate(marked) if is_reportable(item)
         }
         missing = {number: marked[number] for number in verdicts if number not in found}
+        # A build without an index may change the kind of an object.
+        kinds = {patch.kind if index else "" for patch in missing.values()}
         if not has_markers or not all(item.is_secret for item in inputs.omissions):
             verdicts |= dict.fromkeys(missing)
-        elif missing and may_lose_markers(patches, inputs, read):
+        elif missing and may_lose_markers(kinds, patches, inputs, read):
             verdicts |= run_tripwires(missing, build)
 
     read_source = partial(_read_source, read, texts, origins, output.inflated)
@@ -305,11 +308,11 @@ def build_overlay(
 def _build_with_markers(
     patches: Sequence[Patch], build: Callable[[Sequence[Marker]], KustomizeOutput]
 ) -> tuple[KustomizeOutput, bool]:
-    """Return the output, and whether it has markers. Only a build without them may fail."""
+    """Return the output, and whether it has markers. A marker never causes a failure."""
     try:
         return build([build_marker(item, number) for number, item in enumerate(patches)]), True
     except RenderError as error:
-        if not (patches and error.cacheable):
+        if not (error.cacheable and may_be_marker_failure(error.message, patches)):
             raise
     return build(()), False
 

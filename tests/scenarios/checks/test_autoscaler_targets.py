@@ -164,3 +164,20 @@ def test_change_that_removes_the_workload(repository, qoslint, base, change, rul
     result = qoslint("check", "--staged", "--select=QOS010,QOS814", "-o", "json")
 
     assert [item["rule"] for item in json.loads(result.stdout)["findings"]] == rules
+
+
+@pytest.mark.parametrize(
+    ("version", "count"), [("apps/v1", 1), ("argoproj.io/v1", 0), ("${GROUP}/v1", 0)]
+)
+def test_workload_of_another_group(repository, version, count):
+    text = scaler(target="Rollout").replace('"Rollout"', f'"Rollout", "apiVersion": "{version}"')
+    findings = find(repository.write({"a.yaml": workload(kind="Rollout") + text}))
+    assert ["API group argoproj.io" in item.message for item in findings] == [True] * count
+
+
+@pytest.mark.slow
+def test_change_of_kind_is_not_told_to_restore_the_workload(repository, qoslint):  # noqa: F811
+    repository.write(PLAIN).commit().write({"app/a.yaml": workload(kind="Rollout")})
+    result = qoslint("check", "--since=HEAD", "--select=QOS010,QOS814", "-o", "json")
+    [finding] = json.loads(result.stdout)["findings"]
+    assert finding["help"].startswith("Set `kind: Rollout` and `apiVersion: argoproj.io/v1alpha1`")

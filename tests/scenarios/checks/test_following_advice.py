@@ -723,7 +723,7 @@ def test_patch_is_repaired_in_two_steps(repository):
     repository.write({"app.yaml": manifest.replace(", namespace: shop", "")})
     report, _ = check_and_describe(repository.write({"kustomization.yaml": OVERLAY}))
     assert [item.rule for item in report.findings] == ["QOS712"]
-    assert "Remove `namespace` from `target`" in report.findings[0].help
+    assert "In `target`, remove `namespace`" in report.findings[0].help
 
     overlay = OVERLAY.replace(", namespace: shop", "")
     report, _ = check_and_describe(repository.write({"kustomization.yaml": overlay}))

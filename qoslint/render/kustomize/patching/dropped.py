@@ -51,7 +51,7 @@ def iter_dropped_settings(
     if is_custom_resource(built):
         replacing.add(Effect.REPLACE_IF_CUSTOM)
     for number, patch in applied.items():
-        for write in iter_writes(patch.data, built):
+        for write in _list_writes(patch, source, built):
             written = dict(iter_settings(write.value, write.path))
             for path in [path for path in settings if path[: len(write.path)] == write.path]:
                 if write.effect is Effect.REMOVE:
@@ -82,6 +82,19 @@ def iter_dropped_settings(
                 _locate_write(patch, write),
             ),
         )
+
+
+def _list_writes(patch: Patch, source: object, built: object) -> list[Write]:
+    """Name the indexes of a JSON patch by the order under which its amounts are in the output.
+
+    The orders differ if an earlier or a later patch adds or removes a container.
+    """
+
+    def count_applied(writes: list[Write]) -> int:
+        settings = (item for write in writes for item in iter_settings(write.value, write.path))
+        return sum(get_named_field(built, path) == value for path, value in settings)
+
+    return max(([*iter_writes(patch.data, obj)] for obj in (built, source)), key=count_applied)
 
 
 def _get_owner(setting: NamedPath, write: Write) -> NamedPath:

@@ -75,6 +75,12 @@ class Patch(NamedTuple):
         return self.document.data if self.document else None
 
     @property
+    def kind(self) -> str:
+        """The only kind that it can select, or ""."""
+        kind = get_str(self.data if self.target is None else self.target, "kind")
+        return kind if kind.isalnum() else ""
+
+    @property
     def deletes_object(self) -> bool:
         """Whether it deletes the objects that it selects."""
         return get_str(self.data, "$patch") == "delete"
@@ -200,10 +206,25 @@ def _may_change_settings(patch: Patch) -> bool:
     return not patch.deletes_object and (removes or patch.has_setting or bool(patch.replacements))
 
 
-def may_lose_markers(patches: Iterable[Patch], inputs: BuildInputs, read: TextReader) -> bool:
-    """Return whether a build may delete or replace an object after a patch has selected it."""
+def may_be_marker_failure(message: str, marked: Iterable[Patch]) -> bool:
+    """Return whether a build that failed with `message` may end differently without markers.
+
+    A marker fails only where its patch does, unless Kustomize parses that patch differently.
+    """
+    for patch in marked:
+        is_named = patch.target is None and get_str(patch.data, "metadata", "name") in message
+        if is_named or patch.document is None:
+            return True
+    return _PREFIX in message
+
+
+def may_lose_markers(
+    kinds: set[str], patches: Iterable[Patch], inputs: BuildInputs, read: TextReader
+) -> bool:
+    """Return whether a build may delete or replace an object of one of `kinds`; "" is any."""
     for patch in patches:
-        if any(not write.path and write.effect is not Effect.KEEP for write in patch.writes):
+        is_whole = any(not write.path and write.effect is not Effect.KEEP for write in patch.writes)
+        if is_whole and ("" in kinds or patch.kind in {"", *kinds}):
             return True
     # Other transformers and remote patches are not among `patches`.
     others = [read(file) for file in (*inputs.plugin_files, *(i.path for i in inputs.fetched))]

@@ -19,6 +19,10 @@ _RELEASE_KINDS = ("HelmRelease", "Application")
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
 _MAX_LENGTH = 80
 _MAX_OBJECTS = 2000
+_NO_WORKLOAD = (
+    "The build has no such workload. If a chart, an operator or another build deploys it, "
+    "move the settings there."
+)
 
 
 def describe_target(target: Fields) -> str:
@@ -33,7 +37,7 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
     `read_source` returns the object at an index as it is written, or None.
     """
     if not texts:
-        return "The build has no objects."
+        return _NO_WORKLOAD
     indexes = range(len(texts[:_MAX_OBJECTS]))
     index = max(indexes, key=lambda index: _rank(target, texts[index], partial(read_source, index)))
     built = _read_built_fields(texts[index])
@@ -47,25 +51,23 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
         means = "`postRenderers`" if built["kind"] == "HelmRelease" else "`kustomize.patches`"
         return f"{nearest}. A patch cannot reach what that deploys; use its values or {means}."
     if wanted.get("kind") in _WORKLOAD_KINDS and "containers:" not in texts[index]:
-        return "The build has no such workload. Add it to `resources`, or delete the patch."
-    for key, value in literal.items():
-        if value not in (written[key], built[key]):
-            actual = truncate(written[key], _MAX_LENGTH)
-            if not actual:
-                return f"{nearest}, which has no {key} here. Remove `{key}` from `target`."
-            if key in ("kind", "name"):  # It may be an unrelated workload.
-                return f"{nearest}. If the patch is meant for it, correct `{key}` in `target`."
-            return f"{nearest}, whose {key} is '{actual}'. Correct `{key}` in `target`."
+        return _NO_WORKLOAD
+    wrong = [key for key, value in literal.items() if value != written[key]]
+    edits = " and ".join(_describe_edit(key, written[key]) for key in wrong)
+    if any(literal[key] != built[key] for key in wrong):  # It may be an unrelated workload.
+        return f"{nearest}. If the patch is meant for it, {edits} in `target`."
     for key in (*(key for key in wanted if key not in literal), *_SELECTOR_FIELDS):
         if get_str(target, key):
-            return f"{nearest}. Compare it, as it is before this patch, with `{key}` in `target`."
-    for key, value in reversed(literal.items()):
-        if value != written[key]:
-            edit = f"Write '{written[key]}' in" if written[key] else f"Remove `{key}` from"
-            return (
-                f"{nearest}, which gets the {key} '{value}' only after this patch. {edit} `target`."
-            )
+            syntax = ", a regular expression for the whole value" if key in wanted else ""
+            return f"{nearest}. Compare it, as it is before this patch, with `{key}`{syntax}."
+    if wrong:
+        later = " or ".join(wrong)
+        return f"{nearest}, which gets that {later} only after this patch. In `target`, {edits}."
     return f"{nearest}, which is added or renamed at another stage of the build. Move the patch."
+
+
+def _describe_edit(key: str, value: str) -> str:
+    return f"write `{key}: {truncate(value, _MAX_LENGTH)}`" if value else f"remove `{key}`"
 
 
 def _rank(target: Fields, text: str, read_source: Callable[[], object]) -> float:

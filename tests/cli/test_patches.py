@@ -380,3 +380,23 @@ def test_misspelled_container_is_not_told_to_add_an_image(repository, name):
     files = {"kustomization.yaml": content, "web.yaml": deployment("web"), "patch.yaml": patch}
     [finding] = list_findings(repository.write(files).check(), "QOS213")
     assert (finding.location.file, finding.help[:19]) == ("patch.yaml", "Did you mean 'app'?")
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        {"patch": deployment("api")},
+        {"target": {"name": "web"}, "patch": json_patch(("replace", "/limit/cpu", 1))},
+        {"target": {"name": "web"}, "patch": json_patch(("add", "/limit/cpu", 1))},
+    ],
+)
+def test_failure_is_at_its_patch(repository, entry):
+    content = OVERLAY % f"{patch_for('web')}\n- {json.dumps(entry)}"
+    [finding] = repository.write({**PATCHED, "prod/kustomization.yaml": content}).check().findings
+    assert (finding.rule, finding.location.span.start.line) == ("QOS901", 4)
+
+
+def test_failure_of_a_generator_has_no_memory_address(repository):
+    content = "resources: [../base]\nconfigMapGenerator: [{name: env, behavior: merge}]"
+    [finding] = repository.write({**PATCHED, "prod/kustomization.yaml": content}).check().findings
+    assert "merging from generator: ConfigMap env does not exist" in finding.message

@@ -90,6 +90,10 @@ _QUOTED_VALUE = re.compile(r": node contents:.*|(?<= is out of bounds) for value
 _QUOTED_OBJECT = re.compile(r"map\[string\]interface \{\}\{.*\}", re.DOTALL)
 _QUOTED_CONFLICT = re.compile(r'(?<=ID conflict): \[\{(?:.*?"kind":"(\w+)")?.*', re.DOTALL)
 """Matches whole objects, whose origin annotations name a temporary directory."""
+_GENERATOR_DUMP = re.compile(
+    r' &\{0x[\w <>]*\}(?:: id \S+ \S+ Kind:"(\w*)", \S+ Name:"([^"]*)", \S+)?'
+)
+"""Matches Go values, whose addresses differ in each run."""
 _QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
 _ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
 _WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
@@ -146,6 +150,7 @@ def _sanitize_stderr(result: ProcessResult) -> str:
         stderr = pattern.sub("", stderr)
     stderr = _QUOTED_LITERAL.sub("a generator literal or env line is not in key=value form", stderr)
     stderr = _QUOTED_CONFLICT.sub(r" between \1 objects", stderr)
+    stderr = _GENERATOR_DUMP.sub(lambda m: f": {m[1]} {m[2]}" if m[1] else "", stderr)
     stderr = _QUOTED_OBJECT.sub("an object", stderr)
     if prefix := _ERROR_PREFIX.search(stderr):
         stderr = stderr[prefix.end() :]
@@ -234,6 +239,19 @@ def _find_error_line(stderr: str, checkout: Path, file: str) -> int:
     return 1
 
 
+def _find_patch_line(error: RenderError, patches: Iterable[Patch]) -> int:
+    """Return the line of the only patch that an error can be about, or else the error's own."""
+    lines = set()
+    for patch in patches if error.line == 1 else ():
+        if (
+            patch.owner
+            and patch.owner.source.path == error.file
+            and patch.is_named_in(error.message)
+        ):
+            lines.add(find_value_line(patch.owner, patch.field))
+    return lines.pop() if len(lines) == 1 else error.line
+
+
 HELM_GENERATOR = "HelmChartInflationGenerator"
 _PATCH_TRANSFORMER = "PatchTransformer"
 _MANAGED_BY = "managedByLabel"
@@ -273,7 +291,11 @@ def build_overlay(
 
         def build(markers: Sequence[Marker], with_origins: bool = False) -> KustomizeOutput:
             sandbox.write({}, overlay.additions, markers)
-            return run_build(sandbox, overlay, renderer, limits, with_origins=with_origins)
+            try:
+                return run_build(sandbox, overlay, renderer, limits, with_origins=with_origins)
+            except RenderError as error:
+                error.line = _find_patch_line(error, patches)
+                raise
 
         read_objects = cache(partial(_read_source_objects, checkout))
         origins = None

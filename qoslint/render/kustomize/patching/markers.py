@@ -106,6 +106,14 @@ class Patch(NamedTuple):
             if _KEYS_WITHOUT_SETTINGS.isdisjoint(write.path)
         ]
 
+    def is_named_in(self, message: str) -> bool:
+        """Return whether an error of Kustomize names its object or the path of an operation."""
+        if self.target is None:
+            name = get_str(self.data, "metadata", "name")
+            return f" {self.kind}." in message and f"/{name}." in message
+        words = message.replace('"', "").split()
+        return any(f"{get_str(item, 'path')}:" in words for item in as_list(self.data))
+
 
 def list_patches(overlay: Overlay, inputs: BuildInputs, read: TextReader) -> list[Patch]:
     """Return the patches of a build, in the order in which Kustomize applies them."""

@@ -400,3 +400,18 @@ def test_failure_of_a_generator_has_no_memory_address(repository):
     content = "resources: [../base]\nconfigMapGenerator: [{name: env, behavior: merge}]"
     [finding] = repository.write({**PATCHED, "prod/kustomization.yaml": content}).check().findings
     assert "merging from generator: ConfigMap env does not exist" in finding.message
+
+
+def test_failure_keeps_the_cause_after_a_quoted_object(repository):
+    manifest = deployment("web") + "---\n{apiVersion: v1, kind: A, metadata: {name: a}, b: {80: c}}"
+    [finding] = repository.write({**PATCHED, "base/web.yaml": manifest}).check().findings
+    assert "an object has a key that is not a string" in finding.message
+
+
+def test_orphaned_patch_explains_the_missing_requests(repository, gate):
+    patch = json.dumps({"target": {"name": "web"}, "patch": deployment("web")})
+    bare = deployment("web", "[{name: app, image: app}]")
+    files = {"base/web.yaml": bare, "prod/kustomization.yaml": OVERLAY % patch}
+    repository.write({**PATCHED, **files}).commit()
+    _, output = gate({"prod/kustomization.yaml": OVERLAY % patch.replace("web", "wbe", 1)})
+    assert re.findall(r"QOS\d+", output) == ["QOS010"], output

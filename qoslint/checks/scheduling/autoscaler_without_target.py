@@ -25,8 +25,10 @@ def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
             )
 
 
-def _measure_similarity(obj: KubeObject, target: AutoscalerTarget) -> tuple[float, bool]:
-    return SequenceMatcher(None, obj.name[:253], target.name[:253]).ratio(), obj.kind == target.kind
+def _measure_similarity(obj: KubeObject, target: AutoscalerTarget) -> tuple[bool, float, bool]:
+    names = target.name, target.autoscaler.name  # An autoscaler is often named after its workload.
+    score = sum(SequenceMatcher(None, obj.name[:253], name[:253]).ratio() for name in names)
+    return obj.name == target.name, score, obj.kind == target.kind
 
 
 def _describe_difference(obj: KubeObject, target: AutoscalerTarget) -> tuple[str, str]:

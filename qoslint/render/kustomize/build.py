@@ -88,6 +88,7 @@ _MISSING_FILE = re.compile(
 _QUOTED_LITERAL = re.compile(r"(?:literal|env) source.*?: (?:invalid|line) .*", re.DOTALL)
 _QUOTED_VALUE = re.compile(r": node contents:.*|(?<= is out of bounds) for value .*", re.DOTALL)
 _QUOTED_OBJECT = re.compile(r"map\[string\]interface \{\}\{.*\}", re.DOTALL)
+_NON_STRING_KEY = re.compile(r": json: unsupported type: map\[interface \{\}\]interface \{\}")
 _QUOTED_CONFLICT = re.compile(r'(?<=ID conflict): \[\{(?:.*?"kind":"(\w+)")?.*', re.DOTALL)
 """Matches whole objects, whose origin annotations name a temporary directory."""
 _GENERATOR_DUMP = re.compile(
@@ -151,6 +152,7 @@ def _sanitize_stderr(result: ProcessResult) -> str:
     stderr = _QUOTED_LITERAL.sub("a generator literal or env line is not in key=value form", stderr)
     stderr = _QUOTED_CONFLICT.sub(r" between \1 objects", stderr)
     stderr = _GENERATOR_DUMP.sub(lambda m: f": {m[1]} {m[2]}" if m[1] else "", stderr)
+    stderr = _NON_STRING_KEY.sub(" has a key that is not a string; quote numeric keys", stderr)
     stderr = _QUOTED_OBJECT.sub("an object", stderr)
     if prefix := _ERROR_PREFIX.search(stderr):
         stderr = stderr[prefix.end() :]

@@ -181,3 +181,12 @@ def test_change_of_kind_is_not_told_to_restore_the_workload(repository, qoslint)
     result = qoslint("check", "--since=HEAD", "--select=QOS010,QOS814", "-o", "json")
     [finding] = json.loads(result.stdout)["findings"]
     assert finding["help"].startswith("Set `kind: Rollout` and `apiVersion: argoproj.io/v1alpha1`")
+
+
+@pytest.mark.slow
+def test_advice_prefers_the_workload_with_the_name_of_the_autoscaler(repository):
+    text = (
+        workload("web-api") + workload("web-worker") + scaler().replace('"scaler"', '"web-worker"')
+    )
+    [finding] = find(repository.write(overlay(text)))
+    assert "set `name: web-worker`" in finding.help

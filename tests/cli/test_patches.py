@@ -409,7 +409,7 @@ def test_failure_keeps_the_cause_after_a_quoted_object(repository):
 
 
 def test_orphaned_patch_explains_the_missing_requests(repository, gate):
-    patch = json.dumps({"target": {"name": "web"}, "patch": deployment("web")})
+    patch = "target: {name: web}\n  patch: " + json.dumps(deployment("web"))
     bare = deployment("web", "[{name: app, image: app}]")
     files = {"base/web.yaml": bare, "prod/kustomization.yaml": OVERLAY % patch}
     repository.write({**PATCHED, **files}).commit()

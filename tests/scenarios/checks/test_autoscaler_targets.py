@@ -189,4 +189,4 @@ def test_advice_prefers_the_workload_with_the_name_of_the_autoscaler(repository)
         workload("web-api") + workload("web-worker") + scaler().replace('"scaler"', '"web-worker"')
     )
     [finding] = find(repository.write(overlay(text)))
-    assert "set `name: web-worker`" in finding.help
+    assert "Deployment web-worker" in finding.help

@@ -486,6 +486,11 @@ def build_defaults(*keys):
             "`db.store.resources`",
         ),
         (
+            "logsCanary.resources write.resources",
+            nest("logs:", MISPLACED),
+            "`db.logsCanary.resources` or `db.write.resources`",
+        ),
+        (
             "admission.container.resources cleanup.resources reports.resources",
             MISPLACED,
             "`db.cleanup.resources`, `db.reports.resources` or `db.admission.container.resources`",

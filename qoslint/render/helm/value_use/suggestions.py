@@ -93,14 +93,15 @@ def _strip_suffix(key: FieldPath, suffix: FieldPath) -> FieldPath:
 
 
 def _is_same_component(key: FieldPath, other: FieldPath) -> bool:
-    """Return whether `key` names nothing that `other` does not: it only omits or misspells."""
-    return all(_match_step(step, _get_component(other)) for step in _get_component(key))
+    """Return whether `key` only omits or misspells steps of `other`. `db` is not `dbCanary`."""
+    steps = _get_component(other)
+    return all(_match_step(step, steps) >= _MIN_SIMILARITY for step in _get_component(key))
 
 
 def _is_related(key: FieldPath, other: FieldPath) -> bool:
-    """Return whether the components differ only in spelling and by added or omitted levels."""
-    shorter, longer = sorted((key, other), key=lambda item: len(_get_component(item)))
-    return _is_same_component(shorter, longer)
+    """Return whether the components differ only in spelling and by added words or levels."""
+    shorter, longer = sorted(map(_get_component, (key, other)), key=len)
+    return all(_match_step(step, longer) for step in shorter)
 
 
 def _is_same_kind(key: FieldPath, other: FieldPath) -> bool:

@@ -65,8 +65,9 @@ def may_depend_on_lookup(tree: ChartTree, merged: HelmValues, position: FileLine
 def _has_side_effect(step: Step) -> bool:
     """Return whether a step leaves a loop, or changes a mapping that another step may read."""
     for part in walk_expression(step.action.expression):
-        is_mutation = isinstance(part, Call) and part.function in MUTATING_FUNCTIONS
-        if is_mutation and not (part.arguments and is_new_mapping(part.arguments[0])):
+        if not isinstance(part, Call) or part.function not in MUTATING_FUNCTIONS:
+            continue
+        if not (part.arguments and is_new_mapping(part.arguments[0])):
             return True
     return not step.functions.isdisjoint(("break", "continue"))
 

@@ -82,7 +82,8 @@ def report_missing_class(
     suggestion = f"Did you mean {match!r}?" if match else ""
     if kind == PRIORITY_CLASS_KIND and name.startswith(SYSTEM_PREFIX) and not match:
         suggestion = f"Use a class of your own; its name cannot start with `{SYSTEM_PREFIX}`."
-    ref, entry_text = evaluated.workload.field_ref((field,)), "" if rejection else repr(name)
+    ref = evaluated.workload.field_ref((field,))
+    entry_text = "" if rejection else repr(name)
     yield Problem(ref, message, severity=severity, help=suggestion, entry_text=entry_text)
 
 

@@ -20,7 +20,7 @@ from types import MappingProxyType
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import get_str
 from qoslint.core.scratch import ScratchDirectory
-from qoslint.core.span import FileLine
+from qoslint.core.span import FileLine, walk_fields
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import (
     MAX_CHARTS,
@@ -197,7 +197,10 @@ class Checkout:
             texts = [*map(self._read_template, local), *_list_value_texts(chart)]
             if any(map(_ENCODED_YAML.search, texts)):
                 return True
-            access = FileAccess({*texts, *(text.replace('\\"', '"') for text in texts)})
+            unescaped = (text.replace('\\"', '"') for text in texts)
+            data = (self._read_template(file) for file in local if "/templates/" not in f"/{file}")
+            strings = _iter_template_strings([*data, *_list_value_texts(chart)])
+            access = FileAccess({*texts, *unescaped, *strings})
         # A dependency gets the files of this chart only as the argument of a named template.
         return access.is_indirect() or (local != files and access.has_foreign_include())
 
@@ -364,6 +367,15 @@ class Checkout:
 def _list_value_texts(chart: ChartSpec) -> list[str]:
     """Return the values of a release, of which `tpl` can make templates."""
     return [*(layer.text for layer in chart.layers), *(item.value for item in chart.parameters)]
+
+
+def _iter_template_strings(texts: Iterable[str]) -> Iterator[str]:
+    """Yield the YAML strings with an action, which a comment could hide in the whole text."""
+    for text in texts:
+        if "{{" in text:
+            for document in parse_valid_documents("values.yaml", text):
+                values = (value for _, value in walk_fields(document.data))
+                yield from (value for value in values if isinstance(value, str) and "{{" in value)
 
 
 def _hash_content(content: bytes) -> str:

@@ -169,7 +169,7 @@ class RenderContext(NamedTuple):
                 advice = RESTRICTION_HELP
             elif caveat == _LOOKUP_CAVEAT:  # The named key may be right, such as a Secret's name.
                 advice = _LOOKUP_HELP
-            elif key_line:
+            elif key_advice:
                 advice = key_advice
             elif source_id and error.cause and not caveat:
                 advice = "Adapt your values to this version of the chart, or use another version."
@@ -192,13 +192,17 @@ class RenderContext(NamedTuple):
         key = find_named_key(error.cause, target.spec.layers)
         if not key:
             return "", None
-        layer, _ = locate_key_in_layers(target.spec.layers, key, FieldPart.KEY)
-        step = follow_layer(layer, key, self.checkout.read_text)
-        found = locate_query(step) if isinstance(step, LocationQuery) else step
-        line = None if is_mounted(found.file) else FileLine(found.file, found.span.start.line)
         is_empty = get_at_path(merge_layers(target.spec.layers), key) in (None, "")
         verb = "Set" if is_empty else "Change or remove"
-        return f"{verb} the value `{format_field_path(key)}`.", line
+        advice = f"{verb} the value `{format_field_path(key)}`."
+        layer, _ = locate_key_in_layers(target.spec.layers, key, FieldPart.KEY)
+        if is_empty and layer.document and layer.document.source.rendered:
+            return advice, None  # The parent usually lacks the value too, so trials find nothing.
+        step = follow_layer(layer, key, self.checkout.read_text)
+        found = locate_query(step) if isinstance(step, LocationQuery) else step
+        if is_mounted(found.file):
+            return "", None
+        return advice, FileLine(found.file, found.span.start.line)
 
     def _classify_remote(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency

@@ -142,6 +142,8 @@ def test_edit_costs_the_same_among_5_and_200_applications(tmp_path, monkeypatch,
         ("tpl (toYaml .Values.labels) .", {"prod"}),
         ("index .Values .Release.Name", {"prod"}),
         ('pluck (print "Fi" "les") .', {"dev", "prod"}),
+        ('$d := set (dict) "Values" $ }}{{ index $d.Values (print "Fi" "les")', {"dev", "prod"}),
+        ('block "a" .Values }}{{ index . (print "Fi" "les") }}{{ end', {"dev", "prod"}),
         ('.Files.Get "values-prod.yaml"', {"dev", "prod"}),
         ('.Files.Get (printf "%s.yaml" "a")', {"dev", "prod"}),
         ('(index . "Files").Get "a"', {"dev", "prod"}),
@@ -157,6 +159,17 @@ def test_edit_to_values_renders_the_environments_that_can_read_them(repository, 
     counts, _ = check_edit(repository, files, edit)
     variants = {name.removeprefix("web").strip(" ()") for name in counts["renders"]}
     assert variants == {f"values-{name}.yaml" for name in expected}
+
+
+def test_yaml_comments_do_not_hide_a_template_in_the_values(repository):
+    files = sources.chart("web") | {
+        "web/values-dev.yaml": """# {{/*\nnote: '{{ index $ (print "Fi" "les") }}'\n# */}}""",
+        "web/values-prod.yaml": json.dumps(sources.size("512Mi")),
+        "web/templates/NOTES.txt": "{{ with .Values.note }}{{ tpl . $ }}{{ end }}",
+    }
+    edit = {"web/values-prod.yaml": json.dumps(sources.size("1Gi"))}
+    counts, _ = check_edit(repository, files, edit)
+    assert "web (values-dev.yaml)" in counts["renders"]
 
 
 def test_edit_to_a_file_that_a_nested_dependency_reads_is_checked(repository):

@@ -10,6 +10,7 @@ from qoslint.gitops.go_templates import Dialect, GoTemplateEngine
 from qoslint.render.errors import TemplateError
 from qoslint.render.helm.sourcemap import trials
 from qoslint.render.kustomize.sourcemap import locations
+from tests.scenarios.inputs.deployer_helpers import CHART, dump, make_application
 
 pytestmark = pytest.mark.slow
 
@@ -87,3 +88,17 @@ def test_go_templates_are_batched_and_cached(embedded_helm, tmp_path, is_cacheab
     mixed = ["dD", "a Go template failed: no name"]
     assert evaluate("d", "") == (mixed, 3)
     assert evaluate("d", "") == (mixed, 0 if is_cacheable else 3)
+
+
+def test_an_empty_value_from_a_parent_chart_takes_no_trial(repository):
+    application = make_application(helm={"valuesObject": {"tag": "{{ .Values.tag }}"}})
+    files = {
+        "root.yaml": dump(make_application("apps", "root")),
+        "apps/Chart.yaml": "{apiVersion: v2, name: apps, version: 1.0.0}",
+        "apps/values.yaml": "tag: ''",
+        "apps/templates/web.yaml": dump(application),
+        "chart/templates/tag.yaml": '{{ $_ := required "Set .Values.tag" .Values.tag }}',
+    }
+    with count_calls(trials, "build_helm_request") as renders:
+        [finding] = repository.write(CHART | files).check().findings
+    assert (finding.help, renders.call_count) == ("Set the value `tag`.", 0)

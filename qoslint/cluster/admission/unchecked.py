@@ -278,7 +278,8 @@ def _group_targets(
     cause, remedy, rule = _TARGET_CAUSES.get(first.reason, (str(first.reason), _SHOW_CAUSE, ""))
     is_routine = first.reason is UnreadReason.REMOTE and _has_untried_source(discovery)
     if _needs_permission(first):
-        cause, remedy, is_routine = "needs a program", "Pass --allow-exec.", True
+        cause, is_routine = "needs a program", True
+        remedy = "Pass --allow-exec. That runs the program and its hooks unconfined."
     elif first.reason is UnreadReason.REMOTE and not is_routine:
         remedy = _SHOW_CAUSE
     elif any(EXEC_FETCH_COMMAND in target.failure for target in targets):

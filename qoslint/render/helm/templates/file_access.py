@@ -26,7 +26,7 @@ from qoslint.render.helm.templates.syntax import (
 )
 
 _DATA_FIELDS = frozenset({"Values", "Release", "Chart", "Capabilities", "Template", "Files"})
-_COPYING_FUNCTIONS = frozenset({"toYaml", "toJson", "toString", "default", "indent", "nindent"})
+_VERBATIM_FUNCTIONS = frozenset({"toYaml", "toJson", "toString", "default", "indent", "nindent"})
 
 
 class _Origin(IntEnum):
@@ -67,6 +67,8 @@ class FileAccess:
             elif not action.keyword:
                 scope |= declared
             dot = {} if action.keyword == "if" else {DOT: origin}
+            if action.keyword == "block":  # It can also be included, with any argument.
+                dot = {DOT: _Origin.ROOT}
             self._visit(action.body, scope | declared | dot)
             self._visit(action.otherwise, scope | declared)
 
@@ -106,9 +108,10 @@ class FileAccess:
                     if not _is_literal(key) or key in {*map(Text, _DATA_FIELDS)}:
                         self._store(value)
             case function, (target, *_) if function in MUTATING_FUNCTIONS:
-                if not (isinstance(target, Call) and target.function in ("dict", "deepCopy")):
+                is_new = isinstance(target, Call) and target.function in ("dict", "deepCopy")
+                if function == "set" or not is_new:
                     self._store(max(origins[1:], default=_Origin.INPUT))
-        is_copy = not call.function or not origins or call.function in _COPYING_FUNCTIONS
+        is_copy = not call.function or not origins or call.function in _VERBATIM_FUNCTIONS
         return origin if is_copy else max(origin, _Origin.COMPUTED)
 
     def _select(self, origin: _Origin, keys: Iterable[Expression]) -> _Origin:

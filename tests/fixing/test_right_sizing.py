@@ -493,6 +493,23 @@ class TestHelm:
         added = ("" if own else "    values:\n") + textwrap.indent(ADDED, " " * 6)
         assert changed == {"apps/values.yaml": values + added}
 
+    def test_app_of_apps_with_release_names_as_keys(self, resize):
+        copy = "    {{- with $app.values }}{{ toYaml . | nindent 8 }}{{ end }}"
+        inline = ("  values: |", "    shared: x", copy)
+        app = application(URL, "HEAD", "path: web", "helm:", *inline, name="{{ $name }}")
+        template = "{{ range $name, $app := .Values.apps }}\n---\n" + app + "{{ end }}\n"
+        values = "apps:\n  b:\n    values: {tier: x}\n  a:\n    team: shop\n"
+        files = {
+            **REMOTES,
+            **chart(),
+            "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
+            "apps/templates/apps.yaml": template,
+            "apps/values.yaml": values,
+        }
+        changed, _ = resize(files, {"shop/a": PEAK})
+        added = "    values:\n" + textwrap.indent(ADDED, " " * 6)
+        assert changed == {"apps/values.yaml": values + added}
+
     def test_amount_that_another_edit_raises_is_not_pinned(self, resize):
         shared = "{requests: {cpu: 10m, memory: 100Mi}}"
         values = f"resources: {shared}\napp: {{resources: {memory(200)}}}\n"

@@ -38,7 +38,7 @@ def check_amounts(workload: AdmittedWorkload) -> Iterator[Problem]:
 
 def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterator[Problem]:
     """Report only the main container, because an unknown sidecar may request memory."""
-    if unsized and unsized[0].path == pod.main_container.path:
+    if _has_main_container(pod, unsized):
         first, *others = unsized
         yield Problem(
             first.ref(*_FIELD),
@@ -46,6 +46,10 @@ def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterat
             related=tuple(item.report_unsized(*_FIELD) for item in others),
             entry_text=OBJECT,
         )
+
+
+def _has_main_container(pod: PodView, containers: list[ContainerView]) -> bool:
+    return any(item.path == pod.main_container.path for item in containers)
 
 
 def _is_request_missing(pod: PodView, unsized: list[ContainerView]) -> bool:
@@ -64,7 +68,7 @@ def _is_editable(workload: WorkloadView, pod: PodView, container: ContainerView)
 
 def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Problem]:
     evaluation = pod.evaluation
-    is_main_unsized = bool(unsized) and unsized[0].path == pod.main_container.path
+    is_main_unsized = _has_main_container(pod, unsized)
     if evaluation.requests_no_memory and evaluation.uses_pod_level_resources:
         yield Problem(
             pod.ref(*_FIELD),

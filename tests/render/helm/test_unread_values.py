@@ -317,6 +317,29 @@ def test_command_line_values(repository, check, tmp_path_factory):
     assert lines == {"resources": 2, "priorityClassName": 1}
 
 
+@pytest.mark.parametrize(("names", "count"), [("web/values.yaml, prod.yaml", 0), ("prod.yaml", 1)])
+def test_defaults_that_flux_drops_disable_no_subchart(repository, check, names, count):
+    release = helm_release("", directory=f"web, valuesFiles: [{names}]")
+    dependency = {"name": "db", "version": "1.0.0", "condition": "db.enabled"}
+    files = {
+        **chart(values="db: {enabled: false}\n", dependencies=[dependency]),
+        **chart("web/charts/db"),
+        "source.yaml": FLUX_SOURCE,
+        "release.yaml": release,
+        "prod.yaml": DEFAULTS + nest("db:", MISPLACED),
+    }
+    repository.write(files)
+    assert [finding["rule"] for finding in check()["findings"]] == ["QOS711"] * count
+
+
+def test_too_many_unread_settings_are_a_notice(repository, check, monkeypatch):
+    monkeypatch.setattr("qoslint.render.helm.value_use.search.MAX_CANDIDATES", 0)
+    repository.write({**chart(), "web/values-prod.yaml": MISPLACED})
+    report = check()
+    assert not report["findings"]
+    assert "assumed to read resources.limits.memory" in json.dumps(report["notices"])
+
+
 def test_failed_render_is_a_notice(repository, check):
     guard = '{{ if not (contains "2Gi" (toJson .Values)) }}{{ fail "no" }}{{ end }}'
     repository.write(chart(template=POD + guard, values=DEFAULTS + MISPLACED))

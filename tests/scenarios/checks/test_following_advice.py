@@ -762,6 +762,15 @@ def test_advice_restores_a_limit_that_a_change_lowered(history):
 
 
 @pytest.mark.slow
+def test_advice_for_a_lowered_limit_keeps_a_smaller_request(history):
+    manifest = app("{requests: {memory: 256Mi}, limits: {memory: 2Gi}}")
+    history.commit({"app.yaml": manifest, "qoslint-snapshot.yaml": snapshot("{memory: 700Mi}")})
+    history.commit({"app.yaml": manifest.replace("2Gi", "512Mi")})
+    output = history.run("check", "--since", "HEAD~1", "--select=QOS009").stdout
+    assert "Set the memory limit to 912Mi or more." in output
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "values", "advice", "edit"),
     [

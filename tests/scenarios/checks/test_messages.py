@@ -174,6 +174,26 @@ def test_class_can_be_known_while_admission_is_unknown(repository):
     assert report.coverage.gaps == {"pod of unknown admission": 1}
 
 
+@pytest.mark.parametrize(("first", "second"), [("1Gi", "3Gi"), ("3Gi", "1Gi")])
+def test_pod_total_is_omitted_if_limit_range_order_decides(repository, first, second):
+    text = (
+        POD.format(resources="{}")
+        + LIMIT_RANGE.format(name="a", item=f"default: {{memory: {first}}}")
+        + LIMIT_RANGE.format(name="b", item=f"default: {{memory: {second}}}")
+        + LIMIT_RANGE.format(name="c", item="max: {memory: 2Gi}").replace("Container", "Pod")
+    )
+    (message,) = collect_messages(repository, text, "QOS207")
+    assert "limit is 3Gi" in message
+    assert "limits total" not in message
+
+
+def test_conflicting_defaults_name_the_order_that_rejects_pods(repository):
+    text = LIMIT_RANGE.format(name="a", item="max: {memory: 1Gi}")
+    text += LIMIT_RANGE.format(name="b", item="default: {memory: 2Gi}")
+    (message,) = collect_messages(repository, text, "QOS204")
+    assert "If LimitRange b comes before a, pods are rejected: maximum memory usage" in message
+
+
 def test_pod_total_lists_only_concurrent_containers(repository):
     text = (
         POD.format(resources="{limits: {memory: 1Gi}}").replace(

@@ -121,3 +121,27 @@ spec:
   volumes: [{{name: v, emptyDir: {{medium: Memory}}}}]
 """
     assert check_rule(repository, "QOS505", a=text) == []
+
+
+@pytest.mark.parametrize(
+    ("inputs", "expected"),
+    [("paths: [.]", [("a.yaml", "warning")]), ("paths: [b.yaml], context: [a.yaml]", [])],
+)
+def test_high_default_is_not_reported_in_context(repository, inputs, expected):
+    high = PRIORITY_CLASS.format(name="high", rest="value: 1000000\nglobalDefault: true")
+    low = PRIORITY_CLASS.format(name="low", rest="value: 1")
+    config = f"clusters: [{{name: c, {inputs}}}]"
+    assert check_rule(repository, "QOS303", config, a=high, b=low) == expected
+
+
+@pytest.mark.parametrize(("kind", "count"), [("Pod", 1), ("Job", 0)])
+def test_only_a_pod_can_be_static(repository, kind, count):
+    spec = "{priorityClassName: x, restartPolicy: Never, containers: [{name: a, image: a}]}"
+    bodies = {
+        "Pod": f"apiVersion: v1\nspec: {spec}",
+        "Job": f"apiVersion: batch/v1\nspec: {{template: {{spec: {spec}}}}}",
+    }
+    manifest = f"kind: {kind}\nmetadata: {{name: a}}\n{bodies[kind]}\n"
+    repository.write({"etc/kubernetes/manifests/a.yaml": manifest})
+    declared = PRIORITY_CLASS.format(name="x", rest="value: 1")
+    assert len(check_rule(repository, "QOS311", DECLARED, classes=declared)) == count

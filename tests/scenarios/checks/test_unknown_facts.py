@@ -35,6 +35,15 @@ def test_unknown_sidecar_hides_only_the_class(repository, manifest, resources, r
     assert "QOS103" not in rules
 
 
+def test_pod_level_cpu_request_does_not_blame_a_sized_container(repository):
+    manifest = MESHED + "  resources: {requests: {cpu: 1}}\n"
+    manifest = manifest.replace("RESOURCES", "{requests: {memory: 1Gi}}")
+    report = repository.write({"db.yaml": manifest}).check()
+    assert not report.failed_checks
+    (message,) = (finding.message for finding in report.findings if finding.rule == "QOS111")
+    assert "pod-level resources without a memory request" in message
+
+
 @pytest.mark.parametrize("resources", [TINY, "{}"])
 def test_unknown_change_of_the_containers_hides_their_amounts(repository, resources):
     assert list_rules(repository, PATCHED, resources).isdisjoint({"QOS507", "QOS111"})

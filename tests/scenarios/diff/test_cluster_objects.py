@@ -1,5 +1,9 @@
 """`qoslint diff` for LimitRange, PriorityClass, quota and kubelet changes."""
 
+import json
+
+import pytest
+
 from tests.scenarios.diff_helpers import CONFIG, make_limit_range
 
 PLAIN = """
@@ -98,6 +102,20 @@ LimitRange shop/caps changed (base limits.yaml:8)
 Compared HEAD~1 (99a6664e15af) with the working tree.
 """
     )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("maximum", "overtaken"), [(1, "Deployment shop/batch"), (0, "other pods")]
+)
+def test_overtaken_pods_are_named_up_to_a_maximum(history, monkeypatch, maximum, overtaken):
+    monkeypatch.setattr("qoslint.diff.nodes._MAX_EXPLAINED", maximum)
+    api, batch = PLAIN.replace("NAME", "api"), PLAIN.replace("NAME", "batch")
+    limited = api + "              resources: {limits: {memory: 1Gi}}\n"
+    history.commit({".qoslint.yaml": CONFIG, "api.yaml": limited, "batch.yaml": batch})
+    history.commit({"api.yaml": api})
+    output = history.run("check", "--since", "HEAD~1", "--select=QOS002", "-o", "json").stdout
+    assert f"can now be evicted before {overtaken} on node n16" in output
 
 
 def test_priority_value_changes_eviction_order(history):
@@ -242,3 +260,22 @@ def test_one_workload_in_two_clusters_has_no_blast_radius(history):
     output = history.run("check", "--since", "HEAD~1", "--format", "concise").stdout
     assert "QOS001" in output
     assert "QOS003" not in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("section", "severity"), [("limits", "note"), ("requests", "warning")])
+def test_shared_edit_that_strengthens_the_class_is_a_note(history, section, severity):
+    patch = """
+        resources: [api.yaml, web.yaml]
+        patches:
+          - target: {kind: Deployment}
+            patch: |
+              - op: add
+                path: /spec/template/spec/containers/0/resources
+                value: {%s: {cpu: 1, memory: 1Gi}}
+    """
+    previous = "requests" if section == "limits" else "limits"
+    history.commit({"api.yaml": API, "web.yaml": WEB, "kustomization.yaml": patch % previous})
+    history.commit({"kustomization.yaml": patch % section})
+    output = history.run("check", "--since", "HEAD~1", "--select=QOS003", "-o", "json").stdout
+    assert [finding["severity"] for finding in json.loads(output)["findings"]] == [severity]

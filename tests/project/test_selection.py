@@ -48,6 +48,32 @@ def test_path_selects_a_part_of_a_build(repository, check, path, names):
     assert "Not checked" not in check(path).stdout
 
 
+@pytest.mark.parametrize("file", ["kustomization.yaml", "app.env"])
+def test_input_of_a_generator_selects_what_its_kustomization_includes(repository, check, file):
+    files = overlay("apps/db", pod("db")) | overlay("apps/web", pod("web"))
+    files["apps/kustomization.yaml"] = "resources: [db, web]"
+    files["apps/db/kustomization.yaml"] += "\nconfigMapGenerator: [{name: db, envs: [app.env]}]"
+    repository.write(files | {"apps/db/app.env": "A=1"}).commit()
+    pods = json.loads(check(f"apps/db/{file}", "-o", "json").stdout)["pods"]
+    assert [item["name"] for item in pods] == ["db"]
+
+
+def test_change_selects_a_part_of_a_build(repository, check):
+    files = overlay("apps/db", pod("db").replace("shop", "bank")) | overlay("apps/web", pod("web"))
+    repository.write(files | {"apps/kustomization.yaml": "resources: [db, web]"}).commit()
+    repository.write({"apps/web/a.yaml": pod("web", "1Gi")})
+    pods = json.loads(check("--since=HEAD", "-o", "json").stdout)["pods"]
+    assert [item["name"] for item in pods] == ["web"]
+
+
+def test_paths_select_plain_manifests_and_a_build_of_another_cluster(repository, check):
+    config = json.dumps({"clusters": [{"name": name, "paths": [name]} for name in "abc"]})
+    files = {".qoslint.yaml": config, "a/pod.yaml": pod("db"), "c/pod.yaml": pod("other")}
+    repository.write(files | overlay("b", pod("web"))).commit()
+    pods = json.loads(check("a", "b", "-o", "json").stdout)["pods"]
+    assert [item["name"] for item in pods] == ["db", "web"]
+
+
 @pytest.mark.parametrize("selection", ["web", "--since=HEAD"])
 def test_unrelated_target_is_not_rendered(repository, check, selection):
     other = overlay("other", pod("other").replace("shop", "bank"))

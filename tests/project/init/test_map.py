@@ -221,6 +221,20 @@ def test_leftover_keeps_its_external_priority_class(repository, directory):
     assert describe(repository) == before
 
 
+def test_version_goes_to_the_cluster_that_deploys_its_source(repository):
+    eksctl = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\n"
+    files = {
+        "argo/a.yaml": application("a", "web", "name: dev"),
+        "argo/b.yaml": application("b", "web", "name: prod"),
+        "argo/system.yaml": application("system", "system", "name: prod"),
+        "system/eks.yaml": eksctl + "metadata: {name: main, version: '1.33'}\n",
+        "web/web.yaml": deployment("web"),
+    }
+    clusters = load_yaml(write_config(repository, files))["clusters"]
+    versions = {item["name"]: item.get("kubernetes") for item in clusters}
+    assert (versions["dev"], versions["prod"]) == (None, "1.33")
+
+
 def test_cluster_with_added_paths_renders_for_its_own_version(tmp_path):
     (tmp_path / "manual").mkdir()
     text = """clusters:

@@ -58,7 +58,7 @@ def test_url_forms(text):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("path", ["shop", "shop/limits.yaml", "overlay"])
+@pytest.mark.parametrize("path", ["shop", "shop/limits.yaml", "overlay", "overlay/limits.yaml"])
 def test_context_is_a_gap_until_it_is_fetched(project, url, path):
     option = f"--context={url % path}"
     before = project.run("check", "--require-complete", option)

@@ -137,6 +137,14 @@ def test_changed_context_is_checked_under_both_versions(history, before, after, 
     assert error["help"].endswith(remark)
 
 
+def test_broken_context_does_not_relax_the_check(history):
+    history.commit({".qoslint.yaml": "context: [live.yaml]\n", "live.yaml": TIGHT})
+    history.commit({"live.yaml": TIGHT + "status: [\n", "api.yaml": POD})
+    rejection, syntax = list_errors(history, "--since", "HEAD~1", "--config-from", "HEAD~1")
+    assert (rejection["rule"], syntax["rule"]) == ("QOS203", "QOS901")
+    assert "max:" in TIGHT.splitlines()[rejection["related"][0]["at"]["line"] - 1]
+
+
 def test_nested_configuration_is_reported_as_ignored(history):
     history.commit({".qoslint.yaml": "rules: {}\n", "apps/api.yaml": POD})
     history.commit({"apps/.qoslint.yaml": "exclude: ['*']\n", "apps/bad.yaml": INVALID_POD})

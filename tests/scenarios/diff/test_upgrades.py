@@ -162,6 +162,50 @@ def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
 
 
 @slow
+def test_a_new_subchart_is_part_of_the_upgrade_of_its_parent(upgrade):
+    template = workload("web", {"app": SIZED})
+    subchart = {
+        "vendor/db/charts/cache/Chart.yaml": "apiVersion: v2\nname: cache\nversion: 7.0.0\n",
+        "vendor/db/charts/cache/templates/all.yaml": workload("cache", {"cache": SIZED}),
+    }
+
+    [finding] = upgrade(
+        chart("1.0.0", template), chart("2.0.0", template) | subchart, "--select=QOS005"
+    )
+
+    assert "2.0.0" in finding["message"]
+    assert "7.0.0" not in finding["message"]
+
+
+@slow
+def test_a_release_that_an_upgrade_repairs_is_searched_for_ineffective_values(history, upgrade):
+    template = '{{ $_ := required "no user" .Values.user }}\n' + workload("web", {"app": SIZED})
+    before = chart("1.0.0", template) | release(worker={"resources": SIZED})
+
+    upgrade(before, chart("2.0.0", template, values="user: app"))
+
+    result = history.run("check", "--since=HEAD~1", "--select=QOS711")
+    assert "uncovers 1 older finding" in result.stdout
+
+
+@slow
+def test_an_ineffective_value_does_not_hide_a_lost_setting_of_another_release(upgrade):
+    def build(patched, **values):
+        path = "/spec/template/spec/containers/0/resources/limits/memory"
+        patch = {"target": {"name": patched}, "patch": f"- {{op: add, path: {path}, value: 1Gi}}"}
+        other = sources.helm_release(
+            "b", "2Gi", postRenderers=[{"kustomize": {"patches": [patch]}}]
+        )
+        return {"apps/a.yaml": release(**values)["apps/a.yaml"] + "---\n" + other}
+
+    charts = chart("1.0.0", workload("web", {"app": SIZED})) | sources.chart("charts/web")
+
+    findings = upgrade(charts | build("nothing"), build("b", worker={"resources": SIZED}))
+
+    assert {"QOS011", "QOS711"} <= {item["rule"] for item in findings}
+
+
+@slow
 def test_a_required_value_that_is_empty_must_be_set(upgrade):
     template = workload("web", {"app": SIZED})
     check = '{{ $_ := required "auth.user is required" .Values.auth.user }}\n'

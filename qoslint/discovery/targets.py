@@ -147,13 +147,13 @@ class Plan:
                     users[layer.file].append(target)
         pending = list(providers)
         count, seen = len(pending), set(map(id, pending))
-        for index, provider in enumerate(pending if users else ()):
+        for provider in pending if users else ():
             definition = provider.definition
             if definition is None:
                 continue
             source_ids = [key for key in users if f"{key}: ".startswith(f"{definition.id}: ")]
             is_plain = isinstance(definition.spec, DirectorySpec) and not definition.post_renderers
-            if is_plain and index < count:  # Each file is a text of its own.
+            if is_plain:  # Each file is a text of its own.
                 source_ids = [key for key in map(definition.get_source_id, files) if key in users]
             for source_id in source_ids:
                 new = {id(item): item for item in users.pop(source_id) if id(item) not in seen}

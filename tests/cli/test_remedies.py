@@ -158,6 +158,14 @@ def test_printed_configuration(read_remedy, repository, qoslint, cause):
     assert_complete(qoslint)
 
 
+def test_printed_pairing_checks_values_that_name_no_environment(repository, qoslint):
+    other_chart = {name.replace("web", "api", 1): text for name, text in SIZED_CHART.items()}
+    repository.write({**SIZED_CHART, **other_chart, "charts/values.yaml": VALUES % "3Gi"})
+    [setting] = re.findall(r"charts:\n(?:  .*\n)+", qoslint("check", "-v").stdout)
+    repository.write({".qoslint.yaml": setting})
+    assert "3Gi" in qoslint("pods").stdout
+
+
 def test_one_option_removes_a_directory_but_nothing_that_is_checked(read_remedy, qoslint):
     files = {f"config/jobs/{name}/test.yaml": PROW_JOB for name in "abcdefgh"}
     files |= {"config/web.yaml": WEB, "config/extra.yaml": PROW_JOB}

@@ -158,6 +158,20 @@ def test_only_named_targets_are_guessed(find, text, variants):
 
 
 @pytest.mark.parametrize(
+    ("file", "command"), [("skaffold.yaml", "skaffold"), ("a/skaffold.yaml", "(cd a && skaffold")]
+)
+def test_command_changes_directory_only_if_needed(find, file, command):
+    [gap] = find({file: SKAFFOLD % "kpt: [app]"}).values()
+    assert gap.remedy.startswith(f"Run `{command} render")
+
+
+def test_chart_that_a_shell_command_installs_is_guessed(find):
+    command = "local('helm upgrade web %s --set a=b' % 'charts/web')"
+    [gap] = find({"Tiltfile": command}).values()
+    assert {route.variant for route in gap.guessed} == {"", "prod"}
+
+
+@pytest.mark.parametrize(
     ("file", "text", "namespace"),
     [
         ("infra/main.tf", TERRAFORM % 'namespace = "shop"', "shop"),

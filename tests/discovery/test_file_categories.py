@@ -126,6 +126,14 @@ def test_chart_file_categories(repository, path, category):
 
 
 @pytest.mark.usefixtures("unrendered")
+def test_crd_named_like_a_values_file_is_read(repository):
+    crd = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: a}"
+    repository.write("chart/Chart.yaml", "name: a")
+    repository.write("chart/crds/example.com_values.yaml", crd)
+    assert repository.categorize("chart/crds/example.com_values.yaml") == "read"
+
+
+@pytest.mark.usefixtures("unrendered")
 def test_template_passed_alone_belongs_to_its_chart(repository):
     repository.write("chart/Chart.yaml", "name: a")
     repository.write("chart/templates/a.yaml", POD)

@@ -13,6 +13,7 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.core.cache import Cache
+from qoslint.discovery.plan import builds
 from qoslint.gitops.deployer_rows import DeployerRows
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import PlanStore, Recorder
@@ -475,6 +476,21 @@ def test_plan_is_rebuilt_if_a_row_cannot_be_reproduced(staged, monkeypatch):
     monkeypatch.setattr(DeployerRows, "complete", fail_once)
     assert check("--staged") == expected
     assert DeployerRows.complete is complete
+
+
+def test_plan_is_rebuilt_if_a_stored_object_has_another_kind(staged, repository, monkeypatch):
+    # The new file makes discovery resolve an unchanged Application again.
+    repository.write({"values/more.yaml": format_values("2Gi")})
+    subprocess.run(["git", "add", "--all"], check=True)
+    expected, parse = check("--staged", "--no-cache"), builds.parse_objects
+
+    def differ_once(source):
+        monkeypatch.setattr(builds, "parse_objects", parse)
+        return parse(source._replace(text=sources.GIT_REPOSITORY))
+
+    monkeypatch.setattr(builds, "parse_objects", differ_once)
+    assert check("--staged") == expected
+    assert builds.parse_objects is parse
 
 
 def test_store_holds_no_document_data(repository, monkeypatch):

@@ -1123,3 +1123,16 @@ def test_rival_application_sets_are_in_separate_clusters(repository, second_name
         "web/pod.yaml": pod("web"),
     }
     assert list_rules(repository.write(files)) == rules
+
+
+@slow
+def test_application_below_two_failed_builds_keeps_its_cluster(repository):
+    files = {
+        "root.yaml": app("outer", "outer", "name: east"),
+        "outer/kustomization.yaml": "resources: [app.yaml]\nunknownField: 1",
+        "outer/app.yaml": app("inner", "inner"),
+        "inner/kustomization.yaml": "resources: [app.yaml]\nunknownField: 1",
+        "inner/app.yaml": app("a", "a", "name: west"),
+        "a/pod.yaml": pod("a"),
+    }
+    assert list_pods(repository.write(files))["west"] == "a"

@@ -122,6 +122,8 @@ def test_gitops_excludes_a_file_only_explicitly(repository):
         "built/kustomization.yaml": "resources: [miner.yaml]",
         "built/miner.yaml": MINER,
         "built/forgotten.yaml": SIZED,
+        "built/large/kustomization.yaml": "kind: Component\npatches: [{path: raise.yaml}]",
+        "built/large/raise.yaml": RAISE,
     }
     assert list_gaps(repository, files).keys() == {"plain/stray.yaml", "built/forgotten.yaml"}
 
@@ -152,6 +154,16 @@ def test_change_cannot_hide_a_new_manifest(history, reader):
 def test_data_is_no_gap(repository, files):
     base = {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": MINER}
     assert list_gaps(repository, base | files) == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("spec", "is_listed"), [(sources.size("1Gi"), True), ({"port": 80}, False)]
+)
+def test_custom_resource_read_as_data_is_listed_if_it_has_settings(repository, spec, is_listed):
+    cache = sources.manifest("example.com/v1", "Cache", "miner", "shop", spec=spec)
+    gaps = list_gaps(repository, {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": cache})
+    assert (gaps.get("k8s/miner.yaml") == UnreadReason.ONLY_DATA) == is_listed
 
 
 def config_map(text, name="agent"):
@@ -287,6 +299,7 @@ def test_value_that_joins_workloads_is_a_new_gap(history):
         (f"{SIZED}  resources: {{}}\n", [4]),
         ("resources:\n  limits:\n    memory: 1Gi\n    memory: 2Gi\n", [4]),
         (f"port: 80\n---\n{SIZED}", [2]),
+        (f"{SIZED}---\nport: 8080\n", []),
         (f"agent: {{debug: true}}\nport: 80\nport: 81\n{SIZED}", []),
         (f"{SIZED}{SIZED}", []),
         (f"{SIZED}vm:\n  memory: 1Gi\n  memory: 2Gi\n", []),

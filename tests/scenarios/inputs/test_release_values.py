@@ -212,6 +212,19 @@ def test_size_is_unknown_if_unread_values_may_set_it(repository, objects, is_kno
     assert (get_pod(repository)["qosClass"] is not None) == is_known
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("is_enabled", "memory"), [(True, "300Mi"), (False, "1Gi")])
+def test_only_an_enabled_dependency_sizes_pods(repository, is_enabled, memory):
+    metadata = "apiVersion: v2\nname: %s\nversion: 1.0.0\n"
+    dependencies = "dependencies: [{name: istiod, version: 1.0.0, condition: istiod.enabled}]"
+    files = {
+        "mesh/Chart.yaml": metadata % "mesh" + dependencies,
+        "mesh/values.yaml": json.dumps({"istiod": {"enabled": is_enabled, **PROXY}}),
+        "mesh/charts/istiod/Chart.yaml": metadata % "istiod",
+    }
+    assert get_limits(repository.write(MESHED_POD | files), "istio-proxy")["memory"] == memory
+
+
 def test_release_sizes_only_the_pods_of_its_cluster(repository):
     other = make_chart_application("istiod", valuesObject=PROXY)
     other["spec"]["destination"]["name"] = "staging"

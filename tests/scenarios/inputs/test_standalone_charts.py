@@ -482,6 +482,22 @@ def test_assumed_release_name_causes_no_rejection(repository, length, release, i
     assert ("rejected" in repository.check().coverage.pods) == is_rejected
 
 
+def test_json_file_is_not_taken_for_values(repository):
+    task = json.dumps({"resources": {"limits": {"memory": "2Gi"}}})
+    assert list_pods(repository.write({**chart(), "deploy/prod.json": task})) == {"default web 1Gi"}
+
+
+def test_global_values_that_fit_two_charts_are_listed(repository):
+    files = {**chart(), **chart("deploy/api"), "deploy/values-prod.yaml": "global: {metrics: true}"}
+    [group] = repository.write(files).check().coverage.unchecked
+    assert group.names == ("deploy/values-prod.yaml",)
+
+
+def test_values_without_a_key_of_the_chart_are_no_environment(repository):
+    repository.write({**chart(), "deploy/web/values/prod.yaml": "database: x"})
+    assert list_pods(repository) == {"default web 1Gi"}
+
+
 def test_global_key_alone_does_not_make_a_values_file(repository):
     repository.write({**chart(), "images/production/config.yml": "global: {metrics: true}"})
     assert list_pods(repository) == {"default web 1Gi"}

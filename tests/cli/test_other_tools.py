@@ -108,6 +108,15 @@ def test_fleet_sets_namespace_of_manifests_and_nested_bundles(pods):
     assert pods(files) == ["default inner/two 200Mi", "default outer/one 100Mi"]
 
 
+@pytest.mark.slow
+def test_fleet_keeps_expressions_if_preprocessing_is_disabled(pods):
+    files = {
+        "fleet.yaml": FLEET + "  disablePreProcess: true\n  values: {size: '${5Mi}'}\n",
+        "charts/web/templates/pod.yaml": POD % ("web", "{{ .Values.size | substr 2 5 }}"),
+    }
+    assert pods(CHART | files) == ["default shop/web 5Mi"]
+
+
 def test_fleet_overlay_of_chart_is_not_built_alone(check):
     files = {
         "fleet.yaml": f"{FLEET}kustomize: {{dir: prod}}",
@@ -362,6 +371,18 @@ def test_included_helmfile_gets_the_values_of_its_parent(pods):
         % "values: [{app: {memory: {{ .Values.size }} }}]",
     }
     assert pods(CHART | files, "--allow-exec") == ["default default/web 5Mi"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("selectors", "expected"), [("[]", 0), ("[name=db]", 1)])
+def test_helmfile_with_selectors_fails_require_complete(check, selectors, expected):
+    files = {
+        "helmfile.yaml": f"helmfiles: [{{path: team.yaml, selectors: {selectors}}}]",
+        "team.yaml": RELEASE % "values: [{app: {memory: 1Gi}}]",
+        "charts/web/values.yaml": VALUES % "1Gi",
+    }
+    status, output = check(CHART | files, "--require-complete")
+    assert (status, "--allow-exec" in output) == (expected, bool(expected)), output
 
 
 INHERITING = """

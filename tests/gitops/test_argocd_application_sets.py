@@ -522,3 +522,45 @@ def test_template_patch_cannot_change_the_project(argo):
     )
     (target,) = argo({"chart/Chart.yaml": "name: a", "set.yaml": f"{text}      project: team\n"})
     assert target.spec.parameters[0].value == "team"
+
+
+def test_deeply_nested_parameters_are_unresolved(argo):
+    git = f"- git: {{repoURL: '{ORIGIN}', files: [{{path: apps/web/config.json}}]}}"
+    files = {"apps/web/config.json": '{"a": ' * 120 + "1" + "}" * 120}
+    (unresolved,) = argo({**files, "set.yaml": make_application_set(git)})
+    assert "nested more than 100 levels" in unresolved.message
+
+
+@pytest.mark.slow
+def test_revision_of_an_unknown_cluster_is_not_taken_for_a_flux_variable(repository):
+    text = make_application_set("- clusters: {selector: {matchLabels: {env: prod}}}", "web")
+    text += "        targetRevision: '{{metadata.labels.revision}}'\n"
+    (finding,) = repository.write({"set.yaml": text}).check().findings
+    assert "another repository" in finding.message
+    assert "postBuild" not in finding.help
+
+
+def test_excluded_paths_need_not_exist_to_recognize_the_repository(argo):
+    directories = "[{path: apps/*}, {path: old/*, exclude: true}, {path: tmp/*, exclude: true}]"
+    git = f"- git: {{repoURL: '{ORIGIN}', directories: {directories}}}"
+    notice, *targets = argo({**APPS, "set.yaml": make_application_set(git)}, origins=())
+    assert "is assumed to be this repository" in notice.message
+    assert _get_directories(targets) == ["apps/api", "apps/web"]
+
+
+@pytest.mark.slow
+def test_exceeded_size_limit_is_not_cached(repository, monkeypatch):
+    monkeypatch.setattr("qoslint.gitops.argocd.application_set._MAX_CHARACTERS", 2000)
+    small = make_application_set("- list: {elements: [{path: apps/web}]}")
+    large = make_application_set(f"- list: {{elements: [{{path: {'a' * 3000}}}]}}")
+    files = {
+        ".qoslint.yaml": f"remotes: {{'{ORIGIN}': .}}",
+        "a.yaml": large.replace("name: all", "name: a"),
+        "b.yaml": small,
+        "apps/web/pod.yaml": "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\n"
+        "spec: {containers: [{name: app, image: x}]}\n",
+    }
+    findings = repository.write(APPS | files).commit().check().findings
+    assert "b.yaml" in [item.location.file for item in findings if "exceed" in item.message]
+    (cluster,) = repository.write({"a.yaml": ""}).facts("apps/web")["clusters"]
+    assert [pod["namespace"] for pod in cluster["pods"]] == ["shop"]

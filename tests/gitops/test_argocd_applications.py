@@ -528,3 +528,17 @@ def test_files_of_a_directory_precede_its_subdirectories(argo, application, patt
     source = f"path: chart\nhelm: {{valueFiles: ['v/{pattern}']}}"
     (target,) = argo({**files, "chart/Chart.yaml": "name: web", "a.yaml": application(source)})
     assert [layer.file for layer in target.spec.layers] == [f"chart/v/{n}.yaml" for n in expected]
+
+
+def test_values_glob_matches_a_file_with_the_same_name(argo, application):
+    text = application("path: web\nhelm: {valueFiles: ['v*.yaml']}")
+    (target,) = argo({"app.yaml": text, "web/Chart.yaml": "name: web", "web/v*.yaml": "a: 1"})
+    assert [layer.text for layer in target.spec.layers] == ["a: 1"]
+
+
+@pytest.mark.parametrize("is_ignored", [False, True])
+def test_missing_ref_of_a_remote_chart_is_reported_unless_ignored(argo, application, is_ignored):
+    helm = f"{{valueFiles: [$gone/a.yaml], ignoreMissingValueFiles: {is_ignored}}}"
+    text = application(f"chart: db\ntargetRevision: 1.0.0\nhelm: {helm}")
+    (unresolved,) = argo({"app.yaml": text})
+    assert ("needs a source with `ref: gone`" in unresolved.message) != is_ignored

@@ -171,6 +171,17 @@ def test_resource_set_permutes_inputs_and_deploys_releases(memory, release):
     assert ("b", "2Gi") not in memory({"sizes.yaml": provider})
 
 
+def test_resource_set_ignores_provider_in_another_namespace(flux):
+    group = "fluxcd.controlplane.io"
+    provider = make_object("ResourceSetInputProvider", {"type": "Static"}, group)
+    files = {
+        "set.yaml": make_object("ResourceSet", {"inputsFrom": [{"name": "web"}]}, group),
+        "provider.yaml": provider.replace("shop", "other"),
+    }
+    (unresolved,) = flux(files)
+    assert "matches inputsFrom" in unresolved.message
+
+
 def test_resource_set_output_determines_types(flux):
     annotations = {"fluxcd.controlplane.io/reconcile": "<< inputs.state >>"}
     resource = {

@@ -233,3 +233,11 @@ def test_unsupported_field_is_reported(flux, release):
     notice, _ = flux({**CHART, "r.yaml": release("upgrade: {preserveValues: true}")})
     assert "upgrade.preserveValues is not supported" in notice.message
     assert notice.line == 14
+
+
+@pytest.mark.parametrize(("file", "is_complete"), [("values.yaml", True), ("prod.yaml", False)])
+def test_values_file_inside_a_remote_chart_leaves_values_unknown(flux, release, file, is_complete):
+    text = release(chart=f"db\n      valuesFiles: [{file}]")
+    text = text.replace("GitRepository", "HelmRepository")
+    (unresolved,) = flux({"release.yaml": text})
+    assert (unresolved.unread_after is None) == is_complete

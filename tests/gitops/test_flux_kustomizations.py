@@ -308,3 +308,10 @@ def test_bootstrap_source_stays_local_if_one_path_is_wrong(flux, kustomization):
 def test_substitute_strategy_always_needs_no_variables(flux, kustomization):
     text = kustomization("path: apps\npostBuild: {substituteStrategy: Always}")
     assert flux({**APPS, "sync.yaml": text})[0].variables == {}
+
+
+def test_missing_variable_source_is_reported_once(flux, kustomization):
+    spec = "path: apps\npostBuild: {substituteFrom: [{kind: Secret, name: gone}]}"
+    files = {f"{name}.yaml": kustomization(spec, name) for name in ("a", "b")}
+    (notice,) = (item for item in flux({**files, "apps/a.yaml": ""}) if isinstance(item, Notice))
+    assert "Secret gone is not in the repository" in notice.message

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from textwrap import indent
 
 import pytest
@@ -11,6 +12,7 @@ from qoslint.gitops.argocd.templates import TemplateEvaluator
 from qoslint.render.errors import TemplateError
 from qoslint.render.records import ArgoCluster
 from qoslint.render.target import RenderTarget, UnresolvedTarget
+from tests.cli.conftest import run_in_process
 
 ORIGIN = "https://github.com/acme/deploy"
 APPS = {f"apps/{name}/deployment.yaml": "" for name in ("api", "web")}
@@ -560,7 +562,8 @@ def test_exceeded_size_limit_is_not_cached(repository, monkeypatch):
         "apps/web/pod.yaml": "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\n"
         "spec: {containers: [{name: app, image: x}]}\n",
     }
-    findings = repository.write(APPS | files).commit().check().findings
-    assert "b.yaml" in [item.location.file for item in findings if "exceed" in item.message]
-    (cluster,) = repository.write({"a.yaml": ""}).facts("apps/web")["clusters"]
-    assert [pod["namespace"] for pod in cluster["pods"]] == ["shop"]
+    repository.write(files).commit()
+    qoslint = partial(run_in_process, cwd=repository.root)
+    assert "exceed 50 MB" in qoslint("check", "-v", "-o", "concise").stdout
+    repository.write({"a.yaml": ""})
+    assert "Pod shop/web" in qoslint("check", "apps/web", "-o", "concise").stdout

@@ -31,7 +31,7 @@ def test_chart_gets_release_and_namespace_from_application(argo, application):
     assert target == RenderTarget(
         "Application argocd/web",
         "app.yaml",
-        ChartSpec("charts/web", "web", "shop", ""),
+        ChartSpec("charts/web", "web", "shop", "", has_lookup=False),
         line=11,
         declaration=("app.yaml", 11),
         declared_by=("app.yaml", 0),

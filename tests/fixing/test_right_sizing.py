@@ -7,7 +7,13 @@ import textwrap
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.remote.download.manifests import application, chart_spec, flux_source, release
+from tests.remote.download.manifests import (
+    application,
+    argo_object,
+    chart_spec,
+    flux_source,
+    release,
+)
 from tests.usage.snapshot.manifests import (
     HISTORY,
     KILL,
@@ -321,6 +327,11 @@ class TestKustomize:
         assert changed == {PROD: files[PROD] + textwrap.indent(added, " " * 6)}
         assert "dev" not in output
 
+    def test_patch_that_selects_another_workload_too_is_not_own(self, resize):
+        files = overlays(memory(100), "- {op: replace, path: /spec/replicas, value: 6}\n")
+        files["base/web.yaml"] += deployment("api", memory(200))
+        assert list(resize(files, {"dev/web": PEAK, "prod/web": PEAK})[0]) == ["base/web.yaml"]
+
     def test_patch_of_a_component_that_others_use_is_not_own(self, resize):
         files = overlays(memory(100))
         files["overlays/qa/kustomization.yaml"] = "namespace: qa\nresources: [../../base]\n"
@@ -431,7 +442,8 @@ class TestHelm:
 
     def test_argo_parameter(self, resize):
         parameter = "    - {name: app.resources.requests.memory, value: 100Mi}"
-        app = application(URL, "HEAD", "path: web", "helm:", "  parameters:", parameter)
+        other = "    - {name: tier, value: x}"
+        app = application(URL, "HEAD", "path: web", "helm:", "  parameters:", parameter, other)
         changed, _ = resize({**REMOTES, **chart(), "a.yaml": app}, {"shop/a": PEAK})
         assert changed == {"a.yaml": app.replace("100Mi", "464Mi")}
 
@@ -632,6 +644,9 @@ class TestHelm:
     @pytest.mark.parametrize("has_file", [True, False])
     def test_chart_that_kustomize_inflates(self, resize, has_file):
         files = {f"app/charts/{name}": text for name, text in chart().items()}
+        service = build_object("Service", "x-a")
+        files["app/charts/web/templates/service.yaml"] = json.dumps(service)
+        files["app/charts/web/templates/other.yaml"] = deployment("other", memory(100))
         text = "namePrefix: x-\nhelmCharts:\n  - name: web\n    releaseName: a\n"
         inline = textwrap.indent(ADDED, " " * 6)
         expected = {"app/kustomization.yaml": f"{text}    valuesInline:\n{inline}"}
@@ -641,6 +656,45 @@ class TestHelm:
             expected = {"app/values.yaml": f"tier: x\n{ADDED}"}
         changed, _ = resize({**files, "app/kustomization.yaml": text}, {"shop/x-a": PEAK})
         assert changed == expected
+
+    def test_patch_of_an_inflated_chart_is_edited(self, resize):
+        files = {f"app/charts/{name}": text for name, text in chart().items()}
+        files["app/kustomization.yaml"] = (
+            "helmCharts: [{name: web, releaseName: a}]\npatches: [{path: patch.yaml}]\n"
+        )
+        files["app/patch.yaml"] = deployment("a", memory(100))
+        changed, _ = resize(files, {"shop/a": PEAK})
+        assert changed == {"app/patch.yaml": deployment("a", memory(464))}
+
+    @pytest.mark.parametrize("resources", [None, memory(100)])
+    def test_vendored_template_is_not_edited(self, resize, resources):
+        app = application("https://charts.example", "1.0.0", "chart: web")
+        files = {".qoslint.yaml": "remotes: {'https://charts.example/web': web}\n", "a.yaml": app}
+        changed, output = resize({**files, **chart(resources)}, {"shop/a": PEAK})
+        assert not changed
+        assert "because no Helm value" in output
+
+    def test_values_go_to_the_source_with_the_chart(self, resize):
+        other = f"  - {{repoURL: '{URL}', ref: values}}"
+        source = (
+            "  - repoURL: https://charts.example",
+            "    chart: web",
+            "    targetRevision: 1.0.0",
+        )
+        app = argo_object("sources:", other, *source)
+        files = {".qoslint.yaml": "remotes: {'https://charts.example/web': web}\n", "a.yaml": app}
+        changed, _ = resize({**files, **chart()}, {"shop/a": PEAK})
+        values = textwrap.indent(ADDED, " " * 10)
+        assert changed == {"a.yaml": f"{app}      helm:\n        valuesObject:\n{values}"}
+
+    def test_list_item_is_edited_where_the_list_is(self, resize):
+        values = f"apps: [{{resources: {memory(100)}}}]\n"
+        files = REMOTES | chart("{{ toJson (first .Values.apps).resources }}", values)
+        for name in "ab":
+            helm = ("path: web", "helm:", "  valuesObject: {tier: x}")
+            files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
+        changed, _ = resize(files, {"shop/a": PEAK, "shop/b": PEAK})
+        assert changed == {"web/values.yaml": values.replace("100Mi", "464Mi")}
 
     def test_vendored_chart_is_not_edited(self, resize):
         app = application("https://charts.example", "1.0.0", "chart: web")

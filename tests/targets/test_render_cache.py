@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 
 from qoslint.core import package_data
+from qoslint.project.api import Project
+from qoslint.targets.renderers import Renderers
 from tests.render.cache_helpers import (
     CANARY,
     CHART,
@@ -146,6 +148,20 @@ def test_kubernetes_version_invalidates_cache(repository, run):
     run()
     repository.write({".qoslint.yaml": "kubernetes: '1.34'\n"})
     assert run()[1] > 0
+
+
+@pytest.mark.parametrize(("name", "files"), [("helm", CHART), ("kustomize", OVERLAY)])
+def test_other_renderer_invalidates_cache(repository, run, monkeypatch, name, files):
+    repository.write(files)
+    run(Project.clusters)
+    monkeypatch.setattr(Renderers, f"{name}_fingerprint", "upgraded")
+    assert run(Project.clusters)[1] > 0
+
+
+def test_workload_with_a_label_named_data_is_cached(repository, run):
+    pod = OVERLAY["base/pod.yaml"].replace("{name: p}", "{name: p, labels: {data: hot}}")
+    repository.write({**OVERLAY, "base/pod.yaml": pod})
+    assert_second_run_is_cached(run)
 
 
 def test_release_with_located_parameter_is_cached(repository, run):

@@ -238,6 +238,7 @@ def test_reported_classes_match_each_version(repository, block, version):
         assert severity == ("warning" if near or is_dropped else "note")
         assert ("Move `resources` into container 'app'" in message) == is_dropped
         assert f"is {classes[version]} on Kubernetes {version} (" in message
+        assert (") but " in message) == bool(others)
         assert {classes[other] for other in others} <= {*message.split()}
 
 

@@ -23,6 +23,11 @@ API = PLAIN.replace("NAME", "api")
 WEB = PLAIN.replace("NAME", "web")
 
 
+def list_indirect_changes(history):
+    output = history.run("check", "--since", "HEAD~1", "--select=QOS003", "-o", "json").stdout
+    return json.loads(output)["findings"]
+
+
 def test_deleting_limit_range_changes_qos_classes(history):
     history.commit(
         {
@@ -266,7 +271,7 @@ def test_one_workload_in_two_clusters_has_no_blast_radius(history):
 @pytest.mark.parametrize(("section", "severity"), [("limits", "note"), ("requests", "warning")])
 def test_shared_edit_that_strengthens_the_class_is_a_note(history, section, severity):
     patch = """
-        resources: [api.yaml, web.yaml]
+        resources: [all.yaml]
         patches:
           - target: {kind: Deployment}
             patch: |
@@ -275,7 +280,42 @@ def test_shared_edit_that_strengthens_the_class_is_a_note(history, section, seve
                 value: {%s: {cpu: 1, memory: 1Gi}}
     """
     previous = "requests" if section == "limits" else "limits"
-    history.commit({"api.yaml": API, "web.yaml": WEB, "kustomization.yaml": patch % previous})
+    history.commit({"all.yaml": f"{API}    ---{WEB}", "kustomization.yaml": patch % previous})
     history.commit({"kustomization.yaml": patch % section})
-    output = history.run("check", "--since", "HEAD~1", "--select=QOS003", "-o", "json").stdout
-    assert [finding["severity"] for finding in json.loads(output)["findings"]] == [severity]
+    assert [finding["severity"] for finding in list_indirect_changes(history)] == [severity]
+
+
+@pytest.mark.slow
+def test_new_object_that_rejects_pods_is_no_improvement(history):
+    history.commit({"api.yaml": API + "              resources: {limits: {memory: 2Gi}}\n"})
+    history.commit({"limits.yaml": make_limit_range("caps", "shop", "max: {memory: 1Gi}")})
+    assert [finding["severity"] for finding in list_indirect_changes(history)] == ["warning"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fields", "is_immutable"), [("value: 2, globalDefault: true", True), ("value: 1", False)]
+)
+def test_priority_class_is_recreated_only_for_an_immutable_field(history, fields, is_immutable):
+    text = "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: a}, %s}"
+    history.commit({"api.yaml": API, "class.yaml": text % "value: 1, globalDefault: true"})
+    history.commit({"class.yaml": text % fields})
+    [finding] = list_indirect_changes(history)
+    assert ("Delete and recreate" in json.dumps(finding)) == is_immutable
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("files", "signal", "expected"),
+    [
+        ({"api.yaml": API}, "nodefs", [True]),
+        ({"api.yaml": API}, "memory", [False]),
+        ({}, "nodefs", []),
+    ],
+)
+def test_node_change_mentions_a_lost_memory_threshold(history, files, signal, expected):
+    config = CONFIG.replace("16Gi}", "16Gi}, kubeletConfig: kubelet.yaml")
+    kubelet = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+    history.commit({**files, ".qoslint.yaml": config, "kubelet.yaml": kubelet})
+    history.commit({"kubelet.yaml": kubelet + f"evictionHard: {{{signal}.available: 1Gi}}"})
+    assert ["OOM-killed" in item["message"] for item in list_indirect_changes(history)] == expected

@@ -779,6 +779,11 @@ def test_conflicting_environments_are_separate_clusters(repository, pattern):
     assert list_rules(repository) == []
 
 
+def test_roots_for_other_clusters_do_not_split_the_hub(repository):
+    roots = {"envs/dev/app.yaml": app("a", "a"), "envs/prod/app.yaml": app("b", "b", "name: west")}
+    assert list_pods(repository.write(PODS | roots)) == {"in-cluster": "a", "west": "b"}
+
+
 def test_snapshot_of_the_hub_does_not_merge_the_environments(history):
     shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": pod("c", "1Gi")}
     history.repository.write(environment_roots() | shared)

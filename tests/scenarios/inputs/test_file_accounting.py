@@ -3,6 +3,7 @@
 import pytest
 
 from qoslint.core.findings import NoticeKind
+from qoslint.discovery.plan.accounting import format_shadowing_advice, may_be_values
 from qoslint.render.parsing import UnreadReason, has_setting
 from tests.project import sources
 
@@ -88,6 +89,26 @@ def test_excluded_file_is_not_listed(repository, file, text):
     assert (report.coverage.unchecked, report.findings) == ((), ())
 
 
+def test_template_beside_its_output_is_not_listed(repository):
+    files = {"web.yaml": WEB, "agent.yaml": SIZED, "agent.yaml.j2": SIZED}
+    assert list(list_gaps(repository, files)) == ["agent.yaml"]
+
+
+def test_template_in_another_encoding_is_listed(repository):
+    (repository.root / "agent.yaml.j2").write_bytes(f"# café\n{SIZED}".encode("latin-1"))
+    assert list(list_gaps(repository, {"web.yaml": WEB})) == ["agent.yaml.j2"]
+
+
+@pytest.mark.parametrize(("header", "expected"), [("", True), ("apiVersion: tool/v1\n", False)])
+def test_versioned_configuration_is_not_offered_as_values(header, expected):
+    assert may_be_values("agent.yaml", header + SIZED) == expected
+
+
+@pytest.mark.parametrize(("first", "is_hidden"), [("port: 80", True), ("metadata: {}", False)])
+def test_later_document_is_hidden_only_in_values(first, is_hidden):
+    assert bool(format_shadowing_advice(f"{first}\n---\n{SIZED}")) == is_hidden
+
+
 @pytest.mark.slow
 def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
     files = sources.chart("charts/web") | {
@@ -164,6 +185,18 @@ def test_custom_resource_read_as_data_is_listed_if_it_has_settings(repository, s
     cache = sources.manifest("example.com/v1", "Cache", "miner", "shop", spec=spec)
     gaps = list_gaps(repository, {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": cache})
     assert (gaps.get("k8s/miner.yaml") == UnreadReason.ONLY_DATA) == is_listed
+
+
+@pytest.mark.slow
+def test_data_is_listed_only_if_kubectl_could_apply_it(repository):
+    spec = "metadata: {name: a}, spec: {containers: [{name: a, image: a}]}"
+    files = {
+        "kustomization.yaml": GENERATOR.replace("miner.yaml", "list.yaml, job.yaml, part.yaml"),
+        "list.yaml": f"{{apiVersion: v1, kind: List, items: [{MINER}]}}",
+        "job.yaml": f"{{apiVersion: example.com/v1, kind: Runner, {spec}}}",
+        "part.yaml": f"{{kind: Pod, {spec}}}",
+    }
+    assert list_gaps(repository, files).keys() & files == {"list.yaml", "job.yaml"}
 
 
 def config_map(text, name="agent"):

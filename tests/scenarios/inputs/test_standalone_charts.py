@@ -530,3 +530,36 @@ def test_values_of_a_test_suite_are_no_environment(repository):
     repository.write({**chart(), "test/v1/cases/upgrade/values.yaml": LIMIT % "2Gi"})
     assert list_pods(repository) == {"default web 1Gi"}
     assert "chart is unclear" in join_notices(repository.check())
+
+
+def test_files_with_another_purpose_are_no_environments(repository):
+    files = {
+        "deploy/web/secret.yaml": LIMIT % "2Gi",
+        "deploy/web/unsized.yaml": "resources: {}",
+        "deploy/web/values/secrets.yaml": LIMIT % "2Gi",
+        "deploy/web/values/qa.yaml": LIMIT % "2Gi" + "sops: {version: 3.9.0}",
+        "deploy/web/values/dev.yaml": LIMIT % "2Gi" + "apiVersion: example.com/v1\nkind: Settings",
+    }
+    assert list_pods(repository.write(chart() | files)) == {"default web 1Gi"}
+
+
+def test_variant_is_named_after_the_most_specific_part_of_the_path(repository):
+    files = dict.fromkeys(["env/prod/web/values.yaml", "env/eu/paris.yaml"], LIMIT % "2Gi")
+    assert list_pods(repository.write(chart() | files)) == {"prod web 2Gi", "paris web 2Gi"}
+
+
+def test_chart_needs_to_read_only_most_keys(repository):
+    values = LIMIT % "2Gi" + "port: 81\nowner: shop"
+    repository.write({**chart(values="port: 80"), "deploy/prod.yaml": values})
+    assert list_pods(repository) == {"prod web 2Gi"}
+
+
+def test_broken_chart_that_only_default_values_deploy_is_no_error(repository):
+    files = {
+        "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
+        "apps/templates/web.yaml": APPLICATION,
+        "apps/values.yaml": "{cluster: live, memory: 4Gi}",
+    }
+    [finding] = repository.write(chart(image="{{ end }}") | files).check().findings
+    assert finding.severity.name == "WARNING"
+    assert "only with its default values" in finding.message

@@ -350,6 +350,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         unread_paths=(*directories, *target.missing_paths),
         is_remote=target.remote is not None,
         directory=target.directory,
+        needs_program=target.needs_program,
     )
 
 

@@ -74,6 +74,8 @@ class TargetStatus(NamedTuple):
     """Whether the target is unresolved because its source is in another repository."""
     directory: str | None = None
     """See `UnresolvedTarget.directory`."""
+    needs_program: bool = False
+    """See `UnresolvedTarget.needs_program`."""
     patches: tuple[PatchResult, ...] = ()
     """The effect of each Kustomize patch. Empty for a skipped target."""
 

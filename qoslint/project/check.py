@@ -133,7 +133,7 @@ def run_rules(
         RuleContext(rules, config.plugins.rule_packs, settings.strict),
         partial(locate_project_refs, documents=documents, file=config.file),
     )
-    groups = group_violations(drop_consequences(filtered.remaining))
+    groups = group_violations(drop_consequences(filtered.remaining, check_input.patches.dropping))
     match = match_baseline(
         groups, settings.baseline, settings.strict, documents, state.cluster_names
     )

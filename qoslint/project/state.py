@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
@@ -124,13 +124,12 @@ class ProjectState:
     def notices(self) -> tuple[Notice, ...]:
         """The assumptions and gaps that concern the selection."""
         clusters = [item.cluster for item in self.clusters]
-        ignored_fields = self.config.ignored_fields
         cluster_notices = dict.fromkeys(chain(*(cluster.notices for cluster in clusters)))
         return (
             *self.config.notices,
             *_report_unused_configs(self),
             *_report_missing_context(self),
-            *(item for item in self.selected.notices if item.unknown_field not in ignored_fields),
+            *_merge_field_notices(self.selected.notices, self.config.ignored_fields),
             *filter(self.selector.has_cluster_notice, cluster_notices),
             *report_missing_namespaces(clusters),
             *report_assumptions(self.clusters),
@@ -157,6 +156,20 @@ class ProjectState:
     def read_text(self, file: str) -> str | None:
         """Return the text of a file, or None for an unreadable or binary file."""
         return read_text(self.loader.tree, file)
+
+
+def _merge_field_notices(notices: Iterable[Notice], ignored_fields: Container[str]) -> list[Notice]:
+    """Keep one notice for an unknown field that several objects get from the same line."""
+    groups: dict[object, list[Notice]] = {}
+    for index, notice in enumerate(notices):
+        if notice.unknown_field not in ignored_fields:
+            place = notice.unknown_field, notice.file, notice.line
+            groups.setdefault(place if notice.unknown_field else index, []).append(notice)
+    merged = []
+    for first, *others in groups.values():
+        subjects = tuple(item.message for item in (first, *others))
+        merged.append(replace(first, subjects=subjects) if others else first)
+    return merged
 
 
 def _report_unused_configs(state: ProjectState) -> Iterator[Notice]:

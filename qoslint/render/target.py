@@ -245,6 +245,8 @@ class UnresolvedTarget(NamedTuple):
     is_configured: bool = False
     digest: str = ""
     """See `RenderTarget.digest`."""
+    needs_program: bool = False
+    """Whether resolving it, or fetching `remote`, takes a program that needs --allow-exec."""
 
     @property
     def route(self) -> Route:

@@ -415,3 +415,48 @@ def test_orphaned_patch_explains_the_missing_requests(repository, gate):
     repository.write({**PATCHED, **files}).commit()
     _, output = gate({"prod/kustomization.yaml": OVERLAY % patch.replace("web", "wbe", 1)})
     assert re.findall(r"QOS\d+", output) == ["QOS010"], output
+
+
+POST_RENDERED = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: flux-system}
+spec:
+  chart: {spec: {chart: web, sourceRef: {kind: GitRepository, name: flux-system}}}
+  postRenderers: [kustomize: {patches: [{target: {name: web}, patch: '%s'}]}]
+"""
+BARE = "{name: app, image: app}"
+
+
+@pytest.mark.parametrize(
+    ("containers", "index", "name", "rules"),
+    [
+        (f"[{APP}]", 0, "app", {"QOS713"}),
+        (f"[{APP}, {SIDECAR}]", 0, "app", {"QOS713"}),
+        (f"[{BARE}, {SIDECAR}]", 1, "proxy", {"QOS103", "QOS713"}),
+    ],
+)
+def test_patch_of_a_chart_explains_what_it_drops(repository, containers, index, name, rules):
+    path = f"/spec/template/spec/containers/{index}"
+    operation = {"op": "replace", "path": path, "value": {"name": name, "image": "other"}}
+    files = {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/templates/web.yaml": deployment("web", containers),
+        "release.yaml": POST_RENDERED % json.dumps([operation]),
+    }
+    assert {item.rule for item in repository.write(files).check().findings} == rules
+
+
+@pytest.mark.parametrize(
+    ("resource", "rules"), [("memory", {"QOS011"}), ("cpu", {"QOS011", "QOS111"})]
+)
+def test_lost_setting_explains_only_its_own_request(repository, gate, resource, rules):
+    patch = json_patch(("add", f"/requests/{resource}", "1Gi" if resource == "memory" else 1))
+    after = deployment("web", "[{name: app, image: app, resources: {requests: {cpu: 100m}}}]")
+    after = after.replace("100m", "100m,\n        ephemeral-storage: 1Gi")
+    before = after if resource == "memory" else after.replace("ephemeral-storage", "memory")
+    overlay = OVERLAY % "{target: {name: web}, path: size.yaml}"
+    files = {"base/web.yaml": before, "prod/kustomization.yaml": overlay, "prod/size.yaml": patch}
+    repository.write({**PATCHED, **files}).commit()
+    _, output = gate({"base/web.yaml": after, "prod/kustomization.yaml": "resources: [../base]"})
+    assert set(re.findall(r"warning: (QOS[01]11)", output)) == rules, output

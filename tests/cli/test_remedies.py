@@ -94,7 +94,7 @@ EXCLUDABLE = {
     "not listed": {**OVERLAY, "app/old.yaml": POD % ("old", "1Gi")},
     "kustomization that is not built": {
         "c/kustomization.yaml": "kind: Component\npatches: [{path: patch.yaml}]",
-        "c/patch.yaml": POD % ("web", "2Gi"),
+        "c/patch.yaml": POD % ("web", "512Mi"),
     },
     "template of a chart": {**CHART, "charts/web/Chart.yaml": "name: web\ntype: library"},
     "no target reads": {"agent.yaml": "resources:\n  limits: {cpu: 1}"},
@@ -240,8 +240,7 @@ def test_context_settles_the_assumed_limit_range(repository, qoslint, tmp_path_f
 
 @pytest.fixture
 def chart_with_preset(repository):
-    files = {"charts/web/templates/pod.yaml": PRESET, "charts/web/values.yaml": "db: {}"}
-    return repository.write({**CHART, **files})
+    return repository.write(PRESET_CHART)
 
 
 def test_helm_value_from_explain_makes_the_pod_guaranteed(chart_with_preset, qoslint):
@@ -361,7 +360,7 @@ def test_templated_values_are_listed_with_their_helmfile(repository, qoslint):
 def test_helmfile_beside_gitops_asks_for_the_option(repository, qoslint):
     helmfile = "releases:\n  - name: a\n    chart: a/a\n    version: '{{ .Values.a }}'\n"
     repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, "bootstrap/apps.yaml": helmfile})
-    assert "Pass --allow-exec." in qoslint("check").stdout
+    assert "Pass --allow-exec, which also runs" in qoslint("check").stdout
 
 
 def test_overlay_with_a_broken_base_is_excluded_by_the_name_in_the_error(repository, qoslint):
@@ -383,3 +382,141 @@ def test_fix_is_not_offered_for_a_field_that_a_template_misplaces(repository, qo
 def test_undeployed_syntax_error_gets_advice_about_syntax(repository, qoslint):
     repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, "old/a.yaml": WEB + "- ["})
     assert "help: Check the indentation" in qoslint("check").stdout
+
+
+@pytest.mark.usefixtures("real_tools")
+def test_hook_that_needs_a_cluster_is_moved_to_a_release(repository, qoslint):
+    hook = "hooks: [{events: [%s], command: 'false'}]"
+    release = "# {{ .Environment.Name }}\n" + RELEASE.replace("name: web", 'name: {{ "web" }}')
+    repository.write({**SIZED_CHART, "helmfile.yaml.gotmpl": release % "" + hook % "prepare"})
+    assert "the `presync` event of a release" in qoslint("check", "--allow-exec").stdout
+    repository.write({"helmfile.yaml.gotmpl": release % (hook % "presync")})
+    output = qoslint("check", "--allow-exec").stdout
+    repository.write({".qoslint.yaml": re.findall("`(ignoreFields.*)`", output)[0]})
+    assert_complete(qoslint, "--allow-exec")
+
+
+def test_unknown_field_of_a_shared_base_is_listed_once(read_remedy, repository, qoslint):
+    files = {
+        "base/app.yaml": APPLICATION.replace("refs/tags/v1", "HEAD") + "  future: true",
+        "base/kustomization.yaml": "resources: [app.yaml]",
+    }
+    for name in "ab":
+        files[f"{name}/kustomization.yaml"] = f"resources: [../base]\nnamespace: {name}"
+    repository.write({".qoslint.yaml": read_remedy(files, "field future")})
+    assert_complete(qoslint)
+
+
+KAFKA = """\
+apiVersion: kafka.strimzi.io/v1beta2
+kind: Kafka
+metadata: {name: a, namespace: shop}
+spec: {kafka: {resources: {limits: {cpu: 1, memory: 1Gi}}}}
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaNodePool
+metadata: {name: pool, labels: {strimzi.io/cluster: a}, %s}
+spec: {replicas: 1, roles: [broker]}
+"""
+POSTGRES = """\
+apiVersion: postgresql.cnpg.io/v1
+kind: Cluster
+metadata: {name: a, namespace: shop}
+spec:
+  instances: 1
+  resources: {limits: {cpu: 1, memory: 1Gi}}
+  plugins: [{name: barman-cloud.cloudnative-pg.io, parameters: {barmanObjectName: a}}]
+---
+apiVersion: barmancloud.cnpg.io/v1
+kind: ObjectStore
+metadata: {name: a, %s}
+spec: {configuration: {destinationPath: "s3://a"}}
+"""
+HELM_RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: flux-system}
+spec:
+  chart: {spec: {chart: charts/web, sourceRef: {kind: GitRepository, name: flux-system}}}
+  valuesFrom: [{kind: ConfigMap, name: size, optional: true, valuesKey: %s}]
+"""
+GENERATOR = """\
+namespace: flux-system
+resources: [release.yaml]
+configMapGenerator: [{name: size, files: [size.yaml], options: {disableNameSuffixHash: %s}}]
+"""
+PRESET_CHART = {
+    **CHART,
+    "charts/web/templates/pod.yaml": PRESET,
+    "charts/web/values.yaml": "db: {}",
+}
+PRESET_VALUES = "db: {resources: {limits: {cpu: 1, memory: 1Gi}}}"
+PAIRING = "charts: [{path: charts/web, environments: {a: {values: [/misc/agent.yaml]}}}]"
+GENERATED_VALUES = {
+    **PRESET_CHART,
+    "app/kustomization.yaml": GENERATOR % "true",
+    "app/release.yaml": HELM_RELEASE % "size.yaml",
+    "app/size.yaml": PRESET_VALUES,
+}
+RESIZING = "- {op: add, path: /spec/containers/0/resources, value: {limits: {cpu: 1, memory: 2Gi}}}"
+KUSTOMIZATION = "resources: [web.yaml]\n%s"
+EDITS = {
+    "the Kafka's `namespace`": ({"a.yaml": KAFKA % ""}, {"a.yaml": KAFKA % "namespace: shop"}),
+    "the Cluster's `namespace`": (
+        {"a.yaml": POSTGRES % ""},
+        {"a.yaml": POSTGRES % "namespace: shop"},
+    ),
+    "`patches` if it is a patch": (
+        {**OVERLAY, "app/p.yaml": POD % ("web", "512Mi")},
+        {"app/kustomization.yaml": KUSTOMIZATION % "patches: [path: p.yaml]"},
+    ),
+    "with a `target`": (
+        {**OVERLAY, "app/p.yaml": RESIZING},
+        {"app/kustomization.yaml": KUSTOMIZATION % "patches: [{path: p.yaml, target: {}}]"},
+    ),
+    "remove the `---`": (
+        {"a.yaml": WEB.replace("spec:", "---\nspec:")},
+        {"a.yaml": WEB},
+    ),
+    "Include it in a kustomization": (
+        {**OVERLAY, **EXCLUDABLE["kustomization that is not built"]},
+        {"app/kustomization.yaml": KUSTOMIZATION % "components: [../c]"},
+    ),
+    "Use it in a chart that renders": (
+        {**SIZED_CHART, **EXCLUDABLE["template of a chart"]},
+        SIZED_CHART,
+    ),
+    "to a cluster's `paths`": (
+        EXCLUDABLE["in no cluster"],
+        {".qoslint.yaml": "clusters: [{name: a, paths: [ok, web.yaml]}]"},
+    ),
+    "list it under `charts`": (
+        {**PRESET_CHART, "misc/agent.yaml": PRESET_VALUES},
+        {".qoslint.yaml": PAIRING},
+    ),
+    "Name it in `valuesFrom`": (
+        {**GENERATED_VALUES, "app/release.yaml": HELM_RELEASE % "values.yaml"},
+        GENERATED_VALUES,
+    ),
+    "disableNameSuffixHash: true": (
+        {**GENERATED_VALUES, "app/kustomization.yaml": GENERATOR % "false"},
+        GENERATED_VALUES,
+    ),
+    "under a repeated key": (
+        {**PRESET_CHART, "charts/web/values-prod.yaml": PRESET_VALUES + "\ndb: {a: b}"},
+        {"charts/web/values-prod.yaml": PRESET_VALUES},
+    ),
+    "git-crypt unlock": ({"web.yaml": "\0GITCRYPT\0abc"}, {"web.yaml": WEB}),
+    "Describe Cache under `kinds`": (
+        {"a.yaml": WEB.replace("v1", "example.com/v1").replace("Pod", "Cache")},
+        {".qoslint.yaml": "kinds: [{groups: [example.com], kinds: [Cache], pods: [spec: spec]}]"},
+    ),
+}
+
+
+@pytest.mark.parametrize("advice", EDITS)
+def test_advised_edit(read_remedy, repository, qoslint, advice):
+    files, edit = EDITS[advice]
+    read_remedy(files, advice)
+    repository.write(edit)
+    assert_complete(qoslint)

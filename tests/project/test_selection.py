@@ -301,6 +301,8 @@ def test_withheld_target_points_at_the_failure(repository, check):
     repository.write(THIS_REPOSITORY | BROKEN_ROOT | overlay("web", pod("web"))).commit()
     assert "Fix what `qoslint check root.yaml` reports" in check("web").stdout
     assert "gone.yaml does not exist" in check("root.yaml").stdout
+    repository.write({"argo/kustomization.yaml": "resources: [web.yaml]"})
+    assert check("web", "--require-complete").return_value == 0
 
 
 def test_broken_deployer_may_affect_a_standalone_target(repository, check):

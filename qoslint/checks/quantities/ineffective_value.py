@@ -53,8 +53,8 @@ def _suggest_fix(value: UnreadValue) -> str:
         sentences.append(f"The chart documents it, but {reader} not read it.")
         sentences.append("Upgrade the chart or patch its output.")
     elif value.has_own_templates:
-        template = f"the template {value.template}" if value.template else "a template"
-        sentences.append(f"Read it in {template}.")
+        place = f", probably in {value.template}" if value.template else " in a template"
+        sentences.append(f"Read it{place}.")
     if open_keys := _fold_siblings(value.open_keys):
         keys = _join_keys(open_keys[:_MAX_OPEN_KEYS])
         if omitted := open_keys[_MAX_OPEN_KEYS:]:

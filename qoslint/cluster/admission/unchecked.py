@@ -24,7 +24,7 @@ from qoslint.core.fields import Fields, as_list
 from qoslint.core.findings import UncheckedGroup
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
-from qoslint.discovery.inference.other_tools import EXCLUSION, ToolFile
+from qoslint.discovery.inference.other_tools import EXCLUSION, ToolFile, get_tool_advice
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
@@ -267,8 +267,7 @@ def _has_untried_source(discovery: Discovery) -> bool:
 
 
 def _needs_permission(target: TargetStatus) -> bool:
-    is_skipped = target.reason in (UnreadReason.UNSUPPORTED, UnreadReason.STANDALONE)
-    return is_skipped and "; pass --allow-exec" in target.failure
+    return target.needs_program and not target.is_remote
 
 
 def _group_targets(
@@ -278,12 +277,11 @@ def _group_targets(
     cause, remedy, rule = _TARGET_CAUSES.get(first.reason, (str(first.reason), _SHOW_CAUSE, ""))
     is_routine = first.reason is UnreadReason.REMOTE and _has_untried_source(discovery)
     if _needs_permission(first):
-        cause, is_routine = "needs a program", True
-        remedy = "Pass --allow-exec. That runs the program and its hooks unconfined."
+        cause, remedy, is_routine = "needs a program", get_tool_advice("helmfile"), True
     elif first.reason is UnreadReason.REMOTE and not is_routine:
         remedy = _SHOW_CAUSE
-    elif any(EXEC_FETCH_COMMAND in target.failure for target in targets):
-        remedy = f"Run {EXEC_FETCH_COMMAND}."
+    elif any(target.needs_program for target in targets):
+        remedy = remedy.replace("`qoslint fetch`", EXEC_FETCH_COMMAND)
     is_cause_in_findings = remedy == _SHOW_CAUSE
     roots = dict.fromkeys(target.blocked_by or target.files[-1] for target in targets)
     remedy = remedy.format(
@@ -502,10 +500,13 @@ def _find_pod_remedy(item: EvaluatedWorkload) -> str:
     if item.effective is None:
         return ""
     remedies = [mutation.remedy for mutation in item.effective.injection.unknown]
+    if all(gap.remedy for gap in item.workload.gaps):
+        remedies += [gap.remedy for gap in item.workload.gaps]
+    has_mutator = bool(remedies)
     for unknown in item.effective.primary_outcome.unknowns:
         if unknown.kind in ("PriorityClass", "RuntimeClass"):
             remedies.append(f"Add each missing {unknown.kind} to Git, or to a `context` file.")
-        elif not item.effective.injection.unknown:
+        elif not has_mutator:
             return ""
     return " ".join(dict.fromkeys(remedies)) if all(remedies) else ""
 

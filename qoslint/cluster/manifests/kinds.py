@@ -77,6 +77,8 @@ class ModelGap(NamedTuple):
     """The names of containers whose resources are assumed defaults."""
     is_assumed: bool = False
     """Whether the model fills the gap with the operator's documented defaults."""
+    remedy: str = ""
+    """A sentence that says how to close the gap, if an edit can."""
 
 
 def parse_gaps(partial: Json) -> tuple[ModelGap, ...]:
@@ -89,6 +91,7 @@ def parse_gaps(partial: Json) -> tuple[ModelGap, ...]:
             GapExtent(gap["unknown"]),
             tuple(map(str, gap.get("containers", ()))),
             gap.get("assumeDefaults", False),
+            gap.get("remedy", ""),
         )
         for gap in partial or ()
     )

@@ -33,6 +33,7 @@ kinds:
           - $if: =barman and not store
             unknown: sidecars
             reason: the backup sidecar is sized by an ObjectStore that was not found
+            remedy: Have the ObjectStore in Git, with the Cluster's `namespace`.
           - $if: =[p for p in plugins if p != barman] or spec.replica and [c.plugin for c in spec.externalClusters]
             unknown: sidecars
             reason: a CloudNativePG plugin may add a sidecar

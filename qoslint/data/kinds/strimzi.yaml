@@ -47,7 +47,10 @@ kinds:
         if: =(kafka.resources or kafka.template.pod.priorityClassName) and not (hasOwnBrokers or hasPools)
         let: *brokers
         spec: {}
-        partial: the settings in spec.kafka are defaults for node pools, but no KafkaNodePool was found
+        partial:
+          - unknown: resources
+            reason: the settings in spec.kafka are defaults for node pools, but no KafkaNodePool was found
+            remedy: &pairing Have the Kafka and its KafkaNodePools in Git, with the Kafka's `namespace` in each.
       - <<: *role
         name: zookeeper
         podName: =f'{cluster}-zookeeper'
@@ -97,6 +100,7 @@ kinds:
           - $if: =not has(kafka) and not has(spec.resources)
             unknown: resources
             reason: the pool inherits resources from a Kafka object that is not in its namespace
+            remedy: *pairing
   - groups: [kafka.strimzi.io]
     kinds: [KafkaConnect, KafkaBridge, KafkaMirrorMaker, KafkaMirrorMaker2]
     let:

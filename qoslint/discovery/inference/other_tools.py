@@ -148,6 +148,11 @@ def _load_tools() -> list[_Tool]:
     return [_Tool(**entry) for entry in table]
 
 
+def get_tool_advice(name: str) -> str:
+    """Return the `advice` of a tool in the table."""
+    return next(get_str(tool.remedy, "advice") for tool in _load_tools() if tool.name == name)
+
+
 def _has_any_match(alternatives: Iterable[Iterable[str]], text: str) -> bool:
     for patterns in alternatives:
         if all(re.search(pattern, text, re.MULTILINE) for pattern in patterns):

@@ -129,7 +129,7 @@ class HelmfileResolver:
             # A helmfile with the usual name gets the notice about other tools instead.
             if file not in self.resolved_files and not HELMFILE.search(file):
                 message = f"it is templated, invalid or has selectors; {_EXEC_ADVICE}"
-                yield UnresolvedTarget(f"helmfile {file}", file, 1, message)
+                yield UnresolvedTarget(f"helmfile {file}", file, 1, message, needs_program=True)
 
     def _find_entry_points(self, files: Sequence[str]) -> list[str]:
         """Omit the fragments that other helmfiles include, and put parents before children."""
@@ -318,7 +318,8 @@ class HelmfileResolver:
     ) -> Iterator[TargetResolution]:
         entry = merge_parts(parts)
         for field in filter(fields.get, _EVALUATED_FIELDS):
-            entry.reject(f"{field} is not supported; {_EXEC_ADVICE}", field)
+            failure = entry.build_unresolved(f"{field} is not supported; {_EXEC_ADVICE}", field)
+            raise UnresolvedTargetError(failure._replace(needs_program=True))
         for field in filter(fields.get, _REWRITING_FIELDS):
             entry.reject(f"{field} is not supported; {COMMAND_ADVICE}", field)
         if chart is None:
@@ -388,7 +389,8 @@ class HelmfileResolver:
             else:
                 advice = COMMAND_ADVICE if self._program else _EXEC_ADVICE
                 message = f"values file '{file}' is not plain YAML; {advice}"
-                yield part.build_unresolved(message, "values", index)
+                failure = part.build_unresolved(message, "values", index)
+                yield failure._replace(needs_program=self._program is None)
 
     def _is_certainly_missing(self, name: str, entry: GitOpsObject, fields: Fields) -> bool:
         path = resolve_path(entry, name)
@@ -425,9 +427,10 @@ class HelmfileResolver:
 
 def _add_exec_option(item: TargetResolution) -> TargetResolution:
     """Add --allow-exec to the advice to fetch, since only helmfile can list the remote charts."""
-    if not isinstance(item, UnresolvedTarget):
+    if not (isinstance(item, UnresolvedTarget) and item.remote):
         return item
-    return item._replace(message=item.message.replace("`qoslint fetch`", EXEC_FETCH_COMMAND))
+    message = item.message.replace("`qoslint fetch`", EXEC_FETCH_COMMAND)
+    return item._replace(message=message, needs_program=True)
 
 
 def _check_settings(part: GitOpsObject) -> Iterator[TargetResolution]:

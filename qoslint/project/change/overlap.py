@@ -25,7 +25,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import ObjectId
 from qoslint.diff.records import LostSettings
 from qoslint.discovery.result import PatchUse
-from qoslint.engine.consequences import is_about_workload, may_explain
+from qoslint.engine.consequences import find_container_path, is_about_workload, may_explain
 from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
@@ -41,9 +41,24 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
                 causes[evaluated.workload.object.id].append(violation)
 
     def is_explained(violation: Violation) -> bool:
-        return any(may_explain(cause, violation) for cause in causes[violation.ref.object])
+        return any(
+            may_explain(cause, violation) and not _is_other_loss(cause, violation, compared)
+            for cause in causes[violation.ref.object]
+        )
 
     return [all(map(is_explained, group)) for group in groups]
+
+
+def _is_other_loss(cause: Violation, effect: Violation, compared: ComparedRevisions) -> bool:
+    """Return whether a finding is about lost settings, but not the memory that `effect` misses."""
+    if effect.rule.page.advice != "sizing":
+        return False
+    for lost in compared.lost_settings:
+        if lost.edits[0].head_ref == cause.ref:
+            refs = (edit.head_ref for edit in lost.edits)
+            containers = [find_container_path(ref) for ref in refs if ref and "memory" in ref.path]
+            return find_container_path(effect.ref) not in containers
+    return False
 
 
 def _iter_accounted_workloads(

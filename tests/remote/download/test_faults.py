@@ -61,7 +61,9 @@ def test_each_failure_is_one_finding_and_other_sources_continue(project, web, mo
         assert expected in message
     assert project.classes() == {"a-web": "BestEffort"}
     assert "6 targets (fetch failed)" in project.run("check", "--fetch").stdout
-    assert project.run("fetch").returncode == 1
+    fetched = project.run("fetch")
+    assert fetched.returncode == 1
+    assert all(expected in fetched.stdout + fetched.stderr for expected in faults)
     assert len(list(project.cache.glob("sources/trees/*"))) == 1
     assert not list(project.cache.glob("sources/new-*"))
 

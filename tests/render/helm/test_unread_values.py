@@ -427,7 +427,7 @@ def test_sections_that_belong_beside_the_key_are_not_named_by_their_parent(repos
 SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
 SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
 OR_MOVE = "Or move it to the right one of the keys that the chart reads:"
-READ_IT = "Read it in the template web/templates/pod.yaml. Remove it only if you do not need it."
+READ_IT = "Read it, probably in web/templates/pod.yaml. Remove it only if you do not need it."
 
 
 @pytest.mark.parametrize(
@@ -477,6 +477,20 @@ def test_advice_spares_set_keys_and_third_party_templates(repository, check, fil
     [finding] = check()["findings"]
     assert finding["message"].endswith("because no template reads it.")
     assert finding["help"] == advice
+
+
+@pytest.mark.parametrize("values", ["jobs: {resources: %s}", "  redis: %s"])
+def test_no_template_is_named_for_a_component_that_the_chart_lacks(repository, check, values):
+    files = chart(
+        template=POD.replace("server.resources", "resources.app"),
+        values="{server: {}, resources: {app: {limits: {cpu: 1}}}}",
+    )
+    size = "{limits: {cpu: 2, memory: 1Gi}, requests: {cpu: 1, memory: 1Gi}}"
+    repository.write(
+        files | {"web/values-prod.yaml": f"resources:\n  app: {size}\n{values % size}"}
+    )
+    [finding] = check()["findings"]
+    assert finding["help"].startswith("Read it in a template.")
 
 
 def pods(*keys):

@@ -21,6 +21,7 @@ from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.rendering import collect_templates
 from qoslint.render.helm.resource_settings import (
     find_block,
+    is_component_key,
     is_preset_key,
     is_priority_key,
     is_resources_key,
@@ -36,7 +37,7 @@ from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.render.helm.templates.steps import Step, walk_steps
-from qoslint.render.helm.value_use.containers import ContainerIndex
+from qoslint.render.helm.value_use.containers import ContainerIndex, may_have_container
 from qoslint.render.helm.value_use.suggestions import (
     is_certain_match,
     is_meant_for,
@@ -351,7 +352,11 @@ def _find_intended_template(
 
     For `worker.resources`, that is the one with containers that reads the most of `.Values.worker`.
     A key such as `vpa.minAllowed.cpu` is not for a pod, so a template must read a part of it.
+    No file is meant for `jobs.resources` or `resources.redis` in a chart without such a component.
     """
+    if is_component_key(key) and not may_have_container(chart, str(key[-1])):
+        return ""
+    components = list(map(str, key[len(scope) : -1]))
     ends = range(len(key), len(scope), -1)
     reads: Counter[tuple[str, int]] = Counter()
     for step in steps:
@@ -365,8 +370,9 @@ def _find_intended_template(
             continue
         text = content.decode(errors="replace")
         mentions = [reads[f"{chart.path}/{name}", end] for end in ends]
-        if _POD_FIELD.search(text) if is_for_pod else any(mentions):
-            is_named = any(str(part) in name for part in key[len(scope) : -1])
+        is_named = any(part in name for part in components)
+        is_related = is_named or any(mentions) or not components or is_resources_key(key[:-1])
+        if (is_related and _POD_FIELD.search(text)) if is_for_pod else any(mentions):
             ranks[name] = mentions, is_named, bool(find_kinds(text) & _SERVING_KINDS), -len(name)
     file, archive_path = chart.locate_file(max(ranks, key=ranks.__getitem__, default=""))
     return file if ranks and not archive_path and not is_mounted(file) else ""

@@ -204,7 +204,7 @@ def test_unlisted_file_is_checked_once_it_is_in_resources(repository, qoslint, f
     text = LIMIT_RANGE if file == "limits.yaml" else POD % ("api", "1Gi")
     repository.write({**OVERLAY, f"app/{file}": text})
     output = qoslint("check").stdout
-    assert "Add it to `resources`" in output
+    assert "add it to `resources`" in output.lower()
     assert ("check again for rejected pods" in output) is (file == "limits.yaml")
     repository.write({"app/kustomization.yaml": f"resources: [web.yaml, {file}]"})
     assert_complete(qoslint)
@@ -466,7 +466,7 @@ EDITS = {
         {"a.yaml": POSTGRES % ""},
         {"a.yaml": POSTGRES % "namespace: shop"},
     ),
-    "`patches` if it is a patch": (
+    "or `patches`": (
         {**OVERLAY, "app/p.yaml": POD % ("web", "512Mi")},
         {"app/kustomization.yaml": KUSTOMIZATION % "patches: [path: p.yaml]"},
     ),

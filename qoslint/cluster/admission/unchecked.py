@@ -78,7 +78,7 @@ _FILE_REMEDIES: Mapping[str, str] = {
     SkipReason.TEMPLATE: "Pipe its output to `qoslint check -`",
     SkipReason.SOPS: "Run `sops -d {file} | qoslint check -`",
     SkipReason.GIT_CRYPT: "Run `git-crypt unlock`",
-    UnreadReason.UNREFERENCED: "Add it to `resources`, or to `patches` if it is a patch",
+    UnreadReason.UNREFERENCED: "If it should apply, add it to `resources` or `patches`",
     UnreadReason.UNREFERENCED_CONTEXT: "Add it to `resources` and check again for rejected pods",
     UnreadReason.JSON_PATCH: "Add it to `patches` of a kustomization, with a `target`",
     UnreadReason.FRAGMENT: "Give the document a `kind`, or remove the `---` before it",
@@ -502,11 +502,11 @@ def _find_pod_remedy(item: EvaluatedWorkload) -> str:
     remedies = [mutation.remedy for mutation in item.effective.injection.unknown]
     if all(gap.remedy for gap in item.workload.gaps):
         remedies += [gap.remedy for gap in item.workload.gaps]
-    has_mutator = bool(remedies)
+    is_changed = bool(remedies)
     for unknown in item.effective.primary_outcome.unknowns:
         if unknown.kind in ("PriorityClass", "RuntimeClass"):
             remedies.append(f"Add each missing {unknown.kind} to Git, or to a `context` file.")
-        elif not has_mutator:
+        elif not is_changed:
             return ""
     return " ".join(dict.fromkeys(remedies)) if all(remedies) else ""
 

@@ -28,7 +28,7 @@ _MAX_VARIABLES = 30
 _MAX_ERROR_LENGTH = 300
 _SOURCE_COMMENT = re.compile(r"^#  Source: (.*)$", re.MULTILINE)
 _MISSING_VARIABLE = re.compile(r"required env var `(\w+)` is not set")
-_FAILED_HOOK = re.compile(r"hook\[[^\]\n]{0,99}\]: command (`[^`\n]{1,99}`) failed")
+_FAILED_HOOK = re.compile(r"hook\[[^\]\n]{0,99}\]: command ")
 _KEY_LINE = re.compile(r"( *+)(-(?= )|[\w./-]++(?=:))")
 _HELM_WRAPPER = """\
 #!/bin/sh
@@ -110,11 +110,8 @@ class HelmfileProgram:
         cause = " ".join(stderr.split())
         if len(cause) > _MAX_ERROR_LENGTH:  # The innermost cause comes last.
             cause = f"…{cause[-_MAX_ERROR_LENGTH:]}"
-        if hook := _FAILED_HOOK.search(stderr):
-            raise HelmfileError(
-                f"its hook {hook[1]} failed without your kubeconfig and environment. "
-                "If the hook changes the cluster, move it to the `presync` event of a release"
-            )
+        if _FAILED_HOOK.search(stderr):
+            cause += ". Move a hook that needs a cluster to the `presync` event of a release"
         raise HelmfileError(f"helmfile failed: {cause}")
 
     def _parse_states(self, output: str, file: str) -> list[tuple[str, Fields]]:

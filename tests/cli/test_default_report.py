@@ -260,3 +260,39 @@ def test_table_has_six_rows_and_keeps_long_paths(qoslint, repository):
     lines = qoslint("check", env={"COLUMNS": "80"}).stdout.splitlines()
     assert [line.split()[-1] for line in lines[1:7]] == [f"{directory}/{name}" for name in "abcdef"]
     assert lines[7] == "and 2 more, 2 of them guessed (list: qoslint clusters)"
+
+
+def test_entries_do_not_repeat_the_object_of_their_heading(qoslint, repository):
+    repository.write({f"{name}/a.yaml": pod("web") for name in ("dev", "prod")})
+    heading, *entries = qoslint("check").stdout.splitlines()[:3]
+    assert "Pod default/web is BestEffort" in heading
+    assert entries == ["  prod/a.yaml:9:7  (prod)", "  dev/a.yaml:9:7  (dev)"]
+
+
+@pytest.mark.parametrize(("name", "expected"), [("a", "a and 1 more"), ("a" * 40, "2 findings")])
+def test_notes_name_a_workload_if_that_fits_their_line(qoslint, repository, name, expected):
+    critical = "  priorityClassName: system-node-critical\n"
+    repository.write({f"{item}.yaml": pod(item) + critical for item in (name, "b")})
+    assert f"note QOS103 best-effort-pod: {expected} (list: -v)\n" in qoslint("check").stdout
+
+
+def test_long_report_shortens_a_note_and_repeated_advice(qoslint, repository):
+    critical = pod("agent") + "  priorityClassName: system-node-critical\n"
+    unsized = {"a.yaml": pod("a"), "b.yaml": pod("b", "{requests: {cpu: 1}}"), "c.yaml": critical}
+    repository.write(unsized)
+    output = qoslint("check").stdout
+    assert "note QOS103 c.yaml:9:7" in output
+    assert output.count("Give each container") == 2
+    repository.write({f"{n}.yaml": pod(f"p{n}", REJECTED % n) for n in range(2, 7)})
+    output = qoslint("check").stdout
+    assert "note QOS103 best-effort-pod: agent (list: -v)" in output
+    assert output.count("Give each container") == output.count("help: As above.") == 1
+
+
+@pytest.mark.slow
+def test_only_a_variant_gets_a_row_without_pods(qoslint, environments):
+    remote = "resources: [https://example.com/a.yaml]"
+    environments.write({f"{path}/kustomization.yaml": remote for path in ("tools", "envs/qa")})
+    output = qoslint("check").stdout
+    assert re.findall(r"(?m)^(\w+) .* \d  ", output) == ["prod", "dev", "qa"]
+    assert "Not checked: 2 targets" in output

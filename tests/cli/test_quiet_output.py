@@ -245,7 +245,7 @@ def test_release_is_one_entry_with_its_values_keys(qoslint, repository):
     files["web/templates/w.yaml"] = pod("worker", "{{ toJson .Values.worker.resources }}")
     repository.write(files)
     assert (
-        "  web/values.yaml:2:3  web: app.resources and worker.resources\n"
+        "  web/values.yaml:2:3  Helm values: app.resources and worker.resources\n"
         in qoslint("check").stdout
     )
 

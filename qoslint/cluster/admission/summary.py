@@ -163,13 +163,13 @@ def summarize_clusters(
     """Count the pods of each cluster: clusters before variants, production first, then by size.
 
     Without selected workloads, a cluster is listed only if it has one of `targets`, and a variant
-    only if one of those did not render.
+    only if one of those did not render. Targets without a variant get no empty row.
     """
     rows = []
     for evaluated in clusters:
         cluster = evaluated.cluster
         own_targets = [target for target in targets if cluster.contains(target.route)]
-        has_gap = any(target.reason for target in own_targets)
+        has_gap = cluster.variant != "" and any(target.reason for target in own_targets)
         if not (evaluated.workloads or has_gap or (own_targets and cluster.variant is None)):
             continue
         pods = Counter(map(get_pod_status, evaluated.modeled_workloads))

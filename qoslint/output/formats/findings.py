@@ -202,7 +202,7 @@ _CLUSTER_NOUNS = ("cluster", "clusters")
 
 def join_sentences(*sentences: str) -> str:
     """Join sentences, adding a period between them where one is missing."""
-    *leading, last = sentences
+    *leading, last = sentences or [""]
     return " ".join(
         [*(text if text.endswith((".", "?")) else f"{text}." for text in leading), last]
     )

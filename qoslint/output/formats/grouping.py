@@ -3,7 +3,7 @@
 Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the error between them:
 
     warning QOS103 Each of these workloads is BestEffort: no container requests CPU or memory.
-      apps/certs.yaml:8:5  Application argocd/certs: resources, webhook.resources
+      apps/certs.yaml:8:5  Application argocd/certs: resources and webhook.resources
       apps/web.yaml:19:9  Deployment shop/web
       help: Give each container a memory request close to its usage, ...
 
@@ -43,6 +43,8 @@ _MAX_WARNING_ENTRIES = 15
 """The number of entries that the lists of warnings share, apart from missing requests."""
 _MIN_ENTRIES = 5
 _MAX_KEYS = 6
+_MAX_NOTE_LENGTH = 55
+"""The room for the names of a rule and its objects in a line of 80 columns."""
 _MAX_FULL_ERRORS = 4
 """The number of errors that are alike and still each shown with an excerpt."""
 _SAME_ADVICE = "Same fix."
@@ -69,6 +71,8 @@ class FindingGroup:
     entries: tuple[GroupEntry, ...] = ()
     help: str = ""
     omitted: int = 0
+    short_title: str = ""
+    """The line that stands for the notes of a rule in a long report."""
 
 
 def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding | FindingGroup]:
@@ -162,7 +166,7 @@ class _Row(NamedTuple):
 
     finding: Finding
     text: str
-    """The rest of the message. It is only `OBJECT` if the heading says everything else."""
+    """What the heading leaves of the message, which can be only `OBJECT`, or nothing."""
     advice: str
 
 
@@ -198,7 +202,9 @@ def _split_messages(findings: Sequence[Finding], report: Report) -> tuple[str, l
     """
     templates = [_get_template(finding) for finding in findings]
     if len(set(templates)) == 1:
-        return _generalize(templates[0], findings, report), [OBJECT] * len(findings)
+        is_named = _has_one_object(findings) and OBJECT in templates[0]
+        rest = "" if is_named else OBJECT
+        return _generalize(templates[0], findings, report), [rest] * len(findings)
     messages = []
     for finding, template in zip(findings, templates, strict=True):
         messages.append(_split_clauses((finding.entry_text or template).removesuffix(".")))
@@ -231,8 +237,12 @@ def _end_sentence(text: str) -> str:
     return text if text.endswith((".", "?")) else f"{text}."
 
 
+def _has_one_object(findings: Sequence[Finding]) -> bool:
+    return len({finding.objects for finding in findings}) == len(findings[0].objects) == 1
+
+
 def _generalize(template: str, findings: Sequence[Finding], report: Report) -> str:
-    if len({finding.objects for finding in findings}) == len(findings[0].objects) == 1:
+    if _has_one_object(findings):
         return template.replace(OBJECT, findings[0].objects[0])
     workloads = {f"{pod.kind} {pod.namespace}/{pod.name}" for pod in report.pods}
     noun = "workloads" if workloads.issuperset(findings[0].objects) else "objects"
@@ -253,7 +263,7 @@ def _split_advice(advice: Sequence[str]) -> tuple[str, list[str]]:
 def _is_named_by_keys(row: _Row) -> bool:
     """Return whether the Helm values to set say all that the reader needs of a finding."""
     finding = row.finding
-    has_only_names = row.text == OBJECT or (finding.is_missing_request and finding.entry_text)
+    has_only_names = row.text in ("", OBJECT) or (finding.is_missing_request and finding.entry_text)
     return bool(finding.values_keys and has_only_names and not row.advice)
 
 
@@ -264,15 +274,28 @@ def _build_entry(rows: Sequence[_Row], advice: str) -> GroupEntry:
         keys = dict.fromkeys(
             format_field_path(key) for item in findings for key in item.values_keys
         )
-        text = f"{join_truncated(first.targets, limit=1)}: {join_truncated(keys, limit=_MAX_KEYS)}"
+        release = join_truncated(first.targets, limit=1)
+        label = "Helm values" if _is_release_in_path(first) else release
+        text = f"{label}: {join_truncated(keys, limit=_MAX_KEYS)}"
         sentences = []
     else:
-        text = _describe_rows(rows)
+        text = _describe_rows(row for row in rows if row.text)
         sentences = [advice, *map(_describe_keys, findings)]
     if clusters := [name for item in findings for name in item.clusters]:
-        text += f" ({_join_clusters(clusters)})"
-    text = join_sentences(text, *filter(None, dict.fromkeys(sentences)))
+        text = f"{text} ({_join_clusters(clusters)})".lstrip()
+    text = join_sentences(*filter(None, [text, *dict.fromkeys(sentences)]))
     return GroupEntry(first.location, sanitize_text(text), len(findings))
+
+
+def _is_release_in_path(finding: Finding) -> bool:
+    """Return whether the path names the release, as `apps/web/release.yaml` names `shop/web`."""
+    directories = finding.location.file.split("/")[:-1]
+    return all(_shorten_label(target) in directories for target in finding.targets)
+
+
+def _shorten_label(label: str) -> str:
+    """Return `web` for `Deployment shop/web`."""
+    return label.rpartition("/")[2]
 
 
 def _describe_rows(rows: Iterable[_Row]) -> str:
@@ -316,17 +339,32 @@ def _summarize_notes(findings: Sequence[Finding], report: Report) -> FindingGrou
     # A note on a chart's defaults is not traced to its line for this format.
     located = [finding for finding in findings if not finding.is_chart_default]
     first = (located or findings)[0]
+    title = short_title = _describe_notes(findings, report)
+    advice = ""
     if len(findings) == len(located) == 1:
         title = f"{format_location(first.location)}: {first.message}"
         is_minor = any(item.severity > Severity.NOTE for item in report.findings)
         advice = "" if is_minor and report.new_gaps is None else first.help
-        return FindingGroup(first.rule, first.severity, title, help=advice)
+    return FindingGroup(first.rule, first.severity, title, help=advice, short_title=short_title)
+
+
+def _describe_notes(findings: Sequence[Finding], report: Report) -> str:
+    """Return a line such as `best-effort-pod: backup and 2 more (list: -v)`."""
+    subjects: dict[str, None] = {}
+    defaults = []
+    for finding in findings:
+        if finding.is_chart_default:
+            defaults.append(finding)
+        else:
+            subjects.update(dict.fromkeys(finding.objects or [finding.location.file]))
+    name = next((rule.name for rule in report.rules if rule.code == findings[0].rule), "")
     places = []
-    if located:
-        places.append(format_count(len(located), "finding"))
-    if defaults := [finding for finding in findings if finding.is_chart_default]:
+    if subjects:
+        names = join_truncated(map(_shorten_label, subjects), limit=1)
+        count = format_count(len(findings) - len(defaults), "finding")
+        places.append(names if len(name) + len(names) <= _MAX_NOTE_LENGTH else count)
+    if defaults:
         charts = {target for finding in defaults for target in finding.targets}
         pods = format_count(len({name for item in defaults for name in item.objects}), "pod")
         places.append(f"{pods} with the default values of {format_count(len(charts), 'chart')}")
-    name = next((rule.name for rule in report.rules if rule.code == first.rule), "")
-    return FindingGroup(first.rule, first.severity, f"{name}: {', '.join(places)} (list: -v)")
+    return f"{name}: {', '.join(places)} (list: -v)"

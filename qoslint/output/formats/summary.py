@@ -93,7 +93,7 @@ def describe_unchecked(
     for group in (_locate_group(item, report.findings) for item in report.coverage.unchecked):
         text, remedy = _describe_group(group, reported), sanitize_text(group.remedy)
         if _is_explained(group, printed):
-            text, remedy = f"{text}; see {group.rule} above", ""
+            text, remedy = sanitize_text(f"{_name_group(group)}; see {group.rule} above"), ""
         elif is_shortened:
             remedy = _QUOTE.sub(_refer_to_verbose, remedy)
         gaps.append(_Gap(text, remedy, [group.kind] * len(group.names), group.is_routine))
@@ -138,14 +138,20 @@ def _refer_to_verbose(quote: re.Match[str]) -> str:
     return f"the {nouns.get(quote[0].split()[0], 'setting')} that -v shows"
 
 
+def _name_group(group: UncheckedGroup) -> str:
+    count = len(group.names)
+    subject = group.names[0] if count == 1 else format_count(count, group.kind)
+    return f"{subject} ({group.cause})"
+
+
 def _describe_group(group: UncheckedGroup, reported: set[str]) -> str:
     """Describe the items by their number or name, their cause and their place."""
+    text = _name_group(group)
     names = sorted(dict.fromkeys(group.names), key=lambda name: name not in reported)
     files = list(dict.fromkeys(group.files)) or names
     if len(group.names) == 1:
         place = "" if files[0].startswith(names[0]) else f" in {files[0]}"
-        return sanitize_text(f"{names[0]} ({group.cause}){place}")
-    text = f"{format_count(len(group.names), group.kind)} ({group.cause})"
+        return sanitize_text(text + place)
     directory = posixpath.commonpath([posixpath.dirname(file).lstrip("/") for file in files])
     if directory and len(files) > (_MAX_NAMED_FILES if group.kind == "file" else 1):
         return sanitize_text(f"{text} in {directory}/")

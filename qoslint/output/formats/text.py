@@ -135,18 +135,21 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
 
 
 def _format_body(
-    report: Report, lines: LineLookup, style: Style, min_excerpt: Severity
+    report: Report, lines: LineLookup, style: Style, min_full: Severity
 ) -> Iterator[Block]:
-    """Yield the findings, with source excerpts from the severity `min_excerpt` up."""
+    """Yield the findings, shortening those below the severity `min_full`."""
     advice = {rule.code: rule.help for rule in report.rules}
     shown = omit_summarized_findings(report, style)
     items = prepare_findings_by_severity(shown) if style.verbosity > 0 else group_findings(shown)
+    previous_help = ""
     for item, following in zip_longest(items, items[1:]):
         if isinstance(item, FindingGroup):
-            yield from _format_group(item, report, style)
+            is_shortened = item.short_title and item.severity < min_full
+            yield _format_title(item, item.short_title if is_shortened else item.title)
+            yield from _format_entries(item, report, style)
             text = item.help
         else:
-            yield from _format_finding(item, lines, style, min_excerpt)
+            yield from _format_finding(item, lines, style, min_full)
             text = item.help or advice.get(item.rule, "")
             if (
                 item.details
@@ -155,7 +158,10 @@ def _format_body(
             ):
                 text = ""  # The last summary gives the advice for all.
         if text:
-            yield join("  ", styled("help:", "strong"), f" {sanitize_text(text)}")
+            is_repeated = text == previous_help and item.severity < min_full
+            shown_help = "As above." if is_repeated else sanitize_text(text)
+            yield join("  ", styled("help:", "strong"), f" {shown_help}")
+        previous_help = text
         if not (_is_one_line(item) and _is_one_line(following)):
             yield ""
     if style.verbosity > 0:
@@ -175,8 +181,7 @@ def _is_one_line(item: Finding | FindingGroup | None) -> bool:
     return isinstance(item, FindingGroup) and not item.entries
 
 
-def _format_group(group: FindingGroup, report: Report, style: Style) -> Iterator[Block]:
-    yield _format_title(group, group.title)
+def _format_entries(group: FindingGroup, report: Report, style: Style) -> Iterator[Block]:
     for entry in group.entries:
         yield from _format_pointer("  ", entry.location, entry.text, style)
     if group.omitted:
@@ -194,7 +199,7 @@ def _format_pointer(marker: str, location: Location, text: str, style: Style) ->
 
 
 def _format_finding(
-    finding: Finding, lines: LineLookup, style: Style, min_excerpt: Severity
+    finding: Finding, lines: LineLookup, style: Style, min_full: Severity
 ) -> Iterator[Block]:
     role, location = SEVERITY_ROLES[finding.severity], finding.location
     yield _format_title(finding, finding.message)
@@ -202,7 +207,7 @@ def _format_finding(
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
     remark = "" if location.exact else f" nearest source of {_shorten_field(finding.field)}"
-    if finding.severity >= min_excerpt and not has_private_field(finding):
+    if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
     yield from (f"  - {sanitize_text(line)}" for line in finding.details)
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]

@@ -102,7 +102,7 @@ def test_notes_of_a_rule_are_one_line_that_names_an_object(report, texts):
         replace(report, findings=(report_pod("a", Severity.WARNING), *notes)), texts
     )
     [note] = [line for line in lines if line.startswith("note QOS103")]
-    assert note.endswith(": 2 findings (list: -v)")
+    assert note.endswith(": Pod b and 1 more (list: -v)")
 
 
 def test_source_text_is_read_once(report):

@@ -112,7 +112,7 @@ def test_shortened_notes_name_a_workload(run_text):
     critical = "priorityClassName: system-node-critical"
     files |= {f"{name}.yaml": app("{}", name=name, spec=critical) for name in "cd"}
     text = run_text("check", files, "--select", "QOS103")
-    assert "note QOS103 best-effort-pod: 4 findings (list: -v)" in text
+    assert "note QOS103 best-effort-pod: a and 3 more (list: -v)" in text
 
 
 @pytest.mark.parametrize(

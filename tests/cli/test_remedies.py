@@ -396,6 +396,20 @@ def test_hook_that_needs_a_cluster_is_moved_to_a_release(repository, qoslint):
     assert_complete(qoslint, "--allow-exec")
 
 
+@pytest.mark.usefixtures("real_tools")
+def test_values_of_a_failed_helmfile_are_not_offered_for_exclusion(repository, qoslint):
+    files = {"helmfile.yaml.gotmpl": '{{ fail "a" }}', "sizes/web.yaml.gotmpl": PRESET_VALUES}
+    repository.write(files)
+    result = qoslint("check", "--allow-exec", "--require-complete")
+    assert (result.returncode, result.stdout.count("Not checked")) == (1, 1)
+    assert "--exclude" not in result.stdout
+
+
+def test_kafka_and_its_node_pool_share_a_remedy(repository, qoslint):
+    repository.write({"a.yaml": KAFKA % ""})
+    assert "Not checked: 2 pods" in qoslint("check").stdout
+
+
 def test_unknown_field_of_a_shared_base_is_listed_once(read_remedy, repository, qoslint):
     files = {
         "base/app.yaml": APPLICATION.replace("refs/tags/v1", "HEAD") + "  future: true",

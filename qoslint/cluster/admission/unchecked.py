@@ -192,7 +192,8 @@ def group_unread_inputs(discovery: Discovery, exclusions: Exclusions) -> Iterato
     yield from _group_tool_files(tools, exclusions)
     for cause, files in causes.items():
         if cause == UnreadReason.NO_TARGET:
-            files = tuple(file for file in files if file not in tools)
+            awaiting = _find_values_of_failed_helmfiles(files, discovery)
+            files = tuple(file for file in files if file not in tools and file not in awaiting)
         if cause in TARGET_INPUT_REASONS:
             files = tuple(file for file in files if not failed.contains(file))
         if cause == UnreadReason.PATCH:
@@ -200,6 +201,16 @@ def group_unread_inputs(discovery: Discovery, exclusions: Exclusions) -> Iterato
         # The line about a helmfile covers its charts.
         if not (cause == UnreadReason.CHART_TEMPLATE and helmfiles):
             yield from _group_files(cause, files, discovery, exclusions)
+
+
+def _find_values_of_failed_helmfiles(files: Iterable[str], discovery: Discovery) -> set[str]:
+    """Return the templates that a helmfile may read once it works, and that are not to exclude."""
+    roots = set()
+    for target in discovery.plan.unrendered:
+        if not (target.definition or target.is_remote) and HELMFILE.search(target.files[-1]):
+            roots.add(posixpath.dirname(target.files[-1]))
+    templates = (file for file in files if file.endswith(".gotmpl"))
+    return {file for file in templates if find_enclosing(file, roots) is not None}
 
 
 def _group_files(
@@ -497,16 +508,17 @@ def group_unknown_pods(
 
 def _find_pod_remedy(item: EvaluatedWorkload) -> str:
     """Return what makes an unknown pod known, or "" if only `explain` can tell."""
+    for_operator = [gap.remedy for gap in item.workload.gaps]
+    if not all(for_operator):
+        for_operator = []
     if item.effective is None:
-        return ""
+        return " ".join(for_operator)
     remedies = [mutation.remedy for mutation in item.effective.injection.unknown]
-    if all(gap.remedy for gap in item.workload.gaps):
-        remedies += [gap.remedy for gap in item.workload.gaps]
-    is_changed = bool(remedies)
+    remedies += for_operator
     for unknown in item.effective.primary_outcome.unknowns:
         if unknown.kind in ("PriorityClass", "RuntimeClass"):
             remedies.append(f"Add each missing {unknown.kind} to Git, or to a `context` file.")
-        elif not is_changed:
+        elif not (item.effective.injection.unknown or for_operator):
             return ""
     return " ".join(dict.fromkeys(remedies)) if all(remedies) else ""
 

@@ -335,7 +335,7 @@ def _include_templates(
         output, suffix = posixpath.splitext(path)
         # If `web.yaml` is committed beside `web.yaml.in`, that is what gets applied.
         is_template = path in named or (suffix in TEMPLATE_SUFFIXES and output not in paths)
-        return is_template and not (path in layout.release_files or classify_by_path(path, layout))
+        return is_template and not classify_by_path(path, layout)
 
     others = (
         item.path

@@ -768,6 +768,7 @@ def test_advice_for_a_lowered_limit_keeps_a_smaller_request(history):
     history.commit({"app.yaml": manifest.replace("2Gi", "512Mi")})
     output = history.run("check", "--since", "HEAD~1", "--select=QOS009").stdout
     assert "Set the memory limit to 912Mi or more." in output
+    assert "from 2Gi to 512Mi" in " ".join(output.split())
 
 
 @pytest.mark.slow

@@ -38,6 +38,7 @@ def collect_messages(repository, text, rule):
         ("512mi", " help: Did you mean 512Mi?"),
         ("1K", " help: Did you mean 1k?"),
         ("much", ""),
+        ('" "', ""),
         ("{a: b}", ""),
     ],
 )
@@ -185,6 +186,40 @@ def test_pod_total_is_omitted_if_limit_range_order_decides(repository, first, se
     (message,) = collect_messages(repository, text, "QOS207")
     assert "limit is 3Gi" in message
     assert "limits total" not in message
+
+
+def test_limit_range_that_rejects_the_default_of_another_is_named(repository):
+    text = LIMIT_RANGE.format(name="a", item="max: {memory: 1Gi}").replace("Container", "Pod")
+    text += LIMIT_RANGE.format(name="b", item="default: {memory: 2Gi}")
+    (message,) = collect_messages(repository, text, "QOS204")
+    assert "which LimitRange default/a rejects" in message
+
+
+@pytest.mark.parametrize(("memory", "qualifier"), [("7Gi", "about"), ("9Gi", "at most")])
+def test_allocatable_memory_of_a_preset_is_qualified(repository, memory, qualifier):
+    repository.write({".qoslint.yaml": "nodes: [eks/m5.large]"})
+    text = POD.format(resources=f"{{requests: {{memory: {memory}}}}}")
+    (message,) = collect_messages(repository, text, "QOS801")
+    assert f"has {qualifier} " in message
+
+
+def test_policy_can_exempt_only_init_containers(repository):
+    config = "rules: {select: [QOS811], options: {QOS811: {init-containers: false}}}"
+    text = POD.format(resources="{requests: {cpu: 1}}") + "  initContainers: [{name: a, image: a}]"
+    (message,) = collect_messages(repository.write({".qoslint.yaml": config}), text, "QOS811")
+    assert message.startswith("Container 'app'")
+
+
+def test_quota_in_context_is_reported_on_the_workload(repository):
+    quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q}, spec: {hard: {pods: 1}}}"
+    pod = POD.format(resources="{}")
+    files = {
+        ".qoslint.yaml": "clusters: [{name: c, paths: [app.yaml], context: [live.yaml]}]",
+        "live.yaml": f"{quota}\n---{pod.replace('name: p', 'name: other')}",
+        "app.yaml": pod,
+    }
+    [finding] = (item for item in repository.write(files).check().findings if item.rule == "QOS803")
+    assert finding.objects == ("Pod default/p",)
 
 
 def test_conflicting_defaults_name_the_order_that_rejects_pods(repository):

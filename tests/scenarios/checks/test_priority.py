@@ -145,3 +145,22 @@ def test_only_a_pod_can_be_static(repository, kind, count):
     repository.write({"etc/kubernetes/manifests/a.yaml": manifest})
     declared = PRIORITY_CLASS.format(name="x", rest="value: 1")
     assert len(check_rule(repository, "QOS311", DECLARED, classes=declared)) == count
+
+
+@pytest.mark.parametrize(
+    ("inputs", "expected"),
+    [
+        ("paths: [a.yaml], context: [b.yaml]", [("a.yaml", "error")]),
+        ("paths: [c.yaml], context: [a.yaml, b.yaml]", []),
+    ],
+)
+def test_two_defaults_are_reported_only_outside_context(repository, inputs, expected):
+    fields = {
+        "a": "value: 1\nglobalDefault: true",
+        "b": "value: 2\nglobalDefault: true",
+        "c": "value: 3",
+    }
+    files = {name: PRIORITY_CLASS.format(name=name, rest=rest) for name, rest in fields.items()}
+    assert (
+        check_rule(repository, "QOS302", f"clusters: [{{name: c, {inputs}}}]", **files) == expected
+    )

@@ -25,7 +25,9 @@ WEB = PLAIN.replace("NAME", "web")
 
 def list_indirect_changes(history):
     output = history.run("check", "--since", "HEAD~1", "--select=QOS003", "-o", "json").stdout
-    return json.loads(output)["findings"]
+    report = json.loads(output)
+    assert not report["failedChecks"]
+    return report["findings"]
 
 
 def test_deleting_limit_range_changes_qos_classes(history):

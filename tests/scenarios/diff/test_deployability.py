@@ -347,3 +347,12 @@ def test_variable_is_a_reference(check, history, change):
     assert len(broken if is_broken else errors) == is_broken, errors
     history.commit({})
     assert check({}, "--since=HEAD~1") == errors
+
+
+@slow
+def test_mistyped_variable_is_named_with_the_original(history):
+    spec, old_text, _, text, _ = VARIABLE_CHANGES["mistyped"]
+    history.commit({"clusters/prod/app.yaml": kustomization(spec), "app/a.yaml": old_text})
+    history.commit({"app/a.yaml": text})
+    output = history.run("check", "--since=HEAD~1", "--select=QOS010", "-o", "json").stdout
+    assert " instead of " in json.loads(output)["findings"][0]["message"]

@@ -547,8 +547,8 @@ def test_mirror_on_another_host(history, url, is_mirror):
 def test_resource_set_in_a_standalone_kustomization(repository):
     header = "apiVersion: fluxcd.controlplane.io/v1\nkind: ResourceSet\nmetadata: {name: s}\n"
     text = f"{header}spec: {{resourcesTemplate: {json.dumps(pod('a'))}}}"
-    repository.write({"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": text})
-    assert list_pods(repository) == {"default": "a"}
+    repository.write({"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": pod("b") + text})
+    assert sorted(list_pods(repository)["default"].split()) == ["a", "b"]
     assert not any("nested" in notice.message for notice in repository.check().notices)
 
 
@@ -1141,3 +1141,48 @@ def test_application_below_two_failed_builds_keeps_its_cluster(repository):
         "a/pod.yaml": pod("a"),
     }
     assert list_pods(repository.write(files))["west"] == "a"
+
+
+@slow
+def test_bootstrap_decides_which_files_of_its_directory_are_applied(repository):
+    files = {
+        "clusters/east/kustomization.yaml": "resources: [sync.yaml, a.yaml]",
+        "clusters/east/sync.yaml": flux("flux-system", "clusters/east"),
+        "clusters/east/a.yaml": flux("a", "a"),
+        "clusters/east/b.yaml": flux("b", "b"),
+    }
+    assert list_pods(repository.write(PODS | files))["east"] == "a"
+
+
+@slow
+def test_standalone_kustomization_excludes_no_file_in_a_fleet(repository):
+    files = {
+        "tools/kustomization.yaml": "resources: [c.yaml]",
+        "tools/c.yaml": pod("c"),
+        "tools/by-hand/limits.yaml": LIMITS,
+    }
+    assert list_rules(repository.write(FLEET | files)) == ["QOS203"]
+
+
+@slow
+def test_selection_finds_a_rendered_flux_kustomization(repository):
+    files = chart(flux("a", "a", "postBuild: {substitute: {NAME: web}}"))
+    files |= {"root.yaml": app("root", "chart"), "a/pod.yaml": pod("'${NAME}'")}
+    assert list_pods(repository.write(files).commit(), "a") == {"in-cluster": "web"}
+
+
+@slow
+def test_edit_to_a_generated_variable_reaches_its_pod(history):
+    generator = (
+        "namespace: flux-system\ngeneratorOptions: {disableNameSuffixHash: true}\n"
+        "configMapGenerator: [{name: sizes, envs: [sizes.env]}]"
+    )
+    substitution = "postBuild: {substituteFrom: [{kind: ConfigMap, name: sizes}]}"
+    files = {
+        "clusters/east/all.yaml": flux("vars", "vars") + flux("a", "a", substitution),
+        "vars/kustomization.yaml": generator,
+        "vars/sizes.env": "SIZE=1Gi",
+        "a/pod.yaml": pod("a", "${SIZE}") + LIMITS,
+    }
+    history.commit(files).commit({"vars/sizes.env": "SIZE=2Gi"})
+    assert "QOS203" in history.run("check", "--since=HEAD~1").stdout

@@ -82,6 +82,7 @@ def test_file_that_no_target_reads_is_listed(repository, file, text):
         ("values.example.yaml", SIZED),
         ("tests/agent.yaml", SIZED),
         ("agent.yaml", "replicas: 2"),
+        ("wait.yaml", PLAYBOOK.partition("          spec:")[0]),
     ],
 )
 def test_excluded_file_is_not_listed(repository, file, text):

@@ -520,6 +520,17 @@ def test_values_file_that_does_not_parse(repository, values, severity):
     assert (finding.rule, str(finding.severity)) == ("QOS901", severity)
 
 
+def test_failure_that_mentions_yaml_is_reported(repository):
+    [finding] = repository.write(chart(image='{{ fail "values.yaml: no mode" }}')).check().findings
+    assert (finding.rule, finding.location.file) == ("QOS901", "deploy/web/templates/pod.yaml")
+
+
+def test_assumption_of_a_template_has_its_line(repository):
+    files = chart(image='web{{ if .Capabilities.APIVersions.Has "a.example/v1" }}:2{{ end }}')
+    notices = repository.write(files).check().notices
+    assert [item.line for item in notices if "assumed absent" in item.message] == [7]
+
+
 def test_missing_value_is_not_blamed_on_the_template_alone(repository):
     repository.write(chart(image='{{ fail "no tag" }}'))
     [finding] = repository.check().findings
@@ -538,7 +549,7 @@ def test_files_with_another_purpose_are_no_environments(repository):
         "deploy/web/unsized.yaml": "resources: {}",
         "deploy/web/values/secrets.yaml": LIMIT % "2Gi",
         "deploy/web/values/qa.yaml": LIMIT % "2Gi" + "sops: {version: 3.9.0}",
-        "deploy/web/values/dev.yaml": LIMIT % "2Gi" + "apiVersion: example.com/v1\nkind: Settings",
+        "deploy/web/dev/values.yaml": LIMIT % "2Gi" + "apiVersion: example.com/v1\nkind: Settings",
     }
     assert list_pods(repository.write(chart() | files)) == {"default web 1Gi"}
 
@@ -552,6 +563,18 @@ def test_chart_needs_to_read_only_most_keys(repository):
     values = LIMIT % "2Gi" + "port: 81\nowner: shop"
     repository.write({**chart(values="port: 80"), "deploy/prod.yaml": values})
     assert list_pods(repository) == {"prod web 2Gi"}
+
+
+def test_file_with_mostly_unknown_keys_needs_the_chart_in_its_path(repository):
+    names = "values-qa", "web/values/dev", "web-values-prod", "web-staging"
+    files = {f"deploy/{name}.yaml": LIMIT % "2Gi" + "a: 1\nb: 2" for name in names}
+    assert list_pods(repository.write(chart() | files)) == {"dev web 2Gi", "prod web 2Gi"}
+
+
+def test_values_of_a_remote_release_are_not_paired_with_a_local_chart(repository):
+    release = "{name: db, chart: 'oci://example.com/db', version: 1.0.0, values: [env/prod.yaml]}"
+    files = {"helmfile.yaml": f"releases: [{release}]", "env/prod.yaml": LIMIT % "2Gi"}
+    assert list_pods(repository.write(chart() | files)) == {"default web 1Gi"}
 
 
 def test_broken_chart_that_only_default_values_deploy_is_no_error(repository):

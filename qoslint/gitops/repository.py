@@ -261,7 +261,7 @@ class SourceRoots(NamedTuple):
         parent, relative_path = key, ""
         while "/" in parent:
             parent, _, name = parent.rpartition("/")
-            relative_path = f"{name}/{relative_path}" if relative_path else name
+            relative_path = f"{name}/{relative_path}"
             if self.roots.get(parent):
                 return join_under_root(self.roots[parent], relative_path)
         return self.find_fetched(source)

@@ -182,6 +182,8 @@ def test_union_of_jobs_equals_single_run(repository, qoslint, check, layout):
     assert sum(len(report["pods"]) for report in reports) == len(whole["pods"])
     assert list_gaps(*reports) == list_gaps(whole)
     assert {cluster for *_, cluster in list_findings(jobs["prod"])} == {"prod"}
+    for name, report in jobs.items():
+        assert {cluster for *_, cluster in list_findings(report)} <= {name, ""}
     assert not jobs["prod"]["coverage"]["unchecked"]
     is_broken = layout.startswith("broken") or layout.endswith("missing-path")
     assert any(item["rule"] == "QOS901" for item in jobs["dev"]["findings"]) is is_broken
@@ -334,3 +336,14 @@ def test_since_renders_only_the_changed_target(repository, check):
     assert {item.directory for call in render.call_args_list for item in call.args[1]} == {
         "overlays/dev"
     }
+
+
+def test_standalone_job_reports_an_unused_suppression_of_any_cluster(repository, check):
+    files = {
+        "apps/db.yaml": application("db", "prod"),
+        "db/kustomization.yaml": "resources: [pod.yaml]",
+        "db/pod.yaml": POD.replace("NAME", "db").replace("Mi}", "Mi} # qoslint: ignore[QOS701] x"),
+        "web/pod.yaml": POD.replace("NAME", "web"),
+    }
+    repository.write(files)
+    assert "QOS903" in [item["rule"] for item in check("--cluster", "standalone")["findings"]]

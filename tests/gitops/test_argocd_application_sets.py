@@ -316,6 +316,11 @@ MERGED_CLUSTERS = """\
       - clusters: {values: {app: api}}
       - list: {elements: [{name: east, values.app: web}]}
 """
+OVERRIDDEN_CLUSTERS = """\
+- merge:
+    mergeKeys: [name]
+    generators: [clusters: {values: {app: api}}, clusters: {values: {app: web}}]
+"""
 SELECTED_CLUSTERS = """\
 - matrix:
     generators:
@@ -332,6 +337,13 @@ SELECTED_CLUSTERS = """\
         (CLUSTER_SECRETS, MERGED_CLUSTERS, {"in-cluster": "api", "east": "web", "west": "api"}),
         (CLUSTER_SECRETS, SELECTED_CLUSTERS, {"west": "web"}),
         ({}, MERGED_CLUSTERS, {"east": "web", "unknown-cluster": "api"}),
+        ({}, MERGED_CLUSTERS.replace("[name]", "[project]"), {"unknown-cluster": "api"}),
+        (
+            {},
+            MERGED_CLUSTERS.replace("east", "in-cluster"),
+            {"in-cluster": "web", "unknown-cluster": "api"},
+        ),
+        ({}, OVERRIDDEN_CLUSTERS, {"unknown-cluster": "web"}),
         ({}, SELECTED_CLUSTERS, {"unknown-cluster-web": "web"}),
     ],
 )
@@ -366,6 +378,15 @@ def test_other_clusters_are_assumed_if_only_the_hub_is_in_git(argo, generator, i
     if any(is_assumed.values()):
         assert "clusters are not in Git" in targets.pop().message
     assert {item.name.split("/")[1]: bool(item.caveat) for item in targets} == is_assumed
+
+
+def test_plain_files_with_secrets_of_the_hub_are_one_instance(argo):
+    text = make_application_set("- clusters: {}", "apps/web", "'{{name}}'")
+    files = {
+        "a.yaml": f"{text}---{HUB_SECRET}",
+        "b.yaml": HUB_SECRET.replace("name: hub", "name: tools"),
+    }
+    assert [item.name.split("/")[1] for item in argo(APPS | files)] == ["hub", "tools"]
 
 
 def test_assumed_cluster_without_a_directory_is_dropped_unless_all_lack_one(argo):
@@ -567,3 +588,96 @@ def test_exceeded_size_limit_is_not_cached(repository, monkeypatch):
     assert "exceed 50 MB" in qoslint("check", "-v", "-o", "concise").stdout
     repository.write({"a.yaml": ""})
     assert "Pod shop/web" in qoslint("check", "apps/web", "-o", "concise").stdout
+
+
+@pytest.mark.parametrize(
+    ("hub", "path", "expected"),
+    [
+        (HUB_SECRET, "'gone/{{metadata.labels.app}}'", True),
+        ("", "'gone/{{metadata.labels.app}}'", False),
+        ("", "gone", True),
+    ],
+    ids=["all Secrets", "hub without a Secret", "no metadata"],
+)
+def test_failure_is_certain_unless_it_needs_unknown_metadata(argo, hub, path, expected):
+    text = make_application_set("- clusters: {}", path, "'{{name}}'")
+    failures = argo({**CLUSTER_SECRETS, "hub.yaml": hub, "set.yaml": text})
+    assert [item.is_certain for item in failures] == [expected] * 3
+
+
+@pytest.mark.parametrize(("url", "is_certain"), [(ORIGIN, True), ("https://git.test/a", False)])
+def test_copy_of_the_repository_of_a_generator_may_be_out_of_date(argo, url, is_certain):
+    text = make_application_set(f"- git: {{repoURL: {url}, directories: [path: db]}}", "gone")
+    files = {"db/a.yaml": "", "copy/db/a.yaml": "", "set.yaml": text}
+    (unresolved,) = argo(files, remotes={"https://git.test/a": "copy"})
+    assert unresolved.is_certain is is_certain
+
+
+LIST = "list: {elements: [a: b]}"
+FILES = f"git: {{repoURL: {ORIGIN}, files: [path: a.json], pathParamPrefix: p}}"
+
+
+@pytest.mark.parametrize(
+    ("generator", "message"),
+    [
+        ("{}", "unknown generator ''"),
+        ("{scmProvider: {}, list: null}", "needs data from outside the repository"),
+        (f"{{{LIST}, clusters: {{}}}}", "sets both list and clusters"),
+        ("list: {elements: [null]}", "must be a mapping"),
+        (FILES, "must contain a mapping or a list of mappings"),
+        (f"matrix: {{generators: [{LIST}]}}", "needs exactly 2 generators"),
+        (f"matrix: {{generators: [{LIST}, list: {{elements: [a: c]}}]}}", "different values"),
+        (f"merge: {{generators: [{LIST}], mergeKeys: [a]}}", "at least 2 generators"),
+        (f"merge: {{generators: [{LIST}, {LIST}], mergeKeys: [null]}}", "needs mergeKeys"),
+        (
+            f"merge: {{generators: [{LIST}, list: {{elements: [a: b, a: b]}}], mergeKeys: [a]}}",
+            "have the same merge keys",
+        ),
+        (f"matrix: {{generators: [{LIST}, " * 4 + LIST + "]}" * 4, "more than 3 levels"),
+    ],
+)
+def test_invalid_generator_names_its_mistake(argo, generator, message):
+    (unresolved,) = argo({"a.json": "[1]", "set.yaml": make_application_set(f"- {generator}")})
+    assert message in unresolved.message
+
+
+NESTED_LISTS = "list: {elements: [{k: a, v: {b: c}}]}, list: {elements: [{k: a, v: {d: e}}]}"
+
+
+@pytest.mark.parametrize(
+    ("generator", "template", "expected"),
+    [
+        (FILES, "{{p.path.filename}}-{{zones.1}}", "a.json-west"),
+        (FILES, "{{.p.path.filename}}", "a.json"),
+        ("pullRequest: {github: {}, values: {a: b}}", "{{.values.a}}", "b"),
+        (f"merge: {{mergeKeys: [k], generators: [{NESTED_LISTS}]}}", "{{.v.b}}-{{.v.d}}", "c-e"),
+    ],
+)
+def test_nested_parameters_reach_the_template(argo, generator, template, expected):
+    spec = f"goTemplate: {template.startswith('{{.')}"
+    text = make_application_set(f"- {generator}", "apps/web", f"'{template}'", spec)
+    target, *_ = argo({**APPS, "a.json": '{"zones": ["east", "west"]}', "set.yaml": text})
+    assert target.name == f"Application argocd/{expected}"
+
+
+@pytest.mark.slow
+def test_pull_request_has_the_required_labels(argo):
+    generator = "- pullRequest: {github: {labels: [web]}}"
+    text = make_application_set(generator, "'apps/{{ first .labels }}'", "x", "goTemplate: true")
+    assert argo({**APPS, "set.yaml": text})[0].directory == "apps/web"
+
+
+def test_null_in_a_template_is_not_assumed_to_be_kept(argo):
+    text = make_application_set(f"- {LIST}", "web")
+    text += "        helm: {valuesObject: {resources: {limits: null}}}\n"
+    assert _get_directories(argo({"web/Chart.yaml": "name: web", "set.yaml": text})) == ["web"]
+
+
+@pytest.mark.parametrize("generator", ["pullRequest: {github: {}}", "clusters: {}"])
+def test_malformed_override_file_of_an_assumed_application_is_no_error(argo, generator):
+    files = {
+        "apps/web/.argocd-source.yaml": "directory: [a]",
+        "set.yaml": make_application_set(f"- {generator}", "apps/web"),
+    }
+    (error,) = (item for item in argo(files) if isinstance(item, UnresolvedTarget))
+    assert not error.is_certain

@@ -13,8 +13,10 @@ from qoslint.gitops.argocd.sources import (
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.records import ChartSpec, HelmParameter, Overlay
+from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
 from qoslint.source.document import ApplyMethod
+from tests.gitops.conftest import ORIGIN
 
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n", "charts/web/values.yaml": "a: 1\n"}
 
@@ -100,11 +102,19 @@ def test_parameters_are_escaped_and_forced_strings_come_later(argo, application)
     source = """
         path: charts/web
         helm:
-          fileParameters: [{name: config, path: files/config.txt}]
+          fileParameters:
+            - {name: config, path: files/config.txt}
+            - {name: key, path: "secrets://key.txt"}
+            - {name: no-path}
+            - {path: no-name.txt}
           parameters:
             - {name: tag, value: "1.10", forceString: true}
             - {name: args, value: "a,b"}
             - {name: list, value: "{a,b}"}
+            - {name: prefix, value: "{a,b}c"}
+            - {name: suffix, value: "a{b,c}"}
+            - {name: empty}
+            - {value: no-name}
             - {name: app, value: $ARGOCD_APP_NAME-$$x}
     """
     files = {"charts/web/files/config.txt": "x = 1,2\n"}
@@ -112,9 +122,13 @@ def test_parameters_are_escaped_and_forced_strings_come_later(argo, application)
     assert chart.parameters == (
         HelmParameter("args", "a\\,b"),
         HelmParameter("list", "{a,b}"),
+        HelmParameter("prefix", "{a\\,b}c"),
+        HelmParameter("suffix", "a{b\\,c}"),
+        HelmParameter("empty", ""),
         HelmParameter("app", "web-$x"),
         HelmParameter("tag", "1.10", force_string=True),
         HelmParameter("config", "x = 1,2\n", literal=True),
+        HelmParameter("key", UNKNOWN_VALUE, literal=True),
     )
 
 
@@ -186,10 +200,15 @@ def test_kustomize_options_become_kustomization_fields(argo, application):
           namePrefix: p-
           nameSuffix: -s
           namespace: there
-          images: ["web=registry.example.com/web:1.2", "db:5"]
-          replicas: [{name: web, count: "3"}, {name: db, count: 2}]
-          commonLabels: {team: a}
-          commonAnnotations: {note: $ARGOCD_APP_NAME}
+          images: ["web=registry.example.com/web:1.2", "db:5", unchanged]
+          replicas:
+            - {name: web, count: "3"}
+            - {name: db, count: 2}
+            - {name: api, count: "${COUNT}"}
+            - {name: api, count: true}
+            - {count: 1}
+          commonLabels: {team: a, unset: null}
+          commonAnnotations: {note: $ARGOCD_APP_NAME, unset: null}
           components: [../../components/gone, ../../components/there]
           ignoreMissingComponents: true
           patches:
@@ -327,6 +346,11 @@ def test_other_repository_is_reported_at_repo_url(argo, application):
         remotes={"git@github.com:acme": "copies"},
     )
     assert _get_only_chart(resolutions).directory == "copies/other/charts/web"
+    resolutions = argo(
+        {"copies/a/b/charts/web/Chart.yaml": "", "app.yaml": text.replace("other", "a/b")},
+        remotes={"git@github.com:acme": "copies"},
+    )
+    assert _get_only_chart(resolutions).directory == "copies/a/b/charts/web"
 
 
 @pytest.mark.parametrize("origin", ["/srv/git/copy", "../copy", "file:///srv/git/copy.git"])
@@ -454,6 +478,13 @@ def test_plugin_that_wraps_a_built_in_tool(argo, application, definition, spec, 
     assert hasattr(target, "spec") is is_built
 
 
+def test_kustomize_plugin_may_lift_the_load_restriction(argo, application):
+    command = "[kustomize, build, --load-restrictor=LoadRestrictionsNone]"
+    files = {"x/kustomization.yaml": "", "cmp.yaml": f"build: {{generate: {{command: {command}}}}}"}
+    (target,) = argo({**files, "app.yaml": application("path: x\nplugin: {name: build}")})
+    assert target.spec.load_restrictor_none
+
+
 @pytest.mark.parametrize(
     ("arguments", "files"),
     [
@@ -556,3 +587,109 @@ def test_missing_ref_of_a_remote_chart_is_reported_unless_ignored(argo, applicat
     text = application(f"chart: db\ntargetRevision: 1.0.0\nhelm: {helm}")
     (unresolved,) = argo({"app.yaml": text})
     assert ("needs a source with `ref: gone`" in unresolved.message) != is_ignored
+
+
+def test_application_of_another_api_group_deploys_nothing(argo, application):
+    text = application("path: charts/web").replace("argoproj.io", "app.k8s.io")
+    assert argo({**CHART, "app.yaml": text}) == []
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("source:", "sourceHydrator:", "neither spec.source nor spec.sources is set"),
+        (ORIGIN, "''", "repoURL is not set"),
+        ("path: charts/web", "", "path '' is empty"),
+        ("path: charts/web", "chart: db", f"chart db ({ORIGIN}) is not in the repository"),
+        ("{}", "{fileParameters: [{name: a, path: a.txt}]}", "(charts/web/a.txt) does not exist"),
+        ("{}", "{valueFiles: ['s3://bucket/a.yaml']}", "is remote; copy it"),
+    ],
+)
+def test_unresolved_source_names_the_cause(argo, application, old, new, message):
+    text = application("path: charts/web\nhelm: {}").replace(old, new)
+    assert message in argo({**CHART, "app.yaml": text})[-1].message
+
+
+@pytest.mark.parametrize(
+    ("url", "cause"),
+    [("${REPO}", "a variable that is not in Git"), ("${unknown-repo}", "labels or annotations")],
+)
+def test_unknown_url_is_not_taken_for_a_remote_source(argo, application, url, cause):
+    (unresolved,) = argo({"app.yaml": application("path: gone").replace(ORIGIN, url)})
+    assert cause in unresolved.message
+
+
+def test_source_with_a_ref_and_a_path_is_deployed(argo, application):
+    text = application("path: charts/web\nref: own\nhelm: {valueFiles: [$own/prod.yaml]}")
+    chart = _get_only_chart(argo({**CHART, "prod.yaml": "a: 2", "app.yaml": text}))
+    assert merge_layers(chart.layers) == {"a": 2}
+
+
+def test_annotations_are_expanded_on_request(argo, application):
+    options = "{commonAnnotations: {app: $ARGOCD_APP_NAME}, commonAnnotationsEnvsubst: true}"
+    text = application(f"path: a\nkustomize: {options}")
+    (target,) = argo({"a/kustomization.yaml": "", "app.yaml": text})
+    assert target.spec.additions == {"commonAnnotations": {"app": "web"}}
+
+
+def test_directory_globs_apply_at_the_root_of_the_repository():
+    files = {"db.yaml": "", "web.yaml": ""}
+    spec = DirectorySpec("", include="web.*")
+    assert list(iter_manifest_files(spec, LocalRepository(list(files), files.get))) == ["web.yaml"]
+
+
+@pytest.mark.parametrize(("revision", "is_certain"), [("HEAD", True), ("v1", False)])
+def test_malformed_override_file_fails_only_at_the_checked_revision(
+    argo, application, revision, is_certain
+):
+    files = {
+        "charts/web/.argocd-source.yaml": "helm: {valueFiles: a}",
+        "app.yaml": application(f"path: charts/web\ntargetRevision: {revision}"),
+    }
+    (error,) = (item for item in argo(CHART | files) if item.file != "app.yaml")
+    assert error.is_certain is is_certain
+
+
+@pytest.mark.parametrize(("override", "files"), [("[]", []), ("[{patch: a}]", ["app.yaml"])])
+def test_overridden_patches_are_not_located_in_the_application(argo, application, override, files):
+    repository = {
+        "a/kustomization.yaml": "",
+        "a/.argocd-source.yaml": f"kustomize: {{patches: {override}}}",
+        "app.yaml": application("path: a\nkustomize: {patches: [{patch: a}]}"),
+    }
+    (target,) = argo(repository)
+    assert [item.file for item in target.spec.addition_origins.values()] == files
+
+
+@pytest.mark.parametrize(
+    ("files", "unread_after"), [("values.yaml, $own/a.yaml", None), ("$own/a.yaml, values.yaml", 1)]
+)
+def test_defaults_of_a_remote_chart_may_override_earlier_files(
+    argo, application, files, unread_after
+):
+    text = application(f"chart: db\nref: own\nhelm: {{valueFiles: [{files}]}}")
+    (unresolved,) = argo({"a.yaml": "a: 1", "app.yaml": text})
+    assert unresolved.unread_after == unread_after
+
+
+@pytest.mark.parametrize(
+    ("source", "name"),
+    [("chart: db", "db"), ("path: charts/db\nhelm: {releaseName: a}", "db"), ("path: db", "")],
+)
+def test_remote_source_is_a_chart_only_if_its_fields_say_so(argo, application, source, name):
+    (unresolved,) = argo({"app.yaml": application(source).replace("deploy", "other")})
+    assert unresolved.chart == name
+
+
+def test_source_with_a_chart_is_not_built_with_kustomize(argo, application):
+    files = {"third/db/Chart.yaml": "name: db", "third/db/kustomization.yaml": ""}
+    text = application("chart: db").replace(ORIGIN, "https://charts.test")
+    (target,) = argo({**files, "app.yaml": text}, remotes={"https://charts.test": "third"})
+    assert (type(target.spec), target.line) == (ChartSpec, 11)
+
+
+@pytest.mark.parametrize(("file", "is_certain"), [("unknown.yaml", True), ("$DIR/a.yaml", False)])
+def test_missing_values_file_is_certain_without_a_variable(argo, application, file, is_certain):
+    text = application(f"path: charts/web\nhelm: {{valueFiles: [{file}]}}")
+    (unresolved,) = argo({**CHART, "app.yaml": text})
+    assert (unresolved.is_certain, unresolved.directory) == (is_certain, "charts/web")

@@ -76,6 +76,13 @@ def test_flux_operator(flux, release, kind, spec, fields):
     assert list_fields(flux({**CHART, "r.yaml": release(""), "a.yaml": text})) == fields
 
 
+def test_source_is_not_checked_if_flux_deploys_nothing(flux, release):
+    source = "apiVersion: source.toolkit.fluxcd.io/v1\nkind: HelmRepository\nspec: {new: 1}"
+    files = {**CHART, "source.yaml": source}
+    assert list_fields(flux(files)) == []
+    assert list_fields(flux({**files, "release.yaml": release()})) == ["new"]
+
+
 def test_table_follows_its_schema():
     table = load_yaml((find_data_dir("deployers") / "fields.yaml").read_text("utf-8"))
     schema = json.loads((find_data_dir("schemas") / "fields.schema.json").read_bytes())

@@ -137,7 +137,7 @@ def test_globs_do_not_backtrack_catastrophically(compile_glob):
     assert not compile_glob("*a" * 400 + "b")(path)
     assert not compile_glob("**/" * 300 + "b")("a/" * 1000)
     assert not compile_glob("**/a*/" * 100 + "b")("a/" * 300 + "c")
-    for oversized in ("{a,b}" * 100, "[" * 2000):
+    for oversized in ("{a,b}" * 100, "[" * 2000, "*a" * 2000):
         if compile_glob.__name__ in ("compile_gobwas_glob", "compile_doublestar_glob"):
             with pytest.raises(LimitError):
                 compile_glob(oversized)

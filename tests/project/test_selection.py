@@ -7,6 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from tests.project import sources
 from tests.remote.download.manifests import chart_files
 from tests.scenarios.inputs.test_deployment_graph import (
     LIMITS,
@@ -171,6 +172,7 @@ def test_operator_settings_are_loaded_for_its_pods(repository, check, path, is_l
     assert ("skipped operator" not in check(path, "--debug").stderr) is is_loaded
 
 
+PRIORITY_CLASS = sources.manifest("scheduling.k8s.io/v1", "PriorityClass", "batch", "", value=5)
 TEMPLATE = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}], %s}}"
 
 
@@ -183,10 +185,7 @@ def serve(fields="", replicas=1):
 
 def preempt():
     job = make("Job", "{%s}" % (TEMPLATE % "restartPolicy: Never, priorityClassName: batch"))
-    batch = (
-        "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: batch}\nvalue: 5"
-    )
-    return overlay("classes", batch) | overlay("jobs", job.replace("shop", "jobs"))
+    return overlay("classes", PRIORITY_CLASS) | overlay("jobs", job.replace("shop", "jobs"))
 
 
 @pytest.mark.parametrize(
@@ -225,6 +224,14 @@ def test_broken_file_outside_the_selection(repository, check, text, is_context):
     assert ("other/a.yaml" in result.stdout) is is_context
     assert check("web", "--require-complete").return_value == int(is_context)
     assert check("web", "--require-complete", "--isolated").return_value == 0
+
+
+@pytest.mark.parametrize(("variant", "status"), [("prod", 1), ("dev", 0)])
+def test_broken_context_matters_only_in_its_variant(repository, check, variant, status):
+    files = {f"web/{name}/a.yaml": pod("web") for name in ("dev", "prod")}
+    files[f"platform/{variant}/a.yaml"] = LIMITS.replace("spec:", "spec: [")
+    repository.write(files).commit()
+    assert check("web/prod", "--require-complete").return_value == status
 
 
 def test_any_user_of_a_quota_selects_its_finding(repository, check):
@@ -335,5 +342,30 @@ def test_deleting_an_input_of_an_application_is_an_error(repository, check, dele
 
 
 def test_change_without_workloads_says_so(repository, check):
-    repository.write(overlay("web", pod("web"))).commit().write({"README.md": "Unrelated."})
-    assert "the change affects no selected workload" in check("--since=HEAD").stdout
+    repository.write(overlay("web", pod("web")) | overlay("platform", PRIORITY_CLASS)).commit()
+    repository.write({"README.md": "Unrelated."})
+    result = check("--since=HEAD", "--debug")
+    assert "the change affects no selected workload" in result.stdout
+    assert "skipped platform" in result.stderr
+
+
+SUPPRESSION = "# qoslint: ignore[QOS103]\n"
+VALUES = sources.list_applications({"web": "1Gi"})
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "names"),
+    [
+        (VALUES, VALUES.replace("1Gi", "'1Gi'"), ["web"]),
+        (SUPPRESSION + VALUES, VALUES, ["web"]),
+        (VALUES, SUPPRESSION + VALUES, ["web"]),
+        (f"# Old.\n{VALUES}{SUPPRESSION}", f"# New.\n{VALUES}{SUPPRESSION}", []),
+    ],
+    ids=["quotes", "removed suppression", "added suppression", "other comment"],
+)
+def test_equal_values_select_a_release_if_a_finding_may_differ(repository, check, old, new, names):
+    files = {"root.yaml": app("root", "charts/apps"), "charts/apps/values.yaml": old}
+    repository.write(THIS_REPOSITORY | sources.APP_OF_APPS | sources.chart("charts/web") | files)
+    repository.commit().write({"charts/apps/values.yaml": new})
+    pods = json.loads(check("--since=HEAD", "-o", "json").stdout)["pods"]
+    assert [item["name"] for item in pods] == names

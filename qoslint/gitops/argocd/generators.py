@@ -68,9 +68,7 @@ def _flatten_parameters(value: object, prefix: str = "", depth: int = 0) -> dict
         entries = list(as_mapping(value).items())
     for key, item in entries:
         path = f"{prefix}.{key}" if prefix else key
-        if isinstance(item, str):
-            flat[path] = item
-        elif isinstance(item, Mapping | list):
+        if isinstance(item, Mapping | list):
             # Empty collections produce no key.
             flat.update(_flatten_parameters(item, path, depth + 1))
         else:
@@ -261,10 +259,9 @@ def _match_directories(options: Fields, root: str, context: ArgoContext) -> Iter
     files = context.repository.list_files(root)
     context.budget.spend(len(files) * patterns.size)
 
-    prefix = f"{root}/" if root else ""
     seen: set[str] = set()
     for file in files:
-        directory = posixpath.dirname(file.removeprefix(prefix))
+        directory = posixpath.dirname(file.removeprefix(f"{root}/"))
         while directory and directory not in seen:
             seen.add(directory)
             directory = posixpath.dirname(directory)
@@ -336,8 +333,7 @@ def _build_path_parameters(
     for key, value in path_fields.items():
         parameters[f"{name}.{key}"] = value
     for index, segment in enumerate(segments):
-        if segment:
-            parameters[f"{name}[{index}]"] = segment
+        parameters[f"{name}[{index}]"] = segment
     return parameters
 
 

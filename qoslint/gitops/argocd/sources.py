@@ -366,7 +366,7 @@ class _ValueFileResolver:
         """Return the path in the tree of `$ref/file`, of a URL or of a file beside the chart."""
         name = _HELM_SECRETS.sub("", name, count=1)
         reference, _, relative_path = name.partition("/")
-        if reference.startswith("$") and reference in self._ref_sources:
+        if reference in self._ref_sources:
             url = get_str(self._ref_sources[reference].data, "repoURL")
             remote = _build_remote(self._ref_sources[reference])
             root = self._context.sources.find_root(url, remote)
@@ -461,7 +461,7 @@ def _iter_matching_files(spec: DirectorySpec, repository: LocalRepository) -> It
             continue
         if spec.skipped and not spec.skipped.isdisjoint(iter_parents(relative_path)):
             continue
-        if not (spec.exclude and excluded(relative_path)) and included(relative_path):
+        if included(relative_path) and not excluded(relative_path):
             yield path
 
 

@@ -73,3 +73,10 @@ def test_cluster_may_drop_a_workload_that_another_runs(history, list_losses):
     dev = {"dev.yaml": application("dev", "next"), "next/a.yaml": WEB["web/a.yaml"]}
     history.commit({**WEB, **dev, "prod.yaml": application("prod")}).commit({}, "web/a.yaml")
     assert list_losses() == []
+
+
+def test_failed_build_is_not_also_a_loss_of_its_files(history, list_losses):
+    resources = "resources: [a.yaml, b.yaml]\n"
+    history.commit({**WEB, "web/kustomization.yaml": resources})
+    history.commit({"web/kustomization.yaml": resources + "patches: [{path: gone.yaml}]"})
+    assert list_losses() == []

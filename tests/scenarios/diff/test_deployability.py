@@ -307,6 +307,7 @@ spec:
   %s
 """
 INLINE = IN_VALUES % "values: {resources: {limits: {memory: '${SIZE}'}}}"
+NO_QUANTITY = IN_VALUES % "values: {cache: {memory: '${SIZE}'}, limits: {upload: '${SIZE}'}}"
 IN_CONFIG_MAP = (
     IN_VALUES % "valuesFrom: [{kind: ConfigMap, name: db}]"
     + """---
@@ -331,6 +332,7 @@ VARIABLE_CHANGES = {
     "opted out": (SET, SIZE, SET, EXEMPT, True),
     "default": (SET, DEFAULT, OTHER, DEFAULT, False),
     "unreadable source": (SET, SIZE, UNREADABLE, SIZE, False),
+    "not a quantity": (SET, NO_QUANTITY, OTHER, NO_QUANTITY, False),
     "no longer used": (SET, SIZE, "", PLAIN_POD, False),
     "never set": (OTHER, CLASS, OTHER, CLASS.replace("1Gi", "2Gi"), False),
 }

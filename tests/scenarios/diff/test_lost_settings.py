@@ -117,7 +117,7 @@ def check(history):
         ),
         pytest.param(
             FLUX,
-            {"release.yaml": f"{RELEASE}  values: {{proxy: true}}\n"},
+            {"release.yaml": RELEASE.replace("spec:\n", "spec:\n  values: {proxy: true}\n", 1)},
             "release.yaml: value: 2Gi",
             "256Mi",
             id="post renderer",

@@ -929,6 +929,29 @@ def test_hub_secret_of_another_instance_does_not_apply(repository):
 
 
 @slow
+@pytest.mark.parametrize(
+    "builds",
+    [["hub other-set", "set"], ["hub", "hub", "set"], ["east", "west set"]],
+    ids=["one hub", "no set beside a hub", "no hub"],
+)
+def test_cluster_secrets_apply_across_the_builds_of_one_instance(repository, builds):
+    application_set = member_sets("c")["sets.yaml"].removeprefix(LOCAL_SECRET)
+    label = "type: cluster", "type: cluster, role: member"
+    objects = {
+        "hub": LOCAL_SECRET.replace(*label),
+        "east": secret("east", "https://east").replace(*label),
+        "west": secret("west", "https://west"),
+        "set": application_set,
+        "other-set": application_set.replace("name: c", "name: d").replace("path: a", "path: b"),
+    }
+    for number, names in enumerate(builds):
+        repository.write({f"argo{number}/all.yaml": "".join(map(objects.get, names.split()))})
+        repository.write({f"argo{number}/kustomization.yaml": "resources: [all.yaml]"})
+    (cluster,) = (name for name, pods in list_pods(repository.write(PODS)).items() if "a" in pods)
+    assert cluster in ("local", "in-cluster", "east")
+
+
+@slow
 def test_error_of_generated_kustomization_points_at_the_flux_object(repository):
     patch = "patches: [{patch: '[{op: remove, path: /gone}]', target: {kind: Pod}}]"
     repository.write({"clusters/prod/apps.yaml": flux("apps", "a", patch), **PODS})

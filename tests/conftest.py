@@ -80,6 +80,7 @@ class Repository:
 
     def __init__(self, root):
         self.root = root
+        self.cache = None
 
     def write(self, files):
         for name, text in files.items():
@@ -94,26 +95,28 @@ class Repository:
             subprocess.run([*git, *command.split()], cwd=self.root, check=True)
         return self
 
-    def check(self, *paths):
+    def build_request(self, *paths):
         project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
-        return (
-            Project(Request(load_config(project, BUILTIN_PLUGINS), Selection(project.paths)))
-            .check()
-            .report
-        )
+        config = load_config(project, BUILTIN_PLUGINS)
+        config = config._replace(rendering=config.rendering._replace(cache=self.cache))
+        return Request(config, Selection(project.paths))
+
+    def check(self, *paths):
+        return Project(self.build_request(*paths)).check().report
 
     def facts(self, *paths):
-        project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
-        return (
-            Project(Request(load_config(project, BUILTIN_PLUGINS), Selection(project.paths)))
-            .facts()
-            .document
-        )
+        return Project(self.build_request(*paths)).facts().document
 
 
 @pytest.fixture
 def repository(tmp_path):
     return Repository(tmp_path)
+
+
+@pytest.fixture
+def cached(repository, tmp_path_factory):
+    """Give the methods of `repository` a cache. By default, only the command line has one."""
+    repository.cache = tmp_path_factory.mktemp("cache")
 
 
 @pytest.fixture(scope="session")

@@ -224,6 +224,7 @@ def test_setting_in_config_map_is_listed(repository, files, is_listed):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("cached")
 def test_setting_in_rendered_config_map_is_listed(repository):
     files = {"kustomization.yaml": "resources: [a.yaml]", "a.yaml": config_map(SIZED)}
     for _ in ("cold", "warm"):
@@ -306,6 +307,7 @@ LOOP = "{{- range .Values.workers }}\n" + POD.replace("name: a", "name: {{ . }} 
         (SERVICE + POD, False),
     ],
 )
+@pytest.mark.usefixtures("cached")
 def test_template_that_lacks_a_separator_is_listed(repository, text, is_listed):
     files = {"web/templates/a.yaml": text, "web/values-prod.yaml": "workers: [a, b]"}
     repository.write(sources.chart("web") | files)
@@ -412,6 +414,7 @@ def test_custom_resource_with_pods_is_listed(repository, api_version, kind, spec
         ("{kind: Deployment, name: 'w.*'}", RAISE, False),
     ],
 )
+@pytest.mark.usefixtures("cached")
 def test_patch_that_selects_no_object_is_reported(repository, target, patch, is_listed):
     files = {
         "base/web.yaml": sources.deployment("web", "256Mi").replace("requests:", "limits:"),

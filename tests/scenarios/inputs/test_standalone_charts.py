@@ -116,6 +116,7 @@ def test_defaults_of_an_app_of_apps_are_an_environment(repository):
         ("helm: {", "helm: {valueFiles: ['values-{{ .Values.env }}.yaml'], "),
     ],
 )
+@pytest.mark.usefixtures("cached")
 def test_defaults_that_leave_a_blank_in_a_path_are_a_base(repository, old, new, env, has_gap):
     files = {
         "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",

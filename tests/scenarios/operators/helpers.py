@@ -2,12 +2,7 @@
 
 import json
 
-from qoslint.config.loader import load_config
-from qoslint.config.lookup import find_project
 from qoslint.project.load import load_request
-from qoslint.project.request import Request
-from qoslint.project.selection.types import Selection
-from tests.conftest import BUILTIN_PLUGINS
 
 API_VERSIONS = {
     "monitoring.coreos.com/v1": "Prometheus Alertmanager ThanosRuler",
@@ -67,10 +62,7 @@ def make_prometheus_operator(*flags):
 def evaluate(repository, *manifests):
     """Return the evaluated workloads by name and role."""
     repository.write({"a.yaml": "".join(manifests)})
-    project = find_project([str(repository.root)])
-    (cluster,) = load_request(
-        Request(load_config(project, BUILTIN_PLUGINS), Selection(project.paths))
-    ).clusters
+    (cluster,) = load_request(repository.build_request()).clusters
     return {evaluated.workload.name: evaluated for evaluated in cluster.workloads}
 
 

@@ -176,6 +176,7 @@ def test_missing_limit_rejects_the_run_but_not_the_task(repository, constraint):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("cached")
 def test_model_reads_a_rendered_config_map(repository):
     executor = {"executor": "resources: {requests: {memory: 77Mi}}"}
     config = make_config_map("workflow-controller-configmap", "argo", executor)

@@ -284,7 +284,7 @@ class NoticeKind(StrEnum):
 
     INFO = "info"
     HINT = "hint"
-    """What to leave out, or what a guess has. It is printed even if other notices have no room."""
+    """What to configure, or what a guess left out. Printed even if other notices have no room."""
     UNCHECKED = "unchecked"
     """A gap that `Coverage` does not count. Printed in every human-readable format."""
     ASSUMPTION = "assumption"

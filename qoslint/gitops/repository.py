@@ -224,20 +224,18 @@ class ReferencedPath(NamedTuple):
     source: str
     """A URL or, if unknown, a title such as `GitRepository flux-system/flux-system`."""
     path: str
-    file: str = ""
-    """The file that has or renders the object."""
 
 
 register_types(ReferencedPath)
 
 
-def redact_paths(paths: Iterable[ReferencedPath], file: str) -> list[ReferencedPath]:
-    """Return the distinct paths of a file without credentials, as the stored plan needs them.
+def redact_paths(paths: Iterable[ReferencedPath]) -> list[ReferencedPath]:
+    """Return the distinct paths without credentials, as the stored plan needs them.
 
     A path such as `envs//web` is left out: its absence does not help to identify the repository.
     """
     complete = (item for item in dict.fromkeys(paths) if not has_blank_word(item.path))
-    return [ReferencedPath(redact_url(url), path, file) for url, path, _ in complete]
+    return [ReferencedPath(redact_url(url), path) for url, path in complete]
 
 
 class SourceRoots(NamedTuple):
@@ -272,13 +270,6 @@ class _ReferencedSource(NamedTuple):
 
     url: str
     paths: set[str]
-    files: set[str]
-
-    @property
-    def is_self_deploying(self) -> bool:
-        """Whether a path, other than the root, has one of the files that refer to the source."""
-        parents = {parent for file in self.files for parent in iter_parents(file) if parent}
-        return not parents.isdisjoint(self.paths)
 
 
 def resolve_source_roots(
@@ -289,8 +280,7 @@ def resolve_source_roots(
     A source whose URL is not in Git, such as Flux's bootstrap source, is assumed to be this
     repository if most of its referenced paths exist here. If no referenced URL is known to be this
     repository, the same applies to the only URL that qualifies. If there are Git remotes, as in a
-    fork, that URL must share its name with one. So must a mirror on another host. A renamed
-    repository shares its owner instead, and must deploy an object that refers to it.
+    fork, that URL must share its name with one. So must a mirror on another host.
     """
     known = _index_known_roots(repository)
     sources = _group_references(references)
@@ -317,9 +307,8 @@ def _index_known_roots(repository: LocalRepository) -> dict[str, str]:
 
 def _group_references(references: Iterable[ReferencedPath]) -> dict[str, _ReferencedSource]:
     sources: dict[str, _ReferencedSource] = {}
-    for url, path, file in references:
-        source = sources.setdefault(normalize_repo_url(url), _ReferencedSource(url, set(), set()))
-        source.files.add(file)
+    for url, path in references:
+        source = sources.setdefault(normalize_repo_url(url), _ReferencedSource(url, set()))
         source.paths.add(join_under_root(path) or "")
     return sources
 
@@ -335,14 +324,12 @@ def _assume_roots(
         if not url.startswith(("/", ".", "file://"))
     ]
     names = set(map(_get_repo_name, origins))
-    owners = set(map(posixpath.dirname, origins))
     hosts = tuple(f"{origin.partition('/')[0]}/" for origin in origins)
 
     plausible, assumed = {}, {}
     for key, source in sources.items():
         is_unknown = _is_url_unknown(key)
-        is_renamed = posixpath.dirname(key) in owners and source.is_self_deploying
-        if origins and not (is_unknown or is_renamed) and _get_repo_name(key) not in names:
+        if origins and not is_unknown and _get_repo_name(key) not in names:
             continue
         root = _guess_root(source.url, source.paths, repository)
         if root is None:
@@ -375,7 +362,8 @@ def _suggest_remotes(
             url = redact_url(source.url)
             yield Notice(
                 f"'{url}' is not a Git remote, but its paths exist here. If it is this "
-                f'repository, add `remotes: {{"{url}": .}}` to the configuration.'
+                f'repository, add `remotes: {{"{url}": .}}` to the configuration.',
+                kind=NoticeKind.HINT,
             )
 
 

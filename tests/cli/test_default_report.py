@@ -296,3 +296,24 @@ def test_only_a_variant_gets_a_row_without_pods(qoslint, environments):
     output = qoslint("check").stdout
     assert re.findall(r"(?m)^(\w+) .* \d  ", output) == ["prod", "dev", "qa"]
     assert "Not checked: 2 targets" in output
+
+
+@pytest.mark.slow
+def test_renamed_repository_gets_its_setting_beside_many_gaps(qoslint, repository):
+    application = PINNED_APPLICATION.replace("targetRevision", "ref")
+    files = {"app.yaml": application, "ok/a.yaml": pod("a", GUARANTEED), "jobs/a.yaml": PROW_JOB}
+    repository.write(files | {"kiali.yaml": manifest("kiali.io/v1alpha1", "Kiali", "")}).commit()
+    command = ["git", "remote", "add", "origin", "https://example.com/former"]
+    subprocess.run(command, cwd=repository.root, check=True)
+    [setting] = re.findall(r"add `(remotes: .*)`", qoslint("check").stdout)
+    stage(repository.write({"ok/a.yaml": pod("a", GUARANTEED.replace("1Gi", "2Gi"))}))
+    assert qoslint("check", "--staged", "--quiet").stdout == ""
+    repository.write({".qoslint.yaml": setting})
+    assert "remote" not in qoslint("check").stdout
+
+
+def test_gap_is_located_at_all_targets_that_share_a_finding(qoslint, repository):
+    for name in "ab":
+        application = APPLICATION.replace("name: NAME", f"name: {name}")
+        repository.write({f"apps/{name}/app.yaml": application})
+    assert "2 targets (remote source) in apps/ " in qoslint("check").stdout

@@ -359,20 +359,6 @@ def test_origin_of_local_clone_is_ignored(argo, application, origin):
     assert target.spec.directory == "charts/web"
 
 
-@pytest.mark.parametrize(
-    ("origin", "file", "is_local"),
-    [
-        ("acme/old", "apps/root.yaml", True),
-        ("me/old", "apps/root.yaml", False),
-        ("acme/old", "root.yaml", False),
-    ],
-)
-def test_renamed_repository_deploys_itself(argo, application, origin, file, is_local):
-    files = {"apps/a.yaml": "a: b", file: application("path: apps")}
-    _, target = argo(files, origins=(f"git@github.com:{origin}.git",))
-    assert isinstance(target, RenderTarget) is is_local
-
-
 def test_only_matching_url_is_assumed_to_be_this_repository(argo, application):
     files = {**CHART, "app.yaml": application("path: charts/web")}
     notice, target = argo(files, origins=())

@@ -108,8 +108,8 @@ def _read_address(secret: ObjectHandle) -> ArgoCluster:
 def _list_paths(handle: ObjectHandle) -> list[ReferencedPath]:
     obj = handle.load()
     if obj.kind == "ApplicationSet":
-        return redact_paths(iter_application_set_paths(obj), obj.file)
-    return redact_paths(iter_application_paths(Application(obj, obj.data)), obj.file)
+        return redact_paths(iter_application_set_paths(obj))
+    return redact_paths(iter_application_paths(Application(obj, obj.data)))
 
 
 def _resolve_application(handle: ObjectHandle, context: ArgoContext) -> Iterator[TargetResolution]:

@@ -111,7 +111,7 @@ def _rank_kind(obj: ObjectHandle) -> tuple[bool, bool]:
 def _list_paths(handle: ObjectHandle, context: FluxContext) -> list[ReferencedPath]:
     obj = handle.load()
     iter_paths, _ = _HANDLERS[obj.group, obj.kind]
-    return redact_paths(iter_paths(obj, context), obj.file)
+    return redact_paths(iter_paths(obj, context))
 
 
 def _resolve_object(

@@ -117,8 +117,13 @@ def describe_unchecked(
 def _locate_group(group: UncheckedGroup, findings: Iterable[Finding]) -> UncheckedGroup:
     """Prefer the files of the findings, which are traced through the parent that renders them."""
     names = set(group.names)
-    own = (item for item in findings if item.rule == group.rule and names & set(item.objects))
-    return replace(group, files=tuple(item.location.file for item in own) or group.files)
+    files = []
+    for finding in findings:
+        if finding.rule == group.rule and not names.isdisjoint(finding.objects):
+            files.append(finding.location.file)
+            if len(finding.objects) > 1:
+                files += [related.location.file for related in finding.related]
+    return replace(group, files=tuple(files) or group.files)
 
 
 def _is_about_input(gap: _Gap) -> bool:

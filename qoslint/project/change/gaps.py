@@ -286,13 +286,19 @@ def _describe_cause(failure: InvalidDocument) -> str:
     return f"{rendered.target if rendered else ''}: {_LINE_NUMBER.sub('', failure.message)}"
 
 
-def promote_new_assumptions(
+def select_change_notices(
     notices: tuple[Notice, ...], base: ProjectState, head: ProjectState
 ) -> Iterator[Notice]:
-    """Yield the notices, making the rendering assumptions that a change adds visible."""
+    """Yield the notices, making the rendering assumptions that a change adds visible.
+
+    A hint about the configuration is left to the full run, unless the change causes the hint.
+    """
     new = _list_new_assumptions(base, head)
     for notice in notices:
-        yield replace(notice, kind=NoticeKind.UNCHECKED) if notice in new else notice
+        if notice in new:
+            yield replace(notice, kind=NoticeKind.UNCHECKED)
+        elif notice.kind is not NoticeKind.HINT or notice not in base.discovery.assumptions:
+            yield notice
 
 
 def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice]:

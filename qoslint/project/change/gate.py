@@ -22,7 +22,7 @@ from qoslint.engine.kinds import Input
 from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.project.change.comparison import ComparedRevisions, compare_revisions
 from qoslint.project.change.findings import RepairedInput, is_touched, list_new_groups
-from qoslint.project.change.gaps import list_new_gaps, promote_new_assumptions
+from qoslint.project.change.gaps import list_new_gaps, select_change_notices
 from qoslint.project.change.overlap import list_explained_groups
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
@@ -96,7 +96,7 @@ def _check_against(
         notices=(
             *omissions,
             *report_uncompared_upgrades(base, head),
-            *promote_new_assumptions(result.report.notices, base, head),
+            *select_change_notices(result.report.notices, base, head),
         ),
         new_gaps=list_new_gaps(base, head, compared.losses),
         config_error=pair.head.config_error,

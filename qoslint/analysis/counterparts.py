@@ -8,6 +8,7 @@ from typing import TypeAlias
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.fields import as_str
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath
 
 _Key: TypeAlias = tuple[str, str, str, FieldPath]
@@ -34,12 +35,10 @@ def find_counterparts(
 
 
 def _split_groups(workloads: list[EvaluatedWorkload]) -> Iterator[tuple[EvaluatedWorkload, ...]]:
-    by_namespace: dict[str, list[EvaluatedWorkload]] = {}
     if _is_one_per_cluster(workloads):
-        by_namespace[""] = workloads
+        by_namespace = {"": workloads}
     else:
-        for evaluated in workloads:
-            by_namespace.setdefault(evaluated.namespace, []).append(evaluated)
+        by_namespace = group_by(workloads, lambda evaluated: evaluated.namespace)
     for group in by_namespace.values():
         if len(group) > 1 and _is_one_per_cluster(group):
             yield tuple(group)

@@ -10,6 +10,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind, ObjectId
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
@@ -406,9 +407,7 @@ def _sort_reasons(files: Mapping[str, list[str]]) -> _FilesByReason:
 
 
 def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
-    by_reason = defaultdict(list)
-    for target in discovery.plan.unrendered:
-        by_reason[target.reason].append(target)
+    by_reason = group_by(discovery.plan.unrendered, lambda target: target.reason)
     for target_reason, targets in by_reason.items():
         names = list(dict.fromkeys(target.name for target in targets))
         code = "QOS902" if target_reason in _REMOTE_REASONS else "QOS901"

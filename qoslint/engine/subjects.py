@@ -29,6 +29,7 @@ from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.config.loader import Config
 from qoslint.core.findings import FieldRef, Location, ObjectId
+from qoslint.core.grouping import group_by
 from qoslint.discovery.result import PatchAudit, PatchUse, UnreadValue
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.plugin.pods import PodView
@@ -116,9 +117,7 @@ def collect_pods(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield one subject per distinct pod, covering all workloads that have it."""
     for cluster in run.clusters:
         for evaluation, workloads in cluster.evaluations:
-            by_main: dict[int, list[EvaluatedWorkload]] = {}
-            for member in workloads:
-                by_main.setdefault(find_main_container(member.workload), []).append(member)
+            by_main = group_by(workloads, lambda member: find_main_container(member.workload))
             for index, members in by_main.items():
                 view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation, index)
                 yield CheckSubject(view, tuple(map(_build_affected_object, members)))
@@ -289,9 +288,7 @@ def collect_usage(run: CheckInput) -> Iterator[CheckSubject]:
 
 def collect_workload_changes(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each workload that a change adds or alters, with its measured usage."""
-    measured: dict[EvaluatedWorkload, list[MeasuredRequest]] = {}
-    for request in run.measured:
-        measured.setdefault(request.evaluated, []).append(request)
+    measured = group_by(run.measured, lambda request: request.evaluated)
     for change in run.change.workloads:
         if change.after is not None:
             subject = replace(change, measured=tuple(measured.get(change.after, ())))

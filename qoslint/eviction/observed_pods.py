@@ -14,7 +14,7 @@ An export of the pods settles the question, because it has the node of each.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -23,6 +23,7 @@ from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.fields import as_list, as_mapping, get_str
+from qoslint.core.grouping import group_by
 from qoslint.eviction.population import (
     ExcludedWorkload,
     NodePod,
@@ -45,7 +46,7 @@ def observe_population(
     if sample := find_node_sample(cluster, kubelet, measured):
         return _build_sampled_population(cluster, kubelet, declared, measured, sample)
     members: list[NodePod] = []
-    for replicas in _group_by_workload(declared.members).values():
+    for replicas in group_by(declared.members, lambda member: member.evaluated).values():
         named = _name_measured_replicas(replicas, measured)
         members += named or _mark_crashed_replicas(replicas, cluster)
     return create_population(declared.kind, members, declared.excluded, kubelet)
@@ -70,13 +71,6 @@ def _is_sample_of(sample: NodeSample, kubelet: Kubelet, cluster: EvaluatedCluste
     return sample.capacity is not None and smallest <= sample.capacity <= largest
 
 
-def _group_by_workload(members: Iterable[NodePod]) -> dict[EvaluatedWorkload, list[NodePod]]:
-    groups: dict[EvaluatedWorkload, list[NodePod]] = {}
-    for member in members:
-        groups.setdefault(member.evaluated, []).append(member)
-    return groups
-
-
 def _build_sampled_population(
     cluster: EvaluatedCluster,
     kubelet: Kubelet,
@@ -84,7 +78,7 @@ def _build_sampled_population(
     measured: ClusterMeasurements,
     sample: NodeSample,
 ) -> Population:
-    eligible = _group_by_workload(declared.members)
+    eligible = group_by(declared.members, lambda member: member.evaluated)
     reasons = dict(declared.excluded)
     evaluations = cluster.index_evaluations()
     members: list[NodePod] = []

@@ -17,7 +17,6 @@ import base64
 import contextlib
 import json
 import re
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import chain, pairwise
@@ -26,6 +25,7 @@ from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.cache import NO_CACHE, Cache
 from qoslint.core.fields import Fields, as_string_map, get_field
+from qoslint.core.grouping import group_by
 from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.render.errors import RendererUnavailableError, TemplateError
@@ -243,11 +243,8 @@ def _encode_string_maps(
 
 def _split_into_batches(jobs: Iterable[_Job]) -> list[list[_Job]]:
     """Group the jobs that differ only in their data, at most `_BATCH_SIZE` at a time."""
-    by_program = defaultdict(list)
-    for job in jobs:
-        by_program[job.program].append(job)
     batches = []
-    for group in by_program.values():
+    for group in group_by(jobs, lambda job: job.program).values():
         for start in range(0, len(group), _BATCH_SIZE):
             batches.append(group[start : start + _BATCH_SIZE])
     return batches

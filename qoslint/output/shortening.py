@@ -14,6 +14,8 @@ import re
 from collections import Counter
 from collections.abc import Collection, Iterable
 
+from qoslint.core.grouping import group_by
+
 _ELLIPSIS = "…"
 _WORD = re.compile(r"[^-/.: ]+[-/.: ]*|[-/.: ]+")
 """A word with the separators that follow it."""
@@ -21,9 +23,7 @@ _WORD = re.compile(r"[^-/.: ]+[-/.: ]*|[-/.: ]+")
 
 def shorten_names(names: Iterable[str], width: int) -> dict[str, str]:
     """Map each name to at most `width` characters, so that different names stay different."""
-    alike: dict[str, list[str]] = {}
-    for name in dict.fromkeys(names):
-        alike.setdefault(cut_middle(name, width), []).append(name)
+    alike = group_by(dict.fromkeys(names), lambda name: cut_middle(name, width))
     shortened = {}
     for short, group in alike.items():
         if len(group) == 1:

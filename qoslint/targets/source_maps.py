@@ -8,6 +8,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location, SourceTextLookup
+from qoslint.core.grouping import group_by
 from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
@@ -157,9 +158,7 @@ class OverlaySourceMap:
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field. This may run Kustomize again."""
-        by_source: dict[str, list[LocationQuery]] = {}
-        for query in queries:
-            by_source.setdefault(query.document.source.id, []).append(query)
+        by_source = group_by(queries, lambda query: query.document.source.id)
         located = map_parallel(lambda item: self._locate_in_build(*item), by_source.items())
         iterators = {
             key: iter(locations) for key, locations in zip(by_source, located, strict=True)

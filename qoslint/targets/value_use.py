@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from qoslint.core.cache import Cache, CachedJson
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, hide_files, load_chart
@@ -98,9 +99,7 @@ class ValueUseFinder:
     def _analyze(self, targets: Mapping[str, RenderTarget]) -> Iterator[tuple[str, ValueUse]]:
         """Yield the results by name, except for releases whose required render fails."""
         # Releases of one chart are analyzed together, so that only one chart is held in memory.
-        by_chart: dict[str, list[str]] = {}
-        for name, target in targets.items():
-            by_chart.setdefault(target.directory, []).append(name)
+        by_chart = group_by(targets, lambda name: targets[name].directory)
         pending: dict[str, _Estimate] = {}
         for names in by_chart.values():
             estimates = self._estimate_releases([targets[name] for name in names])

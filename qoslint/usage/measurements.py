@@ -22,6 +22,7 @@ from qoslint.cluster.admission.pod_names import POD_KIND, PodOwner, PodOwnerInde
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import FieldRef
+from qoslint.core.grouping import group_by
 from qoslint.core.measurements import Evidence, MeasuredRange, MeasuredUsage, UsageResource
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import Quantity
@@ -143,9 +144,7 @@ def _merge_measurements(
     pods: dict[tuple[PodOwner, UsageResource], MeasuredRange] = {}
     containers: dict[tuple[PodOwner, str, UsageResource], MeasuredRange] = {}
     for owner, usages in by_owner.items():
-        by_resource: defaultdict[UsageResource, list[MeasuredUsage]] = defaultdict(list)
-        for usage in usages:
-            by_resource[usage.resource].append(usage)
+        by_resource = group_by(usages, lambda usage: usage.resource)
         for resource, of_resource in by_resource.items():
             pods[owner, resource] = _compute_pod_range(owner, of_resource)
             for name, measured in _group_by_container(of_resource).items():

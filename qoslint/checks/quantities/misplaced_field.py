@@ -13,6 +13,7 @@ from qoslint.analysis.misplaced_fields import (
 )
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import OBJECT, Edit, EditValue, FieldPart, Problem, RemoveField, SetField
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines
 from qoslint.core.text import join_with_and
 from qoslint.source.locations import locate_field
@@ -21,9 +22,7 @@ from qoslint.source.locations import locate_field
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each duplicate key, and the misplaced fields of each mapping as one mistake."""
     obj = declared.object
-    by_parent: dict[FieldPath, list[MisplacedField]] = {}
-    for field in find_misplaced_fields(declared):
-        by_parent.setdefault(field.path[:-1], []).append(field)
+    by_parent = group_by(find_misplaced_fields(declared), lambda field: field.path[:-1])
     for parent, fields in by_parent.items():
         names = join_with_and(f"`{field.path[-1]}`" for field in fields)
         verb = "has" if len(fields) == 1 else "have"

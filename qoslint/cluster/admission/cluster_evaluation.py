@@ -17,6 +17,7 @@ from qoslint.cluster.manifests.workloads import SUPERSEDED
 from qoslint.cluster.nodes.kubelet import Kubelet, build_kubelet
 from qoslint.cluster.nodes.profile import NodeProfile, ProfileError
 from qoslint.core.errors import UsageError, find_closest_match
+from qoslint.core.grouping import group_by
 from qoslint.k8s.api.features import Features, resolve_features
 
 
@@ -108,9 +109,7 @@ def include_context(
 
 def _admit_with_owned_pods(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
     """Admit the workloads, and add their exported Pods if any differs from the template."""
-    by_object: dict[KubeObject, list[EvaluatedWorkload]] = {}
-    for evaluated in admit_workloads(cluster):
-        by_object.setdefault(evaluated.workload.object, []).append(evaluated)
+    by_object = group_by(admit_workloads(cluster), lambda evaluated: evaluated.workload.object)
     for obj, templates in by_object.items():
         is_superseded = obj in cluster.ownership.superseded
         if owned := cluster.ownership.pods.get(obj):
@@ -319,9 +318,7 @@ class EvaluatedNamespace:
 
 def iter_namespaces(evaluated: EvaluatedCluster) -> Iterator[EvaluatedNamespace]:
     """Yield the namespaces that are declared or contain workloads or scope objects, sorted."""
-    by_namespace: dict[str, list[EvaluatedWorkload]] = {}
-    for workload in evaluated.workloads:
-        by_namespace.setdefault(workload.namespace, []).append(workload)
+    by_namespace = group_by(evaluated.workloads, lambda workload: workload.namespace)
     checked = frozenset(evaluated.cluster.objects)
     for name in sorted(
         {*by_namespace, *evaluated.cluster.namespaces, *evaluated.cluster.constrained_namespaces}

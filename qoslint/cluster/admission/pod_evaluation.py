@@ -13,6 +13,7 @@ from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import locate_defaults
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import RelatedField
+from qoslint.core.grouping import group_by
 from qoslint.k8s.admission.chain import admit_pod, compute_authored_qos
 from qoslint.k8s.api.admission_outcome import AdmissionChange, AdmissionStage
 from qoslint.k8s.api.features import Features
@@ -162,10 +163,7 @@ def find_default_sources(effective: EffectivePod, path: FieldPath) -> Iterator[R
 @lru_cache(maxsize=1)
 def _group_steps_by_container(effective: EffectivePod) -> Mapping[FieldPath, list[AdmissionStep]]:
     """Index the steps, so that a lookup for every container is not quadratic."""
-    by_container: dict[FieldPath, list[AdmissionStep]] = {}
-    for step in effective.steps:
-        by_container.setdefault(step.path[:2], []).append(step)
-    return by_container
+    return group_by(effective.steps, lambda step: step.path[:2])
 
 
 class LimitRangeQosChange(NamedTuple):

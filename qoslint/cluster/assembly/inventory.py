@@ -15,6 +15,7 @@ from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str
+from qoslint.core.grouping import group_by
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.patches import PatchedObject
@@ -142,11 +143,8 @@ class Inventory:
         ]
         self.items = tuple(item for item in all_items if item.is_relevant)
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
-        by_kind: dict[tuple[str, str], list[KubeObject]] = {}
-        for obj in (item.object for item in all_items):
-            by_kind.setdefault((obj.group, obj.kind), []).append(obj)
-        for obj in chain.from_iterable(map(iter_objects, discovery.releases)):
-            by_kind.setdefault((obj.group, obj.kind), []).append(obj)
+        objects = chain((item.object for item in all_items), *map(iter_objects, discovery.releases))
+        by_kind = group_by(objects, lambda obj: (obj.group, obj.kind))
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
         self.layout = plan.layout
         self.skipped_routes = {
@@ -169,18 +167,12 @@ class Inventory:
     @cached_property
     def by_name(self) -> Mapping[str, list[KubeObject]]:
         """All parsed objects by name."""
-        index: dict[str, list[KubeObject]] = {}
-        for obj in chain.from_iterable(self.by_kind.values()):
-            index.setdefault(obj.name, []).append(obj)
-        return index
+        return group_by(chain(*self.by_kind.values()), lambda obj: obj.name)
 
     @cached_property
     def by_target(self) -> Mapping[tuple[TargetKey, Route], list[KubeObject]]:
         """All parsed objects by their target and its route."""
-        index: dict[tuple[TargetKey, Route], list[KubeObject]] = {}
-        for obj in chain.from_iterable(self.by_kind.values()):
-            index.setdefault((obj.target, obj.route), []).append(obj)
-        return index
+        return group_by(chain(*self.by_kind.values()), lambda obj: (obj.target, obj.route))
 
     @cached_property
     def config_maps(self) -> Mapping[str, Mapping[TargetKey, Sequence[KubeObject]]]:

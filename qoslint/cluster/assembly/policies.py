@@ -16,6 +16,7 @@ from qoslint.cluster.mutation.mutations import PolicyContext
 from qoslint.cluster.mutation.policies import POLICY_KINDS, find_mutating_policies, limit_policies
 from qoslint.cluster.mutation.webhooks import Webhooks
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.gitops.objects import apply_merge_patch
 from qoslint.k8s.api.features import Features, resolve_features
@@ -118,10 +119,7 @@ def _index_definitions(
     objects = list(declared)
     for generator in generators:
         objects += generator.objects
-    definitions: dict[object, list[KubeObject]] = {}
-    for obj in objects:
-        definitions.setdefault((obj.kind, obj.namespace, obj.name), []).append(obj)
-    return definitions
+    return group_by(objects, lambda obj: (obj.kind, obj.namespace, obj.name))
 
 
 def _resolve_generated(

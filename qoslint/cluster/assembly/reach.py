@@ -15,6 +15,7 @@ from qoslint.cluster.assembly.members import ClusterMembers
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.assembly.standalone import lacks_namespace
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey
+from qoslint.core.grouping import group_by
 from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import STDIN
 
@@ -47,8 +48,9 @@ class ScopeIndex:
         shared = [obj for obj in (*objects, *generated) if obj not in members.local]
         self.shared = self.group_by_namespace(shared)
         self._shared_by_name = {self._identify(obj): obj for obj in shared}
-        self._shared_by_target = _group_by_target(shared)
-        self.local = _group_by_target(obj for obj in objects if obj in members.local)
+        self._shared_by_target = group_by(shared, lambda obj: obj.target)
+        local = (obj for obj in objects if obj in members.local)
+        self.local = group_by(local, lambda obj: obj.target)
 
         possible = [obj for obj in members.possible if is_scope_object(obj)]
         self._unaddressed = [obj for obj in possible if lacks_namespace(obj)]
@@ -64,10 +66,7 @@ class ScopeIndex:
 
     def group_by_namespace(self, objects: Iterable[KubeObject]) -> dict[str, list[KubeObject]]:
         """Group scope objects by namespace. Cluster-scoped ones have the empty key."""
-        groups: dict[str, list[KubeObject]] = {}
-        for obj in objects:
-            groups.setdefault(self._resolve_namespace(obj), []).append(obj)
-        return groups
+        return group_by(objects, self._resolve_namespace)
 
     def find_reach(self, workload: KubeObject) -> Reach:
         """Return the objects that apply to a workload, other than the shared ones."""
@@ -140,10 +139,3 @@ class ScopeIndex:
 
     def _identify(self, obj: KubeObject) -> tuple[str, ...]:
         return obj.kind, self._resolve_namespace(obj), obj.name
-
-
-def _group_by_target(objects: Iterable[KubeObject]) -> dict[TargetKey, list[KubeObject]]:
-    groups: dict[TargetKey, list[KubeObject]] = {}
-    for obj in objects:
-        groups.setdefault(obj.target, []).append(obj)
-    return groups

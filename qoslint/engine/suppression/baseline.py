@@ -16,6 +16,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.findings import Baseline, FindingKey, Notice, Report
+from qoslint.core.grouping import group_by
 from qoslint.core.text import format_count
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
 from qoslint.engine.runner import Violation
@@ -80,9 +81,7 @@ class _BaselineMatcher:
 
     def split_group(self, group: Sequence[Violation]) -> tuple[list[Violation], list[Violation]]:
         """Return the new and the baselined violations. Those with one key are one occurrence."""
-        occurrences: defaultdict[FindingKey, list[Violation]] = defaultdict(list)
-        for violation in group:
-            occurrences[build_finding_key(violation, self._documents)].append(violation)
+        occurrences = group_by(group, lambda item: build_finding_key(item, self._documents))
         new, baselined = [], []
         for key, violations in occurrences.items():
             entries = self._find_entries(key, violations[0])

@@ -10,7 +10,8 @@ from qoslint.cluster.manifests.suppressions import EvaluatedSuppression
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import format_suggestion
-from qoslint.core.findings import FieldRef, Location, SuppressedFinding
+from qoslint.core.findings import SuppressedFinding
+from qoslint.core.grouping import group_by
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
 from qoslint.engine.kinds import SUPPRESSION_CHECK
 from qoslint.engine.locations import find_comment_anchors
@@ -81,9 +82,7 @@ def _evaluate_suppressions(
     active_codes = {rule.page.code for rule in rules.active}
     pages = {page.code: page for page in load_pages(rules.packs)}
     codes_by_name = {page.name.upper(): page.code for page in pages.values()}
-    by_origin: dict[tuple[Location | FieldRef, str], list[ScopedSuppression]] = {}
-    for item in suppressions:
-        by_origin.setdefault((item.origin, item.suppression.code), []).append(item)
+    by_origin = group_by(suppressions, lambda item: (item.origin, item.suppression.code))
     pages_by_prefix: dict[str, list[RulePage]] = {}
     hint_count = 0
     for (_, code), instances in by_origin.items():

@@ -9,6 +9,7 @@ from typing import TypeAlias
 from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.core.escaping import MAX_MARKDOWN_ROWS, take_fitting_lines
 from qoslint.core.findings import Finding
+from qoslint.core.grouping import group_by
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.diff.messages import ADMISSION_LABELS, NO_MEMORY_EVICTION, format_transition
@@ -348,9 +349,7 @@ def _describe_copies(copies: _Copies, verbose: bool) -> Iterator[str]:
 
 def _describe_causes(causes: Sequence[CauseJson]) -> Iterator[Cell]:
     """Yield the titles and edits. Causes that make the same edits list them once, together."""
-    by_edits: dict[tuple[str, ...], list[CauseJson]] = defaultdict(list)
-    for cause in causes:
-        by_edits[tuple(map(_format_edit, cause["edits"]))].append(cause)
+    by_edits = group_by(causes, lambda cause: tuple(map(_format_edit, cause["edits"])))
     for alike in by_edits.values():
         yield from (styled(next(_describe_cause(cause)), "strong") for cause in alike)
         yield from (f"  {line}" for line in _describe_edits(alike[-1]["edits"]))

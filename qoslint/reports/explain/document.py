@@ -30,6 +30,7 @@ from qoslint.cluster.manifests.workloads import Workload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.errors import find_closest_match
 from qoslint.core.findings import FieldPart
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.discovery.targets import TargetStatus
 from qoslint.eviction.groups import EvictionGroup
@@ -643,9 +644,7 @@ def _serialize_stages(effective: EffectivePod) -> Iterator[StageJson]:
         item["name"]: position for position, item in enumerate(_serialize_limit_ranges(effective))
     }
     for stage, run in groupby(effective.steps, key=lambda step: step.stage):
-        by_source: dict[str, list[AdmissionStep]] = {}
-        for step in run:
-            by_source.setdefault(step.actor, []).append(step)
+        by_source = group_by(run, lambda step: step.actor)
         # Admission defaults container by container; grouping by LimitRange is equivalent and easier
         # to read.
         for name in sorted(by_source, key=lambda name: order.get(name, 0)):

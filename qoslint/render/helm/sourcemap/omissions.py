@@ -10,10 +10,10 @@ The result is an estimate, so a render must confirm that the traced templates st
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from fnmatch import fnmatchcase
 
+from qoslint.core.grouping import group_by
 from qoslint.render.helm.templates.data_flow import ValueReads
 from qoslint.render.helm.templates.steps import ANY, Key, Step, walk_steps
 from qoslint.render.records import RenderedTemplate
@@ -32,9 +32,7 @@ def list_omittable(
     """
     if _measure(item for item in templates if item.name not in traced) < MIN_OMITTED_LENGTH:
         return []
-    by_template = defaultdict(list)
-    for step in reads.steps:
-        by_template[step.template].append(step)
+    by_template = group_by(reads.steps, lambda step: step.template)
     reached = {name: list(walk_steps(own)) for name, own in by_template.items()}
 
     others = {item.name for item in templates} - {*traced, *reads.defining_files}

@@ -10,9 +10,9 @@ hold what it found, and so may any mapping once `set` or `merge` changes an exis
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FileLine
 from qoslint.render.helm.charts import ChartTree, walk_charts
 from qoslint.render.helm.templates.data_flow import (
@@ -34,9 +34,7 @@ def may_depend_on_lookup(tree: ChartTree, merged: HelmValues, position: FileLine
     texts = (content for node in walk_charts(tree) for content in node.files.values())
     if "lookup" not in str(merged) and not any(b"lookup" in text for text in texts):
         return False
-    by_template = defaultdict(list)
-    for step in trace_steps(tree, merged):
-        by_template[step.template].append(step)
+    by_template = group_by(trace_steps(tree, merged), lambda step: step.template)
     if not by_template:  # The templates are too complex to follow.
         return True
 

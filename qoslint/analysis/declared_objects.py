@@ -37,7 +37,7 @@ from qoslint.cluster.manifests.quantities import (
 )
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.workloads import Workload
-from qoslint.core.fields import as_mapping, get_field
+from qoslint.core.fields import as_mapping, get_field, iter_children
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, ObjectId, Problem, RelatedField
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.scope import ScopeObjectError
@@ -251,7 +251,7 @@ def _find_quantities(value: object, path: FieldPath) -> Iterator[AuthoredQuantit
             # Most charts omit empty values.
             if not isinstance(amount, dict | list) and amount not in (None, ""):
                 yield AuthoredQuantity((*path, name, resource), str(resource), amount)
-    for key, child in _list_children(value):
+    for key, child in iter_children(value):
         if isinstance(child, dict | list):
             yield from _find_quantities(child, (*path, key))
 
@@ -268,15 +268,9 @@ def walk_class_references(
     value: object, path: FieldPath, known: Collection[str]
 ) -> Iterator[PriorityClassReference]:
     """Yield the PriorityClass names that are not in `known`."""
-    for key, child in _list_children(value):
+    for key, child in iter_children(value):
         if isinstance(child, str) and str(key).lower().endswith("priorityclassname"):
             if child and child not in known and next(find_placeholders(child), None) is None:
                 yield PriorityClassReference((*path, key), child, tuple(known))
         else:
             yield from walk_class_references(child, (*path, key), known)
-
-
-def _list_children(value: object) -> Sequence[tuple[str | int, object]]:
-    if isinstance(value, dict):
-        return list(value.items())
-    return list(enumerate(value)) if isinstance(value, list) else []

@@ -21,7 +21,7 @@ from qoslint.cluster.manifests.objects import CONTAINER_LISTS, RESOURCE_LISTS, K
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.stray_settings import StraySetting, find_stray_settings, is_setting
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
-from qoslint.core.fields import Fields, as_list, as_mapping, get_field
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field, iter_children
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.core.text import join_truncated
 from qoslint.render.parsing import has_setting
@@ -246,8 +246,7 @@ def _describe_stray(stray: StraySetting) -> MisplacedField:
 
 def _find_similar_keys(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
     """Yield the outermost keys that have the name and shape of a field, with that field's name."""
-    children = value.items() if isinstance(value, dict) else enumerate(as_list(value))
-    for key, child in children:
+    for key, child in iter_children(value):
         if not child or key in _UNRELATED_FIELDS:
             continue
         name = _match_field_name(key) if isinstance(key, str) else None

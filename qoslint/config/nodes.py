@@ -119,7 +119,7 @@ def build_node_reader(file: ConfigFile, presets: Presets) -> NodeListReader:
                 )
             else:
                 data = presets[_resolve_preset(file, field, presets)]
-                yield parse_node_profile(data, version, _build_ref(file, field))
+                yield parse_node_profile(data, version, file.field_ref(field))
 
     return read_nodes
 
@@ -163,7 +163,7 @@ def _parse_profile(
     # A flag replaces a whole mapping.
     flags = {key for source in sources if source.from_flags for key in source.fields}
     try:
-        profile = parse_node_profile(data, version, _build_ref(file, field), fields)
+        profile = parse_node_profile(data, version, file.field_ref(field), fields)
         if provider:
             defaults = build_image_defaults(provider, profile)
         profile = profile.with_kubelet_defaults(
@@ -173,10 +173,6 @@ def _parse_profile(
     except ProfileError as error:
         raise file.field_error((*field, *error.path), error.message) from error
     return profile
-
-
-def _build_ref(file: ConfigFile, field: FieldPath) -> FieldRef:
-    return file.field_ref(field)
 
 
 def _require_unique_nodes(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 Fields = Mapping[str, object]
 
@@ -55,3 +55,17 @@ def as_string_map(value: object) -> dict[str, str]:
 def is_true(value: object, *path: str) -> bool:
     """Return whether the value at `path` is the boolean true."""
     return get_field(value, *path) is True
+
+
+def iter_children(value: object) -> Iterable[tuple[str | int, object]]:
+    """Return the key or index and the value of each entry of a mapping or item of a list."""
+    return value.items() if isinstance(value, dict) else enumerate(as_list(value))
+
+
+def map_leaves(function: Callable[[object], object], value: object) -> object:
+    """Copy nested mappings and lists, and pass every other value through `function`."""
+    if isinstance(value, dict):
+        return {key: map_leaves(function, item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [map_leaves(function, item) for item in value]
+    return function(value)

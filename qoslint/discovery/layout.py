@@ -12,6 +12,7 @@ from typing import NamedTuple, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.serialization import register_types
+from qoslint.core.span import walk_fields
 from qoslint.discovery import patches
 from qoslint.gitops.releases.file_names import FLEET_FILES, HELMFILE, has_helmfile_content
 from qoslint.render.kustomize import references
@@ -27,11 +28,10 @@ from qoslint.source.document import (
     Document,
     InvalidDocument,
     Source,
-    load_yaml,
     parse_documents,
+    try_load_yaml,
 )
 from qoslint.source.encoding import read_text
-from qoslint.source.loader import YamlError
 from qoslint.source.paths import find_enclosing, join_path
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.worktree import (
@@ -55,14 +55,8 @@ def _iter_policy_test_inputs(directory: str, test: object) -> Iterator[str]:
     """
     if not directory or not _is_policy_test(test):
         return
-    pending = [test]
-    while pending:
-        value = pending.pop()
-        if isinstance(value, dict):
-            pending.extend(value.values())
-        elif isinstance(value, list):
-            pending.extend(value)
-        elif isinstance(value, str) and value.endswith(MANIFEST_SUFFIXES):
+    for _, value in walk_fields(test):
+        if isinstance(value, str) and value.endswith(MANIFEST_SUFFIXES):
             path = join_path(directory, value)
             if path.startswith(f"{directory}/"):
                 yield path
@@ -212,10 +206,7 @@ def _list_test_inputs(tree: WorkTree, path: str) -> list[str]:
 
 def _outline_chart(tree: WorkTree, path: str) -> Fields:
     """Return the names in a Chart.yaml, or nothing without the `name` that Helm requires."""
-    try:
-        data = load_yaml(read_text(tree, path) or "")
-    except YamlError:
-        return {}
+    data = try_load_yaml(read_text(tree, path) or "")
     if not get_str(data, "name"):
         return {}
     dependencies = [

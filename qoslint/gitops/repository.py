@@ -25,8 +25,7 @@ from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ArgoCluster, DocumentOrigin
 from qoslint.render.target import UnresolvedTarget, has_blank_word
-from qoslint.source.document import load_yaml, parse_valid_documents
-from qoslint.source.loader import YamlError
+from qoslint.source.document import parse_valid_documents, try_load_yaml
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url, split_mount
@@ -462,7 +461,4 @@ def format_vendoring_advice(chart: RemoteChart, repository: LocalRepository) -> 
 
 
 def _read_chart_name(path: str, repository: LocalRepository) -> str:
-    try:
-        return get_str(load_yaml(repository.read(posixpath.join(path, "Chart.yaml")) or ""), "name")
-    except YamlError:
-        return ""
+    return get_str(try_load_yaml(repository.read(posixpath.join(path, "Chart.yaml")) or ""), "name")

@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import Annotated, NotRequired, TypeAlias, TypedDict, TypeVar, cast
 
 from qoslint.cluster.admission.rejections import WorkloadRejection
+from qoslint.core.fields import map_leaves
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import format_field_path
 from qoslint.k8s.api.pod import ResourceList
@@ -133,10 +134,6 @@ def resolve_document_refs(
             return serialize_location(locations[value])
         if isinstance(value, _DeferredHelmValue):
             return helm_values.get(value.ref)
-        if isinstance(value, dict):
-            return {key: resolve(item) for key, item in value.items()}
-        if isinstance(value, list):
-            return [resolve(item) for item in value]
         return value
 
-    return cast("_Document", resolve(document))
+    return cast("_Document", map_leaves(resolve, document))

@@ -8,7 +8,7 @@ from dataclasses import replace
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field
+from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field, get_str
 from qoslint.render.secrets import is_encrypted_value, mask_encrypted_data
 from qoslint.source.document import (
     AnyDocument,
@@ -311,8 +311,7 @@ def has_any_kind(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
 
 def get_kind(data: object) -> str:
     """Return the kind of a document, or "" if it has none."""
-    kind = data.get("kind") if isinstance(data, dict) else None
-    return kind if isinstance(kind, str) else ""
+    return get_str(data, "kind")
 
 
 def has_relevant_objects(parsed_file: ParsedFile, kinds: Container[str]) -> bool:

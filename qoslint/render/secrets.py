@@ -7,7 +7,7 @@ import binascii
 import re
 from collections.abc import Iterator
 
-from qoslint.core.fields import as_string_map, get_field
+from qoslint.core.fields import as_string_map, get_field, map_leaves
 
 UNKNOWN_VALUE = "${unknown-value}"
 """The placeholder for a value that is encrypted or not in Git."""
@@ -52,11 +52,7 @@ def mask_encrypted_values(text: str) -> str:
 
 def mask_encrypted_data(value: object) -> object:
     """Like `mask_encrypted_values`, for a parsed document."""
-    if isinstance(value, dict):
-        return {key: mask_encrypted_data(item) for key, item in value.items()}
-    if isinstance(value, list):
-        return [mask_encrypted_data(item) for item in value]
-    return UNKNOWN_VALUE if is_encrypted_value(value) else value
+    return map_leaves(lambda leaf: UNKNOWN_VALUE if is_encrypted_value(leaf) else leaf, value)
 
 
 def read_data_entries(data: object) -> dict[str, str]:

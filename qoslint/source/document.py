@@ -265,6 +265,14 @@ def load_yaml(text: str) -> object:
 _load_first_document = lru_cache(maxsize=1024)(loader.load_document)
 
 
+def try_load_yaml(text: str) -> object:
+    """Like `load_yaml`, but return None if the text is invalid."""
+    try:
+        return load_yaml(text)
+    except YamlError:
+        return None
+
+
 def load_yaml_cached(text: str) -> object:
     """Like `load_yaml`, for texts that recur, such as chart values. Do not mutate the result."""
     return _load_first_document(text).value

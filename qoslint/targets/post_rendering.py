@@ -39,10 +39,9 @@ from qoslint.source.document import (
     RenderInfo,
     Source,
     SourceMap,
-    load_yaml,
     parse_valid_documents,
+    try_load_yaml,
 )
-from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents
 from qoslint.targets.context import RenderContext
 
@@ -196,10 +195,7 @@ def _is_exempt(text: str) -> bool:
     """Return whether an object opts out of substitution. Few objects need parsing."""
     if "disabled" not in text or "/substitute" not in text:
         return False
-    try:
-        return is_substitution_disabled(load_yaml(text))
-    except YamlError:
-        return False
+    return is_substitution_disabled(try_load_yaml(text))
 
 
 def report_joined_workloads(name: str, text: str, file: str) -> Iterator[Notice]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.manifests.objects import iter_authored_containers
-from qoslint.core.fields import as_list, as_mapping, as_str
+from qoslint.core.fields import as_list, as_mapping, as_str, iter_children
 from qoslint.core.span import FieldPath
 
 _BRACKETS = (("${", "}"), ("{{", "}}"), ("$(params", ")"), ("<path:", ">"))
@@ -59,7 +59,7 @@ def find_placeholders(value: object, path: FieldPath = ()) -> Iterator[FieldPath
         if has_placeholder(value):
             yield path
     elif isinstance(value, dict | list):
-        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+        for key, item in iter_children(value):
             yield from find_placeholders(item, (*path, key))
 
 

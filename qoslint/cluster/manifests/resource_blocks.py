@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.cluster.manifests.kinds import WorkloadKind, match_path_pattern
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import as_mapping, iter_children
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY
 
@@ -51,5 +51,5 @@ def _search_blocks(
         for name in (CPU, MEMORY, EPHEMERAL_STORAGE)
     ):
         yield path
-    for key, child in value.items() if isinstance(value, dict) else enumerate(value):
+    for key, child in iter_children(value):
         yield from _search_blocks(child, (*path, key), in_resources=is_resources)

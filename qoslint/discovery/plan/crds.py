@@ -10,8 +10,7 @@ from qoslint.render.helm.capabilities import iter_crd_apis, strip_crd_schemas
 from qoslint.render.parsing import ParsedFile, get_kind
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
-from qoslint.source.document import Route, load_yaml
-from qoslint.source.loader import YamlError
+from qoslint.source.document import Route, try_load_yaml
 from qoslint.source.stream import CRD_KIND
 
 
@@ -86,7 +85,4 @@ def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
 @lru_cache(maxsize=4096)  # Many clusters have the same CRDs.
 def read_crd_apis(crd: str) -> tuple[str, ...]:
     """Return the APIs that the text of a CRD adds."""
-    try:
-        return tuple(iter_crd_apis(load_yaml(strip_crd_schemas(crd))))
-    except YamlError:
-        return ()
+    return tuple(iter_crd_apis(try_load_yaml(strip_crd_schemas(crd))))

@@ -15,7 +15,7 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import as_mapping, iter_children
 from qoslint.core.span import FieldPath
 from qoslint.gitops.flux.substitution import is_substitution_disabled
 from qoslint.render.target import RenderTarget
@@ -65,7 +65,7 @@ def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableU
 def _iter_settings(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
     """Yield the quantities and classes that have an expression, even in Helm values or a patch."""
     if isinstance(value, dict | list):
-        for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+        for key, item in iter_children(value):
             yield from _iter_settings(item, (*path, key))
     elif isinstance(value, str) and "${" in value:
         parent, key = map(str, ("", "", *path)[-2:])

@@ -15,12 +15,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.errors import raise_if_exhausted
-from qoslint.core.fields import as_list, as_mapping, get_str
+from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath
 from qoslint.remote.references import build_chart_source
 from qoslint.remote.semver import is_version_in_range
 from qoslint.render.errors import RenderError
-from qoslint.source.document import load_yaml_cached
+from qoslint.source.document import load_yaml_cached, parse_if_text
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import RemoteSource
@@ -273,10 +273,7 @@ def iter_available_dependencies(
 
 def _apply_lock(metadata: Mapping[str, object], lock: str) -> Mapping[str, object]:
     """Add the locked version to each dependency. Helm lists them in the same order."""
-    try:
-        pins = list(as_list(as_mapping(load_yaml_cached(lock or "{}")).get("dependencies")))
-    except YamlError:
-        pins = []
+    pins = as_list(get_field(parse_if_text(lock or "{}"), "dependencies"))
     entries = list(as_list(metadata.get("dependencies")))
     for index, entry in enumerate(entries[:MAX_CHARTS]):
         versions = (

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.errors import raise_if_exhausted
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import Notice
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
@@ -330,12 +330,8 @@ def _has_schema(node: ChartTree) -> bool:
 def _strip_missing_dependencies(prepared: PreparedChart) -> str:
     """Return Chart.yaml, as JSON, without the subcharts that are not vendored."""
     metadata = prepared.tree.metadata
-    entries = metadata.get("dependencies")
-    vendored = [
-        entry
-        for entry in (entries if isinstance(entries, list) else ())
-        if not (isinstance(entry, dict) and entry.get("name") in prepared.missing_subcharts)
-    ]
+    entries, missing = as_list(metadata.get("dependencies")), prepared.missing_subcharts
+    vendored = [entry for entry in entries if get_field(entry, "name") not in missing]
     return json.dumps({**metadata, "dependencies": vendored})
 
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
+from qoslint.core.fields import get_field
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.core.span import FileLine
@@ -33,8 +34,7 @@ from qoslint.render.records import (
     RenderedTemplate,
 )
 from qoslint.render.secrets import iter_scalars, iter_secret_fragments
-from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
+from qoslint.source.document import try_load_yaml
 
 _MAX_MESSAGE_LENGTH = 800
 """A chart's own message can be a paragraph that ends with the remedy."""
@@ -168,14 +168,12 @@ _HOOK_ANNOTATION = "helm.sh/hook"
 _TEST_HOOK_EVENTS = frozenset({"test", "test-success"})
 _JOINED_MARKER = re.compile(r"(?:\A\s*+|^)---(?=[ \t]*+\S)[ \t]*", re.MULTILINE)
 """Unlike YAML, Helm splits at `---` even if text follows it (releaseutil SplitManifests)."""
-_DOCUMENT_MARKER = re.compile(r"^---[ \t]*$", re.MULTILINE)
+_DOCUMENT_MARKER = re.compile(r"^(---[ \t]*)$", re.MULTILINE)
 
 
 def _get_hook_events(data: object) -> frozenset[str]:
     """Return the events in an object's `helm.sh/hook` annotation, if any."""
-    metadata = data.get("metadata") if isinstance(data, dict) else None
-    annotations = metadata.get("annotations") if isinstance(metadata, dict) else None
-    value = annotations.get(_HOOK_ANNOTATION) if isinstance(annotations, dict) else None
+    value = get_field(data, "metadata", "annotations", _HOOK_ANNOTATION)
     if not isinstance(value, str):
         return frozenset()
     return frozenset(event.strip().lower() for event in value.split(","))
@@ -185,21 +183,13 @@ def strip_hooks(text: str, *, only_tests: bool) -> str:
     """Replace hooks (`--no-hooks`, `--skip-tests`) with blank lines, preserving line numbers."""
     if _HOOK_ANNOTATION not in text:
         return text
-    start, chunks = 0, []
-    for marker in [*_DOCUMENT_MARKER.finditer(text), None]:
-        end = len(text) if marker is None else marker.start()
-        chunks.append(_blank_hook(text[start:end], only_tests))
-        if marker is not None:
-            chunks.append(marker[0])
-            start = marker.end()
+    chunks = _DOCUMENT_MARKER.split(text)  # Documents alternate with their markers.
+    chunks[::2] = [_blank_hook(chunk, only_tests) for chunk in chunks[::2]]
     return "".join(chunks)
 
 
 def _blank_hook(chunk: str, only_tests: bool) -> str:
-    try:
-        events = _get_hook_events(load_yaml(chunk))
-    except YamlError:
-        return chunk
+    events = _get_hook_events(try_load_yaml(chunk))
     if only_tests:
         events &= _TEST_HOOK_EVENTS
     return "\n" * chunk.count("\n") if events else chunk

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import as_mapping, get_field, map_leaves
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath, get_at_path, omit_fields
 from qoslint.render.errors import RenderError
@@ -45,9 +45,7 @@ def build_release_values(
 
 def _expand_aliases(value: object) -> object:
     """Copy a value. Unlike after `deepcopy`, setting a field does not change its YAML aliases."""
-    if isinstance(value, dict):
-        return {key: _expand_aliases(item) for key, item in value.items()}
-    return [*map(_expand_aliases, value)] if isinstance(value, list) else value
+    return map_leaves(lambda leaf: leaf, value)
 
 
 def merge_layers(layers: Sequence[ValuesLayer]) -> dict[str, object]:
@@ -141,20 +139,12 @@ def find_defaults_error(node: ChartTree) -> RenderError | None:
 def is_dependency_enabled(dependency: ChartDependency, all_values: HelmValues) -> bool:
     """Evaluate `condition` and `tags` (`processDependencyConditions`, `processDependencyTags`)."""
     for path in dependency.condition.strip().split(","):
-        value = path_value(all_values, path)
+        value = get_field(all_values, *path.split("."))
         if isinstance(value, bool):
             return value
     tags = as_mapping(all_values.get("tags"))
     tag_values = [tags[tag] for tag in dependency.tags if isinstance(tags.get(tag), bool)]
     return any(tag_values) or not tag_values
-
-
-def path_value(mapping: HelmValues, dotted: str) -> object:
-    """Return the value at a dotted path, or None if it is missing (`PathValue`)."""
-    value: object = mapping
-    for key in dotted.split("."):
-        value = value.get(key) if isinstance(value, dict) else None
-    return value
 
 
 def _coalesce_maps(base: HelmValues, overrides: HelmValues) -> dict[str, object]:

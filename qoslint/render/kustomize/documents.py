@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.fields import as_mapping, get_str
 from qoslint.render.parsing import ResourceId
 from qoslint.source.document import (
-    load_yaml,
+    try_load_yaml,
 )
 from qoslint.source.encoding import NotTextError, decode_text
-from qoslint.source.loader import YamlError
 from qoslint.source.stream import scan_kind
 
 _VALUE = r"""(["']?)([\w.:/-]+)\1[ \t]*(?:#.*)?$"""
@@ -102,22 +102,13 @@ def _extract_origin(text: str) -> BuiltDocument:
     stripped = metadata[0][: match.start() - metadata.start()]
     stripped += metadata[0][match.end() - metadata.start() :]
     stripped = _EMPTY_ANNOTATIONS.sub("", stripped)
-    origin = _parse_origin(_ANNOTATION_INDENT.sub("", match[1]))
-    configured_by = origin.get("configuredBy")
+    origin = as_mapping(try_load_yaml(_ANNOTATION_INDENT.sub("", match[1])))
     return BuiltDocument(
         text[: metadata.start()] + stripped + text[metadata.end() :],
         str(origin.get("path", "")),
         str(origin.get("configuredIn", "")),
-        str(configured_by.get("kind", "")) if isinstance(configured_by, dict) else "",
+        get_str(origin, "configuredBy", "kind"),
     )
-
-
-def _parse_origin(text: str) -> Mapping[str, object]:
-    try:
-        origin = load_yaml(text)
-    except YamlError:
-        return {}
-    return origin if isinstance(origin, dict) else {}
 
 
 def read_checkout_file(checkout: Path, file: str) -> str | None:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple, TypeGuard
 
-from qoslint.core.fields import as_list, get_str
+from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.span import FieldPath
 
 _MERGED_BY_NAME = frozenset({"images", "replicas"})
@@ -27,9 +27,9 @@ def merge_additions(
     for key, value in additions.items():
         existing = result.get(key)
         if key in _MERGED_BY_NAME and isinstance(value, list):
-            names = {_get_name(item) for item in value}
+            names = {get_field(item, "name") for item in value}
             result[key] = [
-                item for item in as_list(existing) if _get_name(item) not in names
+                item for item in as_list(existing) if get_field(item, "name") not in names
             ] + value
         elif isinstance(value, list) and isinstance(existing, list):
             result[key] = existing + value
@@ -38,10 +38,6 @@ def merge_additions(
         else:
             result[key] = value
     return result
-
-
-def _get_name(item: object) -> object:
-    return item.get("name") if isinstance(item, dict) else None
 
 
 def strip_affixes(name: str, kustomization: object) -> str:

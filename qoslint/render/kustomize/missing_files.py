@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.span import FileLine
-from qoslint.render.kustomize import documents
+from qoslint.render.kustomize.documents import scan_built_id, split_build_output
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader, find_value_line
 from qoslint.render.kustomize.kustomization import (
     GENERATED_KINDS,
@@ -41,12 +41,10 @@ class MissingGeneratorFiles(NamedTuple):
 
     def find_affected_documents(self, stream: str) -> frozenset[int]:
         """Return the indexes of the built documents generated from the missing files."""
-        identities = enumerate(
-            map(documents.scan_built_id, map(_get_text, documents.split_build_output(stream)))
-        )
+        identities = (scan_built_id(item.text) for item in split_build_output(stream))
         return frozenset(
             index
-            for index, identity in identities
+            for index, identity in enumerate(identities)
             if identity.kind in GENERATED_KINDS.values()
             and any(name in identity.name for name in self.names)
         )
@@ -135,7 +133,3 @@ def _is_generated_data_source(source: Mapping[str, object], names: frozenset[str
     ):
         return False
     return not isinstance(name, str) or any(generator_name in name for generator_name in names)
-
-
-def _get_text(document: documents.BuiltDocument) -> str:
-    return document.text

@@ -45,8 +45,7 @@ def is_kustomization(data: object) -> bool:
         or (data.get("kind") or "Kustomization") not in KUSTOMIZATION_KINDS
     ):
         return False
-    api_version = data.get("apiVersion")
-    return not (isinstance(api_version, str) and api_version.startswith(f"{_FLUX_GROUP}/"))
+    return not get_str(data, "apiVersion").startswith(f"{_FLUX_GROUP}/")
 
 
 def find_referenced_files(directory: str, content: Mapping[str, object]) -> ReferencedFiles:

@@ -11,6 +11,7 @@ from pathlib import Path
 from string import Template
 
 from qoslint.core.escaping import escape_hidden_multiline
+from qoslint.core.fields import map_leaves
 from qoslint.core.findings import Location, Report
 from qoslint.output.formats.findings import (
     LineLookup,
@@ -62,7 +63,9 @@ def render_html(
         name: f"data:text/javascript;base64,{base64.b64encode(file.read_bytes()).decode()}"
         for name, file in modules.items()
     }
-    payload = json.dumps(_escape_strings(data), separators=(",", ":")).replace("<", "\\u003c")
+    payload = json.dumps(map_leaves(_escape_string, data), separators=(",", ":")).replace(
+        "<", "\\u003c"
+    )
     return Template((_STATIC / "index.html").read_text("utf-8")).substitute(
         # The output is reproducible, and the data cannot contain its own hash.
         nonce=hashlib.sha256(payload.encode()).hexdigest(),
@@ -72,11 +75,7 @@ def render_html(
     )
 
 
-def _escape_strings(value: object) -> object:
-    if isinstance(value, dict):
-        return {key: _escape_strings(item) for key, item in value.items()}
-    if isinstance(value, list):
-        return list(map(_escape_strings, value))
+def _escape_string(value: object) -> object:
     return escape_hidden_multiline(value) if isinstance(value, str) else value
 
 

@@ -12,7 +12,7 @@ from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.records import HelmParameter, ValuesLayer
-from qoslint.source.document import load_yaml_cached
+from qoslint.source.document import load_yaml_cached, parse_if_text
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_in_text
 
@@ -154,10 +154,7 @@ def _search_embedded_yaml(
     layer: ValuesLayer, text: str, key: FieldPath, highlight: _Highlight
 ) -> _KeyMatch:
     """Search YAML inside a string, such as an Application's `values: |`."""
-    try:
-        value = load_yaml_cached(text)
-    except YamlError:
-        value = None
+    value = parse_if_text(text)
     depth = _count_existing_steps(value, key)
     is_final = _is_final(value, key[:depth])
     key_span = locate_in_text(layer.text, layer.line, layer.path, FieldPart.KEY)

@@ -19,8 +19,7 @@ from qoslint.render.kustomize.patching.markers import (
 from qoslint.render.kustomize.patching.nearest import describe_target, explain_miss
 from qoslint.render.kustomize.patching.writes import format_setting, iter_settings
 from qoslint.render.records import DroppedSettings, PatchResult
-from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
+from qoslint.source.document import try_load_yaml
 from qoslint.source.remote import is_mounted
 
 _MAX_TRIPWIRE_BUILDS = 10
@@ -71,7 +70,8 @@ def iter_patch_results(
     for index, text in enumerate(texts if may_drop else ()):
         applied = {number: patches[number] for number in find_markers(text)}
         if not may_drop.isdisjoint(applied):
-            for number, item in iter_dropped_settings(read_source(index), _parse(text), applied):
+            built = try_load_yaml(remove_markers(text))
+            for number, item in iter_dropped_settings(read_source(index), built, applied):
                 dropped[number].append(item)
     for number, patch in enumerate(patches):
         if number not in verdicts and number not in dropped:
@@ -94,10 +94,3 @@ def iter_patch_results(
 def _describe_settings(patch: Patch) -> tuple[str, ...]:
     found = (item for write in patch.writes for item in iter_settings(write.value, write.path))
     return tuple(dict.fromkeys(format_setting(*item) for item in found))
-
-
-def _parse(text: str) -> object:
-    try:
-        return load_yaml(remove_markers(text))
-    except YamlError:
-        return None

@@ -26,10 +26,9 @@ from qoslint.core.span import FieldPath, LineIndex, Span, get_at_path
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.sourcemap.leaves import InputDocument, InputLeaf, get_last_key
 from qoslint.render.parsing import ResourceId
-from qoslint.source.document import Document, load_yaml
+from qoslint.source.document import Document, try_load_yaml
 from qoslint.source.edit.replacements import apply_splices
 from qoslint.source.edit.splices import Splice
-from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_field, locate_fields
 
 _ANCHOR = re.compile(r"&[^\s,\[\]{}]+\s+")
@@ -312,7 +311,7 @@ class LeafSearch:
         @cache
         def load_if_changed(index: int) -> object:
             text = documents[index]
-            return _try_load(text) if is_flip or _has_sentinel(text) else None
+            return try_load_yaml(text) if is_flip or _has_sentinel(text) else None
 
         for target, before in targets.items():
             index = indexes.get(target.document)
@@ -326,13 +325,6 @@ class LeafSearch:
             number = _find_sentinel_number(after)
             if number is not None and number < len(candidates):
                 self.matches[target] = candidates[number]
-
-
-def _try_load(document: str) -> object:
-    try:
-        return load_yaml(document)
-    except YamlError:
-        return None
 
 
 def _iter_asserted_values(leaves: Iterable[InputLeaf]) -> Iterator[object]:

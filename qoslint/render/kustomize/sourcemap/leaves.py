@@ -10,6 +10,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.fields import get_str
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
 from qoslint.render.kustomize.documents import read_checkout_file
@@ -197,8 +198,7 @@ def _expand_inline_documents(source: InputDocument) -> Iterator[InputDocument]:
 def _parse_patch_pointer(leaf: InputLeaf) -> FieldPath:
     """Return the target path of the enclosing JSON patch operation (RFC 6902)."""
     operation = get_at_path(leaf.source.document.data, leaf.path[:-1])
-    pointer = operation.get("path") if isinstance(operation, dict) else None
-    steps = pointer.split("/") if isinstance(pointer, str) else []
+    steps = get_str(operation, "path").split("/")
     return tuple(step.replace("~1", "/").replace("~0", "~") for step in steps if step)
 
 

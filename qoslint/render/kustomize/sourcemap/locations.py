@@ -55,8 +55,13 @@ from qoslint.render.kustomize.sourcemap.leaves import (
 from qoslint.render.kustomize.sourcemap.patch_removal import rank_culprit, remove_patches
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
-from qoslint.source.document import Document, LocationQuery, load_yaml, parse_valid_documents
-from qoslint.source.loader import YamlError
+from qoslint.source.document import (
+    Document,
+    LocationQuery,
+    load_yaml,
+    parse_valid_documents,
+    try_load_yaml,
+)
 from qoslint.source.remote import strip_mounts
 
 # Keys that identify list items in a merge, in order of preference.
@@ -269,10 +274,7 @@ class _BuildSources:
     def load_built(self, document: int) -> object:
         """Return the data of an output document, or None if it is invalid."""
         if document not in self._values:
-            try:
-                self._values[document] = load_yaml(self._documents[document])
-            except YamlError:
-                self._values[document] = None
+            self._values[document] = try_load_yaml(self._documents[document])
         return self._values[document]
 
     def iter_targets(self, field: LocationQuery) -> Iterator[tuple[OutputLeaf, object]]:

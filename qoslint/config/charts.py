@@ -79,10 +79,8 @@ def _parse_remote_release(
     file: ConfigFile, field: FieldPath, environment: ChartEnvironment, cluster: ClusterSpec | None
 ) -> RemoteRelease:
     entry = file.get_value(field)
-    try:
+    with file.blame((*field, "url")):
         chart = parse_chart_url(entry["url"], entry.get("version", ""))
-    except ValueError as error:
-        raise file.field_error((*field, "url"), str(error)) from error
     declaration = FileLine(file.name, file.find_line((*field, "url")))
     destination = (cluster.destination or cluster.name) if cluster else ""
     return RemoteRelease(chart, environment, declaration, destination)
@@ -138,10 +136,8 @@ def _find_chart_dirs(file: ConfigFile, field: FieldPath) -> Sequence[str]:
                 return []
             raise file.field_error(field, f"refers to {pattern!r}, which contains no {_CHART_FILE}")
         return [directory]
-    try:
+    with file.blame(field, ConfigPathError):
         matches = list(glob_directories(file.root, file.directory, pattern))
-    except ConfigPathError as error:
-        raise file.field_error(field, str(error)) from error
     charts = [
         match for match in matches if is_regular_file(file.root, posixpath.join(match, _CHART_FILE))
     ]
@@ -196,10 +192,8 @@ def _expand_values_pattern(
     matched = False
     for directory in charts:
         base, path = _split_base_dir(directory, pattern)
-        try:
+        with file.blame(field, ConfigPathError):
             matches = list(glob_environment_files(file.root, base, path))
-        except ConfigPathError as error:
-            raise file.field_error(field, str(error)) from error
         matched = matched or bool(matches)
         for values, name in matches:
             if name not in explicit:

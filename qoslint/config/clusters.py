@@ -23,7 +23,7 @@ from qoslint.cluster.mutation.mutations import MutatorOverride
 from qoslint.cluster.nodes.presets import Presets
 from qoslint.cluster.nodes.profile import ProfileError
 from qoslint.config.file import ConfigFile
-from qoslint.config.nodes import NodeListReader, build_node_reader
+from qoslint.config.nodes import NodeListReader, build_node_reader, require_unique_names
 from qoslint.config.paths import ConfigPathError, glob_directories
 from qoslint.config.plugins import PluginRegistry
 from qoslint.config.snapshot import Snapshot, SnapshotReader
@@ -48,7 +48,7 @@ def _build_injector_reader(
 
     @cache
     def read_injectors(path: FieldPath) -> tuple[Injector, ...]:
-        return tuple(_require_unique_injectors(file, path, parse_entries(path)))
+        return tuple(require_unique_names(file, path, "injector", parse_entries(path)))
 
     def parse_entries(path: FieldPath) -> Iterator[Injector]:
         for index, entry in enumerate(file.get_value(path)):
@@ -69,17 +69,6 @@ def _parse_inline_injector(file: ConfigFile, field: FieldPath) -> Injector:
         return parse_injector(file.get_value(field))
     except ProfileError as error:
         raise file.field_error((*field, *error.path), error.message) from error
-
-
-def _require_unique_injectors(
-    file: ConfigFile, path: FieldPath, injectors: Iterator[Injector]
-) -> Iterator[Injector]:
-    names: set[str] = set()
-    for index, injector in enumerate(injectors):
-        if injector.name in names:
-            raise file.field_error((*path, index), f"duplicates injector {injector.name!r}")
-        names.add(injector.name)
-        yield injector
 
 
 MAX_CLUSTERS = 10_000
@@ -267,10 +256,8 @@ def _resolve_paths(file: ConfigFile, field: FieldPath) -> tuple[str, ...]:
 def _expand_pattern(file: ConfigFile, field: FieldPath) -> Iterator[tuple[str, str]]:
     """Yield (cluster name, directory) pairs, using full paths if base names collide."""
     pattern = file.get_value(field)
-    try:
+    with file.blame(field, ConfigPathError):
         directories = list(glob_directories(file.root, file.directory, pattern))
-    except ConfigPathError as error:
-        raise file.field_error(field, str(error)) from error
     # A file that comes from another revision may name directories that this one lacks.
     if not directories and not file.origin:
         raise file.field_error(field, f"is {pattern!r}, which matches no directory")

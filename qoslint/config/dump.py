@@ -22,8 +22,6 @@ from qoslint.render.target import CommandSpec, RenderTarget
 from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 _DEFAULT = "default"
-_INHERITED_KEYS = ("kubernetes", "featureGates", "nodes", "injectors", "mutators")
-"""Top-level keys that serve as defaults for clusters."""
 
 
 class _ConfigView(NamedTuple):
@@ -174,6 +172,7 @@ def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
 def _dump_inherited_keys(
     spec: ClusterSpec, field: FieldPath, indent: str, view: _ConfigView
 ) -> Iterator[AnnotatedLine]:
+    """Yield the keys for which the top level has the defaults of clusters."""
     values: dict[str, Json] = {
         "kubernetes": spec.kubernetes,
         "featureGates": dict(spec.feature_gates),
@@ -184,9 +183,9 @@ def _dump_inherited_keys(
     if "nodes" in view.options:
         added = {as_mapping(item.data)["name"]: item.data for item in view.config.node_documents}
         values["nodes"] = [added.get(node.name, node.name) for node in spec.nodes]
-    for name in _INHERITED_KEYS:
+    for name, value in values.items():
         origin = view.describe_origin(name, (*field, name), (name,))
-        yield AnnotatedLine(f"{indent}{name}: {format_flow_value(values[name])}", origin)
+        yield AnnotatedLine(f"{indent}{name}: {format_flow_value(value)}", origin)
     if spec.snapshot:
         origin = view.describe_origin("snapshot", (*field, "snapshot"), ("snapshot",))
         yield AnnotatedLine(f"{indent}snapshot: {format_flow_value(spec.snapshot)}", origin)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
@@ -98,6 +99,14 @@ class ConfigFile(NamedTuple):
     def field_error(self, path: FieldPath, message: str) -> ConfigError:
         """Build the error `file:line: field.path message`."""
         return self.error(path, f"{format_field_path(path)} {message}")
+
+    @contextmanager
+    def blame(self, path: FieldPath, error_type: type[ValueError] = ValueError) -> Iterator[None]:
+        """Convert an exception, whose message is a clause, to the `field_error` of a field."""
+        try:
+            yield
+        except error_type as error:
+            raise self.field_error(path, str(error)) from error
 
     def validate(self, schema_name: str) -> None:
         """Raise ConfigError for the first violation of the named schema."""

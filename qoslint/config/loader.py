@@ -233,10 +233,8 @@ def _parse_expect_entry(file: ConfigFile, field: FieldPath) -> Iterator[Expected
     if "qos" in entry:
         yield ExpectQos(entry["qos"])
     if "priority" in entry:
-        try:
+        with file.blame((*field, "priority")):
             yield parse_priority_comparison(entry["priority"])
-        except ValueError as error:
-            raise file.field_error((*field, "priority"), str(error)) from error
     if "outlives" in entry:
         resources = tuple(entry.get("signals", ExpectOutlives._field_defaults["resources"]))
         yield ExpectOutlives(build_pod_selector(entry["outlives"]), resources)
@@ -304,10 +302,8 @@ def _parse_commands(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Iterat
 
 def _parse_exclude(file: ConfigFile) -> Iterator[str]:
     for index, pattern in enumerate(file.data.get("exclude", ())):
-        try:
+        with file.blame(("exclude", index)):
             yield rebase_pattern(pattern, file.directory)
-        except ValueError as error:
-            raise file.field_error(("exclude", index), str(error)) from error
 
 
 def _iter_argo_clusters(file: ConfigFile, entries: Iterable[ClusterEntry]) -> Iterator[ArgoCluster]:

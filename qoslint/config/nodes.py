@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.mutation.injectors import Injector
 from qoslint.cluster.nodes.kubelet import build_kubelet
 from qoslint.cluster.nodes.kubelet_sources import (
     DefaultsProvider,
@@ -41,6 +42,7 @@ from qoslint.source.worktree import MANIFEST_SUFFIXES
 if TYPE_CHECKING:
     from qoslint.cluster.nodes.live_nodes import ImportedProfiles
 
+_Named = TypeVar("_Named", NodeProfile, Injector)
 _SUPPORTED_FORMATS_HINT = (
     "expected a KubeletConfiguration, or a Karpenter, eksctl, kubeadm, k3s, OpenShift, Talos or "
     "Cluster API file with a kubelet configuration"
@@ -106,7 +108,7 @@ def build_node_reader(file: ConfigFile, presets: Presets) -> NodeListReader:
 
     @cache
     def read_nodes(path: FieldPath, version: KubernetesVersion) -> tuple[NodeProfile, ...]:
-        return tuple(_require_unique_nodes(file, path, parse_entries(path, version)))
+        return tuple(require_unique_names(file, path, "node profile", parse_entries(path, version)))
 
     def parse_entries(path: FieldPath, version: KubernetesVersion) -> Iterator[NodeProfile]:
         for index, entry in enumerate(file.get_value(path)):
@@ -175,15 +177,16 @@ def _parse_profile(
     return profile
 
 
-def _require_unique_nodes(
-    file: ConfigFile, path: FieldPath, profiles: Iterator[NodeProfile]
-) -> Iterator[NodeProfile]:
+def require_unique_names(
+    file: ConfigFile, path: FieldPath, noun: str, items: Iterable[_Named]
+) -> Iterator[_Named]:
+    """Yield the parsed items of the list at `path`; raise ConfigError at a repeated name."""
     names: set[str] = set()
-    for index, profile in enumerate(profiles):
-        if profile.name in names:
-            raise file.field_error((*path, index), f"duplicates node profile {profile.name!r}")
-        names.add(profile.name)
-        yield profile
+    for index, item in enumerate(items):
+        if item.name in names:
+            raise file.field_error((*path, index), f"duplicates {noun} {item.name!r}")
+        names.add(item.name)
+        yield item
 
 
 _STDIN_ARGUMENT = "-"

@@ -29,6 +29,7 @@ from qoslint.source.document import (
     InvalidDocument,
     Source,
     parse_documents,
+    parse_valid_documents,
     try_load_yaml,
 )
 from qoslint.source.encoding import read_text
@@ -198,9 +199,8 @@ def _may_be_renamed_helmfile(path: str, layout: RepositoryLayout) -> bool:
 
 def _list_test_inputs(tree: WorkTree, path: str) -> list[str]:
     inputs: list[str] = []
-    for item in parse_documents(Source(path, path, read_text(tree, path) or "")):
-        if isinstance(item, Document):
-            inputs += _iter_policy_test_inputs(posixpath.dirname(path), item.data)
+    for item in parse_valid_documents(path, read_text(tree, path) or ""):
+        inputs += _iter_policy_test_inputs(posixpath.dirname(path), item.data)
     return inputs
 
 

@@ -11,7 +11,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind, ObjectId
 from qoslint.core.grouping import group_by
-from qoslint.core.span import FieldPath, FileLine
+from qoslint.core.span import FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.left_out import LeftOut, report_left_out
@@ -20,7 +20,7 @@ from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.objects import DataReference, is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
-from qoslint.render.records import DroppedSettings, PatchResult, list_values_files
+from qoslint.render.records import DroppedSettings, PatchResult, UnreadKey, list_values_files
 from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Route, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
@@ -51,29 +51,15 @@ class UnreadValue:
 
     target: TargetStatus
     release: str
-    key: FieldPath
-    suggestions: tuple[FieldPath, ...]
-    """The keys with an effect that are certainly meant."""
+    unread: UnreadKey
     location: Location
-    has_own_templates: bool = False
-    """Whether the repository maintains the chart's templates."""
-    is_documented: bool = False
-    """Whether the defaults of a third party's chart list the key."""
-    template: str = ""
-    """The file in the repository that should read the key, or "" if there is none."""
-    open_keys: tuple[FieldPath, ...] = ()
-    """Without a suggestion, the keys of its kind that the chart reads and the user has not set."""
-    alternatives: tuple[FieldPath, ...] = ()
-    """The keys that are set for the same component, which apply instead."""
-    is_null: bool = False
-    """Whether the value is a null that Helm ignores, so that a dependency's default stays."""
     is_dropped: bool = False
     """Whether the value is a null that Argo CD removes before Helm reads the values."""
 
     @property
     def ref(self) -> FieldRef:
         """The reference to the key in `TargetStatus.document`."""
-        return FieldRef(ObjectId(self.target.document.source.id, 0, ()), self.key)
+        return FieldRef(ObjectId(self.target.document.source.id, 0, ()), self.unread.name)
 
 
 class PatchUse(NamedTuple):

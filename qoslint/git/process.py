@@ -65,11 +65,6 @@ class Git(NamedTuple):
 class GitError(UsageError):
     """A failed Git command."""
 
-    def __init__(self, message: str, stderr: str = "") -> None:
-        """Store Git's error output for callers to inspect."""
-        super().__init__(message)
-        self.stderr = stderr
-
 
 def find_git(root: Path) -> Git:
     """Find a git executable outside the repository at `root`.
@@ -146,20 +141,17 @@ def _build_error(git: Git, command: str, result: ProcessResult) -> GitError:
     if "dubious ownership" in stderr or "safe.directory" in stderr:
         return GitError(
             f"git cannot read '{git.root}' because another user owns it; if you trust it, run: "
-            f"git config --global --add safe.directory '{git.root}'",
-            stderr,
+            f"git config --global --add safe.directory '{git.root}'"
         )
     if "not a git repository" in stderr:
         return GitError(
             f"'{git.root}' is not a Git repository, or its .git link is broken; run qoslint "
-            "inside a complete clone",
-            stderr,
+            "inside a complete clone"
         )
     if "promisor" in stderr or "lazy fetching" in stderr or "missing blob" in stderr:
         return GitError(
-            "objects are missing from this partial clone; run `git fetch --refetch --no-filter`",
-            stderr,
+            "objects are missing from this partial clone; run `git fetch --refetch --no-filter`"
         )
     match = _FATAL.search(stderr)
     message = match["message"] if match else stderr.strip() or f"exit status {result.status}"
-    return GitError(f"git {command} failed: {message[:_MAX_MESSAGE_LENGTH]}", stderr)
+    return GitError(f"git {command} failed: {message[:_MAX_MESSAGE_LENGTH]}")

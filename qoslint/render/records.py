@@ -232,3 +232,25 @@ class ArgoCluster(NamedTuple):
     labels: Mapping[str, str] = MappingProxyType({})
     annotations: Mapping[str, str] = MappingProxyType({})
     project: str = ""
+
+
+class UnreadKey(NamedTuple):
+    """A Helm setting without effect."""
+
+    key: FieldPath
+    name: FieldPath
+    """What to report: the whole block if no template reads any of it, or else the key."""
+    suggestions: tuple[FieldPath, ...] = ()
+    """The keys that are certainly meant: they have an effect, and the user has not set them."""
+    alternatives: tuple[FieldPath, ...] = ()
+    """The keys that the user has set for the same component, which apply instead."""
+    open_keys: tuple[FieldPath, ...] = ()
+    """If nothing is certain, all keys of its kind with an effect that the user has not set."""
+    has_own_templates: bool = False
+    """Whether the repository maintains the templates that could read the key."""
+    is_documented: bool = False
+    """Whether the defaults of a third party's chart list the key, so that it should be read."""
+    template: str = ""
+    """The file in the repository that should read the key, if there is one."""
+    is_null: bool = False
+    """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""

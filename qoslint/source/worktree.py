@@ -284,7 +284,6 @@ class UnreadableFileError(Exception):
     def __init__(self, path: str, reason: SkipReason) -> None:
         """Store the reason for the summary of skipped files."""
         super().__init__(f"{path}: {reason}")
-        self.path = path
         self.reason = reason
 
 

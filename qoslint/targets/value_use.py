@@ -16,7 +16,7 @@ from qoslint.render.helm.sourcemap.probes import RenderedRelease, search_release
 from qoslint.render.helm.templates.data_flow import ValueReads, trace_reads
 from qoslint.render.helm.value_use import search
 from qoslint.render.helm.value_use.containers import may_have_container
-from qoslint.render.helm.value_use.search import SearchResult, UnreadKey, is_under_any_key
+from qoslint.render.helm.value_use.search import SearchResult, is_under_any_key
 from qoslint.render.helm.value_use.settings import (
     ChartDefaults,
     Setting,
@@ -25,7 +25,7 @@ from qoslint.render.helm.value_use.settings import (
     iter_release_settings,
 )
 from qoslint.render.helm.values import build_release_values, coalesce_values
-from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.records import ChartSpec, UnreadKey, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.targets.checkout import CopyLimitError
 from qoslint.targets.runner import RenderRunner

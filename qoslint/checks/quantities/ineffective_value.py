@@ -9,6 +9,7 @@ from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
+from qoslint.render.records import UnreadKey
 
 _MAX_OPEN_KEYS = 20
 _UNREAD = ", because no template reads it."
@@ -23,17 +24,18 @@ _DROPPED_HELP = (
 
 def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     """Report the value, with the keys that the chart reads instead."""
-    key, advice = f"`{format_field_path(value.key)}`", ""
+    unread = value.unread
+    key, advice = f"`{format_field_path(unread.name)}`", ""
     if value.is_dropped:
         ending, advice = ": Argo CD drops this null, so it removes no default.", _DROPPED_HELP
-    elif value.is_null:
+    elif unread.is_null:
         ending, advice = ": Helm ignores this null and keeps the dependency's default.", _NULL_HELP
-    elif value.key[:-1] in value.suggestions:
+    elif unread.name[:-1] in unread.suggestions:
         ending = "; the chart reads its content one level higher."
-    elif value.suggestions:
-        ending = f"; did you mean {_join_keys(value.suggestions)}?"
+    elif unread.suggestions:
+        ending = f"; did you mean {_join_keys(unread.suggestions)}?"
     else:
-        ending, advice = _UNREAD, _suggest_fix(value)
+        ending, advice = _UNREAD, _suggest_fix(unread)
     yield Problem(
         value.ref,
         f"{key} has no effect on {OBJECT}{ending}",
@@ -42,20 +44,20 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     )
 
 
-def _suggest_fix(value: UnreadValue) -> str:
+def _suggest_fix(unread: UnreadKey) -> str:
     """Suggest removal last, because removal ends the finding without applying the setting."""
-    if value.alternatives and not value.is_documented:
-        keys = _join_keys(value.alternatives)
+    if unread.alternatives and not unread.is_documented:
+        keys = _join_keys(unread.alternatives)
         return f"Remove it, and check the amounts in {keys}, which is set."
     sentences = []
-    if value.is_documented:
-        reader = f"its template {value.template} does" if value.template else "its templates do"
+    if unread.is_documented:
+        reader = f"its template {unread.template} does" if unread.template else "its templates do"
         sentences.append(f"The chart documents it, but {reader} not read it.")
         sentences.append("Upgrade the chart or patch its output.")
-    elif value.has_own_templates:
-        place = f", probably in {value.template}" if value.template else " in a template"
+    elif unread.has_own_templates:
+        place = f", probably in {unread.template}" if unread.template else " in a template"
         sentences.append(f"Read it{place}.")
-    if open_keys := _fold_siblings(value.open_keys):
+    if open_keys := _fold_siblings(unread.open_keys):
         keys = _join_keys(open_keys[:_MAX_OPEN_KEYS])
         if omitted := open_keys[_MAX_OPEN_KEYS:]:
             keys += f", and {len(omitted)} more"

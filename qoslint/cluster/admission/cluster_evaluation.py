@@ -18,6 +18,7 @@ from qoslint.cluster.nodes.kubelet import Kubelet, build_kubelet
 from qoslint.cluster.nodes.profile import NodeProfile, ProfileError
 from qoslint.core.errors import UsageError, find_closest_match
 from qoslint.core.grouping import group_by
+from qoslint.core.text import join_truncated
 from qoslint.k8s.api.features import Features, resolve_features
 
 
@@ -292,9 +293,7 @@ def _iter_aliases(evaluated: EvaluatedWorkload) -> Iterator[str]:
 
 
 def _format_names(names: list[str]) -> str:
-    omitted = len(names) - _MAX_LISTED
-    rest = f" and {omitted} more" if omitted > 0 else ""
-    return f"{', '.join(names[:_MAX_LISTED])}{rest}"
+    return join_truncated(names, limit=_MAX_LISTED, separator=", ")
 
 
 @dataclass(frozen=True, slots=True, eq=False)

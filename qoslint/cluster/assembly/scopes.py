@@ -14,13 +14,9 @@ from typing import NamedTuple
 from qoslint.cluster.manifests.api_types import describe_unserved_type
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.placeholders import find_placeholders, has_placeholder
-from qoslint.k8s.admission.limit_ranges import LimitRange
-from qoslint.k8s.admission.resource_quotas import ResourceQuota
-from qoslint.k8s.admission.runtime_classes import RuntimeClass
 from qoslint.k8s.admission.scope import AdmissionScope, LoadedScope, ScopeObjectError, load_scope
 from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionStage
 from qoslint.k8s.api.features import Features
-from qoslint.k8s.api.priority import PriorityClass
 
 
 class InvalidScopeObject(NamedTuple):
@@ -78,15 +74,6 @@ def is_namespaced(kind: str) -> bool:
     return kind not in _CLUSTER_SCOPED_KINDS
 
 
-class _ScopeRecords(NamedTuple):
-    """One decoded scope object. Exactly one of the tuples has a record."""
-
-    limit_ranges: tuple[LimitRange, ...]
-    priority_classes: tuple[PriorityClass, ...]
-    runtime_classes: tuple[RuntimeClass, ...]
-    quotas: tuple[ResourceQuota, ...]
-
-
 # Scopes compare by identity. Reusing them lets clusters and revisions share admission results.
 _intern_scope = lru_cache(maxsize=4096)(AdmissionScope)
 
@@ -96,7 +83,7 @@ class ScopeLoader:
 
     def __init__(self) -> None:
         """Create an empty cache."""
-        self._cache: dict[tuple[KubeObject, Features], _ScopeRecords | InvalidScopeObject] = {}
+        self._cache: dict[tuple[KubeObject, Features], AdmissionScope | InvalidScopeObject] = {}
 
     def load(
         self, features: Features, objects: Iterable[KubeObject], *, complete: bool
@@ -130,13 +117,14 @@ class ScopeLoader:
 
     def _get_records(
         self, obj: KubeObject, features: Features
-    ) -> _ScopeRecords | InvalidScopeObject:
+    ) -> AdmissionScope | InvalidScopeObject:
         if (obj, features) not in self._cache:
             self._cache[obj, features] = _decode_records(obj, features)
         return self._cache[obj, features]
 
 
-def _decode_records(obj: KubeObject, features: Features) -> _ScopeRecords | InvalidScopeObject:
+def _decode_records(obj: KubeObject, features: Features) -> AdmissionScope | InvalidScopeObject:
+    """Return a scope whose only record is the object, or else the object's errors."""
     if obj.api_version != _API_VERSIONS[obj.kind]:
         message = describe_unserved_type(obj)
         error = ScopeObjectError(obj.kind, 0, AdmissionStage.DECODE, message, ("apiVersion",))
@@ -151,12 +139,7 @@ def _decode_records(obj: KubeObject, features: Features) -> _ScopeRecords | Inva
     }
     data = {**obj.data, "metadata": {**obj.metadata, **metadata}} if metadata else obj.data
     loaded = _load_object(replace(obj, data=data), features)
-    if loaded.errors:
-        return InvalidScopeObject(obj, loaded.errors)
-    scope = loaded.scope
-    return _ScopeRecords(
-        scope.limit_ranges, scope.priority_classes, scope.runtime_classes, scope.quotas
-    )
+    return InvalidScopeObject(obj, loaded.errors) if loaded.errors else loaded.scope
 
 
 def _find_placeholder_errors(obj: KubeObject) -> Iterator[ScopeObjectError]:

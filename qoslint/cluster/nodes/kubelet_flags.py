@@ -21,10 +21,6 @@ class _KubeletFlag(NamedTuple):
     parse: FlagParser
 
 
-def _parse_str(value: str) -> object:
-    return value
-
-
 def _parse_bool(value: str) -> object:
     """Parse like `strconv.ParseBool`."""
     if value in ("1", "t", "T", "true", "TRUE", "True"):
@@ -49,7 +45,7 @@ def _parse_list(value: str) -> object:
     return tuple(value.split(",")) if value else ()
 
 
-def _build_map_parser(separator: str, parse: FlagParser = _parse_str) -> FlagParser:
+def _build_map_parser(separator: str, parse: FlagParser = str) -> FlagParser:
     """Return a parser for comma-separated pairs, as in `component-base/cli/flag`."""
 
     def parse_pairs(value: str) -> object:
@@ -67,12 +63,12 @@ def _build_map_parser(separator: str, parse: FlagParser = _parse_str) -> FlagPar
 
 KUBELET_FLAGS: Mapping[str, _KubeletFlag] = MappingProxyType(
     {
-        "cgroup-driver": _KubeletFlag("cgroupDriver", _parse_str),
-        "cgroup-root": _KubeletFlag("cgroupRoot", _parse_str),
+        "cgroup-driver": _KubeletFlag("cgroupDriver", str),
+        "cgroup-root": _KubeletFlag("cgroupRoot", str),
         "cgroups-per-qos": _KubeletFlag("cgroupsPerQOS", _parse_bool),
         "cpu-cfs-quota": _KubeletFlag("cpuCFSQuota", _parse_bool),
-        "cpu-cfs-quota-period": _KubeletFlag("cpuCFSQuotaPeriod", _parse_str),
-        "cpu-manager-policy": _KubeletFlag("cpuManagerPolicy", _parse_str),
+        "cpu-cfs-quota-period": _KubeletFlag("cpuCFSQuotaPeriod", str),
+        "cpu-manager-policy": _KubeletFlag("cpuManagerPolicy", str),
         "cpu-manager-policy-options": _KubeletFlag(
             "cpuManagerPolicyOptions", _build_map_parser("=")
         ),
@@ -81,7 +77,7 @@ KUBELET_FLAGS: Mapping[str, _KubeletFlag] = MappingProxyType(
         "eviction-max-pod-grace-period": _KubeletFlag("evictionMaxPodGracePeriod", _parse_int),
         "eviction-minimum-reclaim": _KubeletFlag("evictionMinimumReclaim", _build_map_parser("=")),
         "eviction-pressure-transition-period": _KubeletFlag(
-            "evictionPressureTransitionPeriod", _parse_str
+            "evictionPressureTransitionPeriod", str
         ),
         "eviction-soft": _KubeletFlag("evictionSoft", _build_map_parser("<")),
         "eviction-soft-grace-period": _KubeletFlag(
@@ -93,20 +89,20 @@ KUBELET_FLAGS: Mapping[str, _KubeletFlag] = MappingProxyType(
         "image-gc-low-threshold": _KubeletFlag("imageGCLowThresholdPercent", _parse_int),
         "kernel-memcg-notification": _KubeletFlag("kernelMemcgNotification", _parse_bool),
         "kube-reserved": _KubeletFlag("kubeReserved", _build_map_parser("=")),
-        "kube-reserved-cgroup": _KubeletFlag("kubeReservedCgroup", _parse_str),
+        "kube-reserved-cgroup": _KubeletFlag("kubeReservedCgroup", str),
         "local-storage-capacity-isolation": _KubeletFlag(
             "localStorageCapacityIsolation", _parse_bool
         ),
         "max-pods": _KubeletFlag("maxPods", _parse_int),
-        "memory-manager-policy": _KubeletFlag("memoryManagerPolicy", _parse_str),
+        "memory-manager-policy": _KubeletFlag("memoryManagerPolicy", str),
         "pod-max-pids": _KubeletFlag("podPidsLimit", _parse_int),
         "pods-per-core": _KubeletFlag("podsPerCore", _parse_int),
         "qos-reserved": _KubeletFlag("qosReserved", _build_map_parser("=")),
-        "reserved-cpus": _KubeletFlag("reservedSystemCPUs", _parse_str),
+        "reserved-cpus": _KubeletFlag("reservedSystemCPUs", str),
         "system-reserved": _KubeletFlag("systemReserved", _build_map_parser("=")),
-        "system-reserved-cgroup": _KubeletFlag("systemReservedCgroup", _parse_str),
-        "topology-manager-policy": _KubeletFlag("topologyManagerPolicy", _parse_str),
-        "topology-manager-scope": _KubeletFlag("topologyManagerScope", _parse_str),
+        "system-reserved-cgroup": _KubeletFlag("systemReservedCgroup", str),
+        "topology-manager-policy": _KubeletFlag("topologyManagerPolicy", str),
+        "topology-manager-scope": _KubeletFlag("topologyManagerScope", str),
     }
 )
 """The flags that affect QoS classes, eviction and reservations."""

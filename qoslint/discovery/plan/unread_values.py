@@ -25,13 +25,12 @@ from qoslint.discovery.result import Discovery, UnreadValue
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, GITOPS_KINDS
 from qoslint.render.errors import RenderError
-from qoslint.render.helm.value_use.search import UnreadKey
 from qoslint.render.helm.value_use.settings import Setting, iter_layer_settings, list_dropped_nulls
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import UnreadReason, get_kind
-from qoslint.render.records import ChartSpec, HelmParameter, Overlay, ValuesLayer
+from qoslint.render.records import ChartSpec, HelmParameter, Overlay, UnreadKey, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, LocationQuery, Route
 from qoslint.source.edit.fields import SourceField, SourceFiles
@@ -135,7 +134,7 @@ class UnreadValueSearch:
             nulls = list_dropped_nulls(status.values_layers, parameters, tree)
             for location, _, key in self._trace([(None, null) for null in nulls]):
                 if not (location.remote_file or is_mounted(location.file)):
-                    yield UnreadValue(status, name, key, (), location, is_dropped=True)
+                    yield UnreadValue(status, name, UnreadKey(key, key), location, is_dropped=True)
 
     def _list_releases(self, statuses: Iterable[TargetStatus]) -> list[_Release]:
         releases = []
@@ -340,19 +339,7 @@ class UnreadValueSearch:
         if inner and field and field.path and field.path[-len(inner) :] == inner:
             block = replace(field, path=field.path[: -len(inner)])
             location = Location(block.file, self._files.locate(block))
-        return UnreadValue(
-            release.status,
-            release.chart.release,
-            unread.name,
-            unread.suggestions,
-            location,
-            has_own_templates=unread.has_own_templates,
-            is_documented=unread.is_documented,
-            template=unread.template,
-            open_keys=unread.open_keys,
-            alternatives=unread.alternatives,
-            is_null=unread.is_null,
-        )
+        return UnreadValue(release.status, release.chart.release, unread, location)
 
 
 def _report_failure(release: _Release, keys: Iterable[FieldPath]) -> Notice:

@@ -15,12 +15,11 @@ from qoslint.core.span import FieldPath
 from qoslint.remote.references import build_chart_source, format_remedy, parse_kustomize_url
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.kustomization import (
-    PLUGIN_FIELDS,
     ChartEntry,
     InputRole,
     PathReference,
-    is_inline_config,
     iter_chart_entries,
+    iter_inline_configs,
     iter_path_references,
 )
 from qoslint.render.kustomize.plugin_configs import (
@@ -185,16 +184,10 @@ def _parse_cached(document: Document) -> _ParsedKustomization:
 
 
 def _parse_kustomization(content: Mapping[str, object]) -> _ParsedKustomization:
-    inline = tuple(
-        ((key, index), text)
-        for key in PLUGIN_FIELDS
-        for index, text in enumerate(as_list(content.get(key)))
-        if is_inline_config(text)
-    )
     return _ParsedKustomization(
         tuple(iter_path_references(content)),
         tuple(iter_chart_entries(content)),
-        inline,
+        tuple(iter_inline_configs(content)),
     )
 
 

@@ -163,6 +163,14 @@ def iter_chart_entries(content: Mapping[str, object]) -> Iterator[ChartEntry]:
         yield from _read_chart_entry(item, field, home, "chartName", "chartRepoUrl", "chartVersion")
 
 
+def iter_inline_configs(content: object) -> Iterator[tuple[FieldPath, str]]:
+    """Yield the field and text of each plugin configuration that a kustomization contains."""
+    for key in PLUGIN_FIELDS:
+        for index, entry in enumerate(as_list(get_field(content, key))):
+            if is_inline_config(entry):
+                yield (key, index), entry
+
+
 def is_inline_config(entry: object) -> TypeGuard[str]:
     """Return whether an entry of a plugin field is a configuration rather than its path."""
     return isinstance(entry, str) and _MAPPING_SYNTAX.search(entry) is not None

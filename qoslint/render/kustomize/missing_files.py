@@ -16,10 +16,9 @@ from qoslint.render.kustomize.documents import scan_built_id, split_build_output
 from qoslint.render.kustomize.inputs import BuildInputs, TextReader, find_value_line
 from qoslint.render.kustomize.kustomization import (
     GENERATED_KINDS,
-    PLUGIN_FIELDS,
     InputRole,
-    is_inline_config,
     iter_generator_files,
+    iter_inline_configs,
 )
 from qoslint.render.kustomize.spelling import normalize_fields
 from qoslint.source.document import parse_valid_documents
@@ -85,13 +84,7 @@ def _iter_replacement_sources(
 ) -> Iterator[Mapping[str, object]]:
     """Yield the object selector and `fieldPath` of each replacement and variable."""
     contents = [as_mapping(document.data) for document in inputs.kustomizations.values()]
-    inline = [
-        text
-        for content in contents
-        for key in PLUGIN_FIELDS
-        for text in as_list(content.get(key))
-        if is_inline_config(text)
-    ]
+    inline = [text for content in contents for _, text in iter_inline_configs(content)]
     plugin_configs = [
         normalize_fields(document.data)
         for text in (*inline, *_read_replacement_files(inputs, read))

@@ -11,6 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath
 from qoslint.render.kustomize.documents import scan_source_id
 from qoslint.render.parsing import ResourceId, get_resource_id
@@ -75,9 +76,7 @@ def match_origins(
     file are tried first. Indistinguishable objects are matched in order. The origin of an unmatched
     object has no `number`.
     """
-    by_file: defaultdict[str, list[int]] = defaultdict(list)
-    for index, file in enumerate(files):
-        by_file[file].append(index)
+    by_file = group_by(range(len(files)), lambda index: files[index])
     origins: dict[int, DocumentOrigin] = {}
     for file, indexes in by_file.items():
         objects = [built[index] for index in indexes]

@@ -31,7 +31,9 @@ def build_change_tree(edits: Iterable[tuple[FieldPath, NewValue]]) -> ChangeTree
     """Combine (path, value) edits into a tree. Raise UnsafeEditError if they conflict."""
     root: ChangeTree = {}
     for path, value in edits:
-        *parents, last = path or _reject_empty_path()
+        if not path:
+            raise UnsafeEditError
+        *parents, last = path
         subtree = root
         for step in parents:
             child = subtree.setdefault(step, {})
@@ -43,10 +45,6 @@ def build_change_tree(edits: Iterable[tuple[FieldPath, NewValue]]) -> ChangeTree
         ):
             raise UnsafeEditError
     return root
-
-
-def _reject_empty_path() -> FieldPath:
-    raise UnsafeEditError
 
 
 def _is_same_change(left: ValueChange, right: NewValue) -> bool:

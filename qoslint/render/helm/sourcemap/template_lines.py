@@ -8,6 +8,7 @@ lines are matched by text. Rules only ever see the original render.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import takewhile
@@ -188,15 +189,9 @@ def _map_lines_by_text(
 
 
 def _index_unique_lines(texts: Iterable[str]) -> Mapping[str, int]:
-    line_numbers: dict[str, int] = {}
-    duplicates: set[str] = set()
-    for number, text in enumerate(texts, 1):
-        if text in line_numbers:
-            duplicates.add(text)
-        line_numbers[text] = number
-    return {
-        text: number for text, number in line_numbers.items() if text and text not in duplicates
-    }
+    lines = list(texts)
+    counts = Counter(lines)
+    return {text: number for number, text in enumerate(lines, 1) if text and counts[text] == 1}
 
 
 class TemplateLineMap:

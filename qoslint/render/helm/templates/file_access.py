@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from enum import IntEnum
 
-from qoslint.render.helm.templates.data_flow import MUTATING_FUNCTIONS
+from qoslint.render.helm.templates.data_flow import MUTATING_FUNCTIONS, is_new_mapping
 from qoslint.render.helm.templates.syntax import (
     DOT,
     Action,
@@ -108,8 +108,7 @@ class FileAccess:
                     if not _is_literal(key) or key in {*map(Text, _DATA_FIELDS)}:
                         self._store(value)
             case function, (target, *_) if function in MUTATING_FUNCTIONS:
-                is_new = isinstance(target, Call) and target.function in ("dict", "deepCopy")
-                if function == "set" or not is_new:
+                if function == "set" or not is_new_mapping(target):
                     self._store(max(origins[1:], default=_Origin.INPUT))
         is_copy = not call.function or not origins or call.function in _VERBATIM_FUNCTIONS
         return origin if is_copy else max(origin, _Origin.COMPUTED)

@@ -45,7 +45,7 @@ from qoslint.render.helm.value_use.suggestions import (
     suggest_keys,
 )
 from qoslint.render.helm.values import HelmValues, is_dependency_enabled, load_chart_defaults
-from qoslint.render.records import RenderedTemplate
+from qoslint.render.records import RenderedTemplate, UnreadKey
 from qoslint.source.remote import is_mounted
 from qoslint.source.text_fields import find_kinds
 
@@ -58,28 +58,6 @@ _MAX_SUGGESTED_KEYS = 100
 _POD_FIELD = re.compile(r"\bcontainers:|\bimage:")
 _SERVING_KINDS = frozenset({"Deployment", "StatefulSet", "DaemonSet"})
 _CHECKSUM = re.compile(r"\b[0-9a-f]{64}\b")
-
-
-class UnreadKey(NamedTuple):
-    """A setting without effect."""
-
-    key: FieldPath
-    name: FieldPath
-    """What to report: the whole block if no template reads any of it, or else the key."""
-    suggestions: tuple[FieldPath, ...]
-    """The keys that are certainly meant: they have an effect, and the user has not set them."""
-    alternatives: tuple[FieldPath, ...]
-    """The keys that the user has set for the same component, which apply instead."""
-    open_keys: tuple[FieldPath, ...]
-    """If nothing is certain, all keys of its kind with an effect that the user has not set."""
-    has_own_templates: bool
-    """Whether the repository maintains the templates that could read the key."""
-    is_documented: bool = False
-    """Whether the defaults of a third party's chart list the key, so that it should be read."""
-    template: str = ""
-    """The file in the repository that should read the key, if there is one."""
-    is_null: bool = False
-    """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
 
 
 class SearchResult(NamedTuple):

@@ -6,7 +6,6 @@ from collections.abc import Iterator, Sequence
 from operator import itemgetter
 
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
-from qoslint.core.grouping import group_by
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import CPU
 from qoslint.output.documents import QuantitiesJson
@@ -20,7 +19,9 @@ _CHOSEN_BY_USER = "<value>"
 
 def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[str]:
     """Yield one line per container and file, such as `app: limits.cpu=1 (web.yaml:12)`."""
-    groups = group_by(edit_set["changes"], lambda change: (change["container"], _get_file(change)))
+    groups: dict[tuple[str | None, str | None], list[EditJson]] = {}
+    for change in edit_set["changes"]:
+        groups.setdefault((change["container"], _get_file(change)), []).append(change)
     for edit in edit_set["unchanged"]:
         # A value that another file sets is merged, so the chart is not using a preset.
         group = groups.get((edit["container"], _get_file(edit)))

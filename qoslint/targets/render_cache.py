@@ -17,8 +17,7 @@ from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_
 from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.heap_flags import HEAP_SETTINGS_FIELD, read_heap_settings
 from qoslint.core.package_data import hash_own_code
-from qoslint.core.serialization import decode_record, encode_record
-from qoslint.core.span import FileLine
+from qoslint.core.serialization import decode_record, encode_record, register_types
 from qoslint.gitops.argocd.clusters import read_cluster_secret, redact_cluster_secret
 from qoslint.gitops.objects import DATA_KINDS
 from qoslint.render.errors import HelmCause, RenderError
@@ -193,44 +192,27 @@ def _hide_secret_values(
     return hidden
 
 
+register_types(RenderOutput, MissingValue, Notice, NoticeKind)
+
+
 def encode_cache_entry(entry: RenderOutput) -> object:
     """Convert a cache entry to JSON-compatible data."""
     return {
-        **entry._asdict(),
-        "assumptions": [astuple(notice) for notice in entry.assumptions],
+        "record": encode_record(entry._replace(texts=(), omitted=(), errors=())),
+        "texts": entry.texts,
         "omitted": [_encode_error(error) for error in entry.omitted],
-        "stubbed_documents": sorted(entry.stubbed_documents),
-        "tested_groups": sorted(entry.tested_groups),
-        "redacted": sorted(entry.redacted),
-        "patches": encode_record(entry.patches),
         "errors": [_encode_error(error) for error in entry.errors],
     }
 
 
 def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
     """Invert `encode_cache_entry`. The checksum and the code hash in the key ensure the shape."""
-    entry = RenderOutput(
-        tuple(data["inputs"]),
-        tuple(RenderedText(*text) for text in data["texts"]),
-        tuple(map(_decode_notice, data["assumptions"])),
-        tuple(map(_decode_error, data["omitted"])),
-        frozenset(data["stubbed_documents"]),
-        frozenset((kind, name) for kind, name in data["redacted"]),
-        tuple(map(_decode_error, data["errors"])),
-        frozenset(data["tested_groups"]),
-        tuple(MissingValue(*item) for item in data["missing_values"]),
-        origins=tuple(data["origins"]),
-        secret_ranges=tuple(data["secret_ranges"]),
-        has_operator_config=data["has_operator_config"],
-        patches=decode_record(data["patches"]),
-        stubbed_files=tuple((path, FileLine(*entry)) for path, entry in data["stubbed_files"]),
+    entry = decode_record(data["record"])._replace(
+        texts=tuple(RenderedText(*text) for text in data["texts"]),
+        omitted=tuple(map(_decode_error, data["omitted"])),
+        errors=tuple(map(_decode_error, data["errors"])),
     )
     return restore_secrets(entry, read)
-
-
-def _decode_notice(data: CachedJson) -> Notice:
-    message, file, line, kind, subjects, unknown_field = data
-    return Notice(message, file, line, NoticeKind(kind), tuple(subjects), unknown_field)
 
 
 def _encode_error(error: RenderError) -> object:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from qoslint.core.cache import Cache, CachedJson
+from qoslint.core.cache import Cache
 from qoslint.core.grouping import group_by
+from qoslint.core.serialization import decode_record, encode_record, register_types
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, hide_files, load_chart
@@ -48,6 +49,9 @@ class ValueUse(NamedTuple):
         return {*self.inactive, *(item.key for item in self.unread)}
 
 
+register_types(ValueUse, ChartDefaults, UnreadKey)
+
+
 class _Estimate(NamedTuple):
     """What the templates alone show. Rendering must confirm the `candidates`."""
 
@@ -78,13 +82,13 @@ class ValueUseFinder:
             if name in self._known or not key.is_cacheable:
                 continue
             if data := self._store.get(name):
-                self._known[name] = _decode_use(data)
+                self._known[name] = decode_record(data)
             else:
                 missing[name] = target
         for name, use in self._analyze(missing):
             self._known[name] = use
             if not self._checkout.has_changed_files:
-                self._store.put(name, use)
+                self._store.put(name, encode_record(use))
         return [self._known.get(name, ValueUse()) for name in keys]
 
     def iter_settings(
@@ -203,19 +207,3 @@ def _find_unindented_key(
     if not reads.has_setting(outer) or may_have_container(chart, str(key[depth - 1])):
         return None
     return outer
-
-
-def _decode_unread_key(data: CachedJson) -> UnreadKey:
-    key, name, suggestions, alternatives, open_keys, *flags = data
-    lists = [tuple(map(tuple, keys)) for keys in (suggestions, alternatives, open_keys)]
-    return UnreadKey(tuple(key), tuple(name), lists[0], lists[1], lists[2], *flags)
-
-
-def _decode_use(data: CachedJson) -> ValueUse:
-    defaults, unread, inactive, failed = data
-    return ValueUse(
-        [ChartDefaults(file, tuple(prefix)) for file, prefix in defaults],
-        [_decode_unread_key(item) for item in unread],
-        [tuple(key) for key in inactive],
-        [tuple(key) for key in failed],
-    )

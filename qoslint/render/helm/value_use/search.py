@@ -139,7 +139,7 @@ def _find_ignored_nulls(prober: Prober, nulls: Sequence[FieldPath]) -> TrialTask
         with_changes, with_defaults = yield from prober.render([changed, restored])
         is_read = not sentinels.find_tokens(with_changes).isdisjoint(item.token for item in changed)
         if is_read and baseline.matches(with_defaults):
-            ignored.append(UnreadKey(null, null, (), (), (), has_own_templates=False, is_null=True))
+            ignored.append(UnreadKey(null, null, is_null=True))
     return ignored
 
 

@@ -338,12 +338,11 @@ def test_since_renders_only_the_changed_target(repository, check):
     }
 
 
-def test_standalone_job_reports_an_unused_suppression_of_any_cluster(repository, check):
+def test_standalone_job_reports_an_unused_suppression_of_any_cluster(repository, qoslint):
     files = {
         "apps/db.yaml": application("db", "prod"),
-        "db/kustomization.yaml": "resources: [pod.yaml]",
         "db/pod.yaml": POD.replace("NAME", "db").replace("Mi}", "Mi} # qoslint: ignore[QOS701] x"),
         "web/pod.yaml": POD.replace("NAME", "web"),
     }
     repository.write(files)
-    assert "QOS903" in [item["rule"] for item in check("--cluster", "standalone")["findings"]]
+    assert "QOS903" in qoslint("check", "--cluster=standalone").stdout

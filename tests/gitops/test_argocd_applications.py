@@ -587,6 +587,7 @@ def test_application_of_another_api_group_deploys_nothing(argo, application):
         (ORIGIN, "''", "repoURL is not set"),
         ("path: charts/web", "", "path '' is empty"),
         ("path: charts/web", "chart: db", f"chart db ({ORIGIN}) is not in the repository"),
+        ("/web\n    helm: {}", "\n    helm: {releaseName: a}", "'charts' has no Chart.yaml"),
         ("{}", "{fileParameters: [{name: a, path: a.txt}]}", "(charts/web/a.txt) does not exist"),
         ("{}", "{valueFiles: ['s3://bucket/a.yaml']}", "is remote; copy it"),
     ],
@@ -674,8 +675,15 @@ def test_source_with_a_chart_is_not_built_with_kustomize(argo, application):
     assert (type(target.spec), target.line) == (ChartSpec, 11)
 
 
-@pytest.mark.parametrize(("file", "is_certain"), [("unknown.yaml", True), ("$DIR/a.yaml", False)])
+def test_optional_file_of_helm_secrets_may_be_missing(argo, application):
+    text = application("path: charts/web\nhelm: {valueFiles: ['secrets://?gone.yaml']}")
+    assert _get_only_chart(argo({**CHART, "app.yaml": text})).layers == ()
+
+
+@pytest.mark.parametrize(
+    ("file", "is_certain"), [("unknown.yaml", True), ("$OWN/a.yaml", True), ("$DIR/a.yaml", False)]
+)
 def test_missing_values_file_is_certain_without_a_variable(argo, application, file, is_certain):
-    text = application(f"path: charts/web\nhelm: {{valueFiles: [{file}]}}")
+    text = application(f"path: charts/web\nref: OWN\nhelm: {{valueFiles: [{file}]}}")
     (unresolved,) = argo({**CHART, "app.yaml": text})
     assert (unresolved.is_certain, unresolved.directory) == (is_certain, "charts/web")

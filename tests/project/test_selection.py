@@ -369,3 +369,17 @@ def test_equal_values_select_a_release_if_a_finding_may_differ(repository, check
     repository.commit().write({"charts/apps/values.yaml": new})
     pods = json.loads(check("--since=HEAD", "-o", "json").stdout)["pods"]
     assert [item["name"] for item in pods] == names
+
+
+DEPLOYED_POD = {"argo/web.yaml": app("web", "web", "name: prod"), "web/a.yaml": pod("web")}
+
+
+def test_standalone_context_is_loaded_for_a_cluster(repository, check):
+    repository.write(THIS_REPOSITORY | DEPLOYED_POD | {"limits.yaml": LIMITS}).commit()
+    assert "QOS216" in check("--cluster=prod").stdout
+
+
+def test_named_context_is_loaded_from_another_variant(repository, check):
+    files = {"web/prod/a.yaml": pod("web"), "web/dev/a.yaml": pod("web")}
+    repository.write(files | overlay("platform/dev", WEBHOOK)).commit()
+    assert "inject" in check("web/prod", "--context=platform/dev", "-v").stdout

@@ -317,3 +317,27 @@ def test_gap_is_located_at_all_targets_that_share_a_finding(qoslint, repository)
         application = APPLICATION.replace("name: NAME", f"name: {name}")
         repository.write({f"apps/{name}/app.yaml": application})
     assert "2 targets (remote source) in apps/ " in qoslint("check").stdout
+
+
+@pytest.mark.slow
+def test_many_errors_of_one_target_name_it_once(qoslint, repository):
+    resources = "".join(f"- ../{name}.yaml\n" for name in "abcde")
+    repository.write({"shop/kustomization.yaml": f"resources:\n{resources}"})
+    heading, entry = qoslint("check").stdout.splitlines()[:2]
+    assert heading == "error QOS901 shop is not rendered."
+    assert entry.endswith(":2:1  resource ../a.yaml does not exist or cannot be read")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("environment", "status"), [("prod", 1), ("new", 0), ("partial", 0)])
+def test_hook_fails_if_guessed_values_stop_rendering(qoslint, repository, environment, status):
+    files = {
+        "web/templates/config.yaml": "# {{ .Values.image.tag }}",
+        "web/values.yaml": "image: {tag: a}",
+        "web/values-prod.yaml": "image: {tag: b}",
+        "web/values-partial.yaml": "image: b",
+    }
+    repository.write(chart_files() | files).commit()
+    stage(repository.write({f"web/values-{environment}.yaml": "image: c"}))
+    assert qoslint("check").returncode == 0
+    assert qoslint("check", "--staged", "--quiet").returncode == status

@@ -8,7 +8,7 @@ import pytest
 
 from qoslint.source.document import load_yaml
 from tests.cli.test_other_tools import CHART, POD, RELEASE, VALUES, real_tools  # noqa: F401
-from tests.cluster.mutation.builders import workload
+from tests.cluster.mutation.builders import manifest, workload
 from tests.remote.download.manifests import pod
 
 pytestmark = pytest.mark.slow
@@ -367,8 +367,24 @@ def test_overlay_with_a_broken_base_is_excluded_by_the_name_in_the_error(reposit
     base = {"base/kustomization.yaml": "resources: [gone.yaml]"}
     overlay = {"overlays/prod/kustomization.yaml": "resources: [../../base]"}
     repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, **base, **overlay})
-    [name] = re.findall(r"error QOS901 (\S+)", qoslint("check").stdout)
-    assert qoslint("check", "--exclude", name).returncode == 0
+    output = qoslint("check").stdout
+    [name] = re.findall(r"error QOS901 (\S+)", output)
+    assert "`--exclude` its kustomization file" in output
+    assert qoslint("check", "--exclude", f"{name}/kustomization.yaml").returncode == 0
+
+
+def test_exclusion_is_not_offered_for_what_an_application_deploys(repository, qoslint):
+    application = APPLICATION.replace("targetRevision", "ref")
+    repository.write({"app.yaml": application, "ok/kustomization.yaml": "resources: [gone.yaml]"})
+    assert "help: Edit this line, or add what it refers to.\n" in qoslint("check").stdout
+
+
+def test_unlisted_service_is_no_gap(repository, qoslint):
+    files = {"a/kustomization.yaml": "resources: [web.yaml]", "a/web.yaml": WEB}
+    repository.write(files | {"a/old.yaml": manifest("v1", "Service", "")})
+    assert "Not checked" not in qoslint("check").stdout
+    repository.write({"a/old.yaml": manifest("serving.knative.dev/v1", "Service", "")})
+    assert "Not checked: a/old.yaml (not listed" in qoslint("check").stdout
 
 
 def test_fix_is_not_offered_for_a_field_that_a_template_misplaces(repository, qoslint):

@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterator, Mapping
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
 from qoslint.render.parsing import UnreadReason, format_revision_advice
 from qoslint.source.document import InvalidDocument
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _SEVERITY: Mapping[object, Severity | None] = {
     UnreadReason.RENDER_FAILED: None,
     UnreadReason.UNSUPPORTED: Severity.WARNING,
 }
 """Severity by kind of render failure; None means the rule's default."""
+# Excluding the directory would also drop the overlays below it.
+_OVERLAY_HELP = (
+    "Edit this line, or add what it refers to. "
+    "If the overlay is unused, `--exclude` its kustomization file."
+)
 _SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
@@ -55,4 +62,7 @@ def _get_help(failure: InvalidDocument) -> str:
         if failure.source.rendered and failure.source.rendered.declared_by:
             return "Fix the template, or add the values that it needs to the release."
         return "Fix the template, or supply the values that it needs with -f, --set or `charts`."
+    is_deployed = failure.source.rendered and failure.source.rendered.declared_by
+    if posixpath.basename(failure.source.path) in KUSTOMIZATION_FILE_NAMES and not is_deployed:
+        return _OVERLAY_HELP
     return ""

@@ -17,6 +17,7 @@ import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 
 from qoslint.core.fields import Fields
@@ -26,6 +27,7 @@ from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
 from qoslint.render.options import RenderOptions
+from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.encoding import is_sops_encrypted
@@ -128,7 +130,7 @@ class StandaloneCharts:
             self.left_out.append(LeftOut(LeftOutKind.DEFAULTS, default.target.file, reason))
         # A values file may be meant to be combined with other files, but must parse.
         for result in alternatives:
-            yield result if _has_invalid_values(result) else downgrade_failures(result)
+            yield result if _has_invalid_values(result) else _excuse_failures(result)
 
     def suggest_pairings(self) -> dict[str, Fields]:
         """Return a `charts` setting for each values file that more than one chart may read."""
@@ -234,6 +236,15 @@ class StandaloneCharts:
             },
         }
         return {"charts": [entry]}
+
+
+def _excuse_failures(result: RenderResult) -> RenderResult:
+    """Make a variant's failures warnings, which still fail the change that causes them."""
+    failures = tuple(
+        replace(item, has_guessed_values=item.reason is UnreadReason.RENDER_FAILED)
+        for item in result.failures
+    )
+    return downgrade_failures(result._replace(failures=failures))
 
 
 def _is_usable(result: RenderResult) -> bool:

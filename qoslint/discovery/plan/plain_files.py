@@ -248,11 +248,14 @@ def _describe_skipped(reason: StrEnum | None) -> Contents:
 
 
 def _has_cluster_object(parsed_file: ParsedFile, kinds: Container[str]) -> bool:
-    # A document without `metadata` configures a tool, as the `kind: Cluster` of kind does.
-    return any(
-        get_kind(document.data) in kinds and get_field(document.data, "metadata")
-        for document in parsed_file.documents
-    )
+    for document in parsed_file.documents:
+        kind = get_kind(document.data)
+        if (get_field(document.data, "apiVersion"), kind) == ("v1", "Service"):
+            continue  # The kind is relevant only for Knative.
+        # A document without `metadata` configures a tool, as the `kind: Cluster` of kind does.
+        if kind in kinds and get_field(document.data, "metadata"):
+            return True
+    return False
 
 
 def may_affect_pods(text: str, kind_filter: KindFilter) -> bool:

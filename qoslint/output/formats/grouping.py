@@ -177,6 +177,8 @@ def _build_list(findings: Sequence[Finding], report: Report) -> FindingGroup:
     if len({frozenset(finding.clusters) for finding in findings}) == 1 and first.clusters:
         title += f" ({_join_clusters(first.clusters)})"
         findings = [replace(finding, clusters=()) for finding in findings]
+    if _has_one_object(findings) and title.startswith(f"{first.objects[0]} "):
+        findings = [replace(finding, objects=()) for finding in findings]
     by_place: dict[object, list[_Row]] = defaultdict(list)
     for row in map(_Row, findings, texts, own_advice):
         # Releases of different clusters can have the same name.
@@ -218,7 +220,8 @@ def _split_messages(findings: Sequence[Finding], report: Report) -> tuple[str, l
     has_shared_subject = _has_shared_clause(messages, 0) and OBJECT in subject and subject != OBJECT
     if has_shared_subject and all(clauses[1].startswith(": ") for clauses in messages):
         heading = _generalize(subject, findings, report)
-        messages = [[OBJECT, *clauses[1:]] for clauses in messages]
+        prefix = "" if _has_one_object(findings) else f"{OBJECT}: "
+        messages = [[prefix, second.removeprefix(": "), *tail] for _, second, *tail in messages]
     return _end_sentence(heading + ending), ["".join(clauses) for clauses in messages]
 
 

@@ -169,7 +169,7 @@ def promote_new_failures(
     base: ProjectState, head: ProjectState, files: ChangedFiles
 ) -> ProjectState:
     """Return `head` with errors for the targets and files that the change breaks."""
-    broken = set(_iter_new_failures(base, head, files))
+    broken = {*_iter_new_failures(base, head, files), *_iter_broken_variants(base, head)}
     leftovers = _select_leftovers(broken, base, head)
     broken -= leftovers
     broken.update(_iter_broken_roots(base, head))
@@ -213,6 +213,14 @@ def _iter_new_failures(
             cause = files.translate_name(_describe_cause(item), file)
             if (files.find_origin(file), cause) not in known:
                 yield item
+
+
+def _iter_broken_variants(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield the failures under guessed values, if those values were enough before the change."""
+    rendered = {(item.name, item.route) for item in base.discovery.plan.targets if not item.reason}
+    for item in head.discovery.invalid:
+        if item.has_guessed_values and name_target(item) in rendered:
+            yield item
 
 
 def _iter_broken_roots(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:

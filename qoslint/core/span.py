@@ -123,7 +123,9 @@ class LineIndex:
 
 
 def get_line_span(text: str, number: int) -> Span:
-    """Return the span of a 1-based line, without surrounding whitespace."""
+    """Return the span of a 1-based line, without surrounding whitespace; `FILE_START` for 0."""
+    if not number:
+        return FILE_START
     line = LineIndex(text).line(number)
     start = len(line) - len(line.lstrip()) + 1
     end = max(len(line.rstrip()) + 1, start + 1)

@@ -34,14 +34,14 @@ class RenderError(Exception):
         self,
         message: str,
         file: str,
-        line: int = 1,
+        line: int = 0,
         *,
         remote: RemoteDependency | None = None,
         cacheable: bool = False,
         cause: HelmCause | None = None,
         depends_on_lookup: bool = False,
     ) -> None:
-        """Store the error. `file` is relative to the root, and `line` is 1-based.
+        """Store the error. `file` is relative to the root, and `line` is 1-based, or 0 if unknown.
 
         `remote` is the dependency that the repository lacks, if any. `cacheable` marks an error
         that recurs for the same inputs, unless they use the time or randomness.

@@ -48,7 +48,7 @@ def render_command_target(
     assert isinstance(spec, CommandSpec)
 
     def fail(message: str, caveat: str = "") -> RenderResult:
-        result = context.fail(target._replace(caveat=caveat), RenderError(message, target.file, 1))
+        result = context.fail(target._replace(caveat=caveat), RenderError(message, target.file))
         [failure] = result.failures
         return result._replace(failures=(replace(failure, help=_HELP if is_allowed else ""),))
 

@@ -154,7 +154,8 @@ class RenderContext(NamedTuple):
             message, remote = self._describe_failure(error.message, error.remote)
             source_id, inner = split_mount(error.file)
             if source_id:
-                message += f" (remote file {inner}:{error.line})"
+                position = f"{inner}:{error.line}" if error.line else inner
+                message += f" (remote file {position})"
             message = f"{message}. {caveat}" if caveat else message
             location = self.checkout.find_reference(target, FileLine(error.file, error.line))
             if target.declaration and self.checkout.read_text(location.file) is None:

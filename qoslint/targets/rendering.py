@@ -235,7 +235,7 @@ class _PreparedChart(NamedTuple):
         )
         return self._replace(
             chart=self.chart._replace(api_versions=(*self.chart.api_versions, *error.apis)),
-            assumptions=(*self.assumptions, Notice(message, error.file, error.line)),
+            assumptions=(*self.assumptions, Notice(message, error.file, error.line or None)),
         )
 
 

@@ -550,3 +550,45 @@ def test_advised_edit(read_remedy, repository, qoslint, advice):
     read_remedy(files, advice)
     repository.write(edit)
     assert_complete(qoslint)
+
+
+INDENTED = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: web}
+spec:
+  containers:
+    - name: app
+      image: app
+      {{- with .Values.resources }}
+      resources:
+        {{- toYaml . | %s }}
+      {{- end }}
+"""
+
+
+@pytest.mark.parametrize("output_format", ["text", "markdown"])
+@pytest.mark.parametrize(
+    ("function", "expected"), [("nindent 6", "pod.yaml:10"), ("indent 8", "helm template --debug")]
+)
+def test_wrong_indentation_is_not_blamed_on_a_correct_line(
+    repository, qoslint, function, expected, output_format
+):
+    repository.write(
+        {
+            "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+            "web/values.yaml": "resources: {requests: {memory: 1Gi}}",
+            "web/templates/pod.yaml": INDENTED % function,
+        }
+    )
+    output = qoslint("check", "web", "--format", output_format).stdout
+    assert expected in output
+    assert "apiVersion" not in output
+
+
+def test_failure_without_a_line_does_not_ask_to_edit_one(repository, qoslint):
+    kustomization = "resources: [web.yaml]\nreplicas: [{name: gone, count: 1}]"
+    repository.write({"web/kustomization.yaml": kustomization, "web/web.yaml": WEB})
+    output = qoslint("check", "web").stdout
+    assert "the line is not known" in output
+    assert "resources: [web.yaml]" not in output

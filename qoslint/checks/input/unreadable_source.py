@@ -6,6 +6,7 @@ import posixpath
 from collections.abc import Iterator, Mapping
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
+from qoslint.core.span import FILE_START
 from qoslint.render.parsing import UnreadReason, format_revision_advice
 from qoslint.source.document import InvalidDocument
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -55,6 +56,12 @@ def _get_help(failure: InvalidDocument) -> str:
         return failure.help
     if failure.remote:
         return "Use a version that exists, or publish it first."
+    has_line = failure.span != FILE_START
+    if not has_line and failure.depends_on_values and "yaml: line " in failure.message:
+        return (
+            "Fix the template or its values. The line number refers to the template's output, "
+            "which `helm template --debug` prints."
+        )
     if failure.reason is UnreadReason.UNSUPPORTED:
         return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()
@@ -62,6 +69,8 @@ def _get_help(failure: InvalidDocument) -> str:
         if failure.source.rendered and failure.source.rendered.declared_by:
             return "Fix the template, or add the values that it needs to the release."
         return "Fix the template, or supply the values that it needs with -f, --set or `charts`."
+    if not has_line:
+        return "Fix the cause in this file or its inputs; the line is not known."
     is_deployed = failure.source.rendered and failure.source.rendered.declared_by
     if posixpath.basename(failure.source.path) in KUSTOMIZATION_FILE_NAMES and not is_deployed:
         return _OVERLAY_HELP

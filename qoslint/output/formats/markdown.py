@@ -14,6 +14,7 @@ from qoslint.core.escaping import (
     take_fitting_lines,
 )
 from qoslint.core.findings import Finding, Location, Report, Severity, SourceTextLookup
+from qoslint.core.span import FILE_START
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
 from qoslint.output.console import Table
@@ -124,6 +125,8 @@ def _describe_group(group: FindingGroup) -> Iterator[str]:
 
 def _format_excerpt(finding: Finding, lines: LineLookup) -> str:
     location = finding.location
+    if location.span == FILE_START:
+        return ""
     line = lines(location.file).line(location.span.start.line)
     if finding.severity is not Severity.ERROR or not line or has_private_field(finding):
         return ""

@@ -13,7 +13,7 @@ from rich.cells import cell_len
 
 from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Location, PodSummary, Report, Severity, SourceTextLookup
-from qoslint.core.span import Span
+from qoslint.core.span import FILE_START, Span
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
 from qoslint.output import console
@@ -230,7 +230,7 @@ def _format_source(
     location: Location, lines: LineLookup, style: Style, role: Role, remark: str = ""
 ) -> Iterator[Block]:
     number = location.span.start.line
-    if not (line := lines(location.file).line(number)):
+    if location.span == FILE_START or not (line := lines(location.file).line(number)):
         return
     gutter = f"{number:>2} | "
     width = style.width - len(gutter) if style.is_terminal else _MAX_PIPED_EXCERPT_WIDTH

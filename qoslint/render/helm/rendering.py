@@ -143,17 +143,17 @@ def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:
     if text.startswith(_SCHEMA_ERROR_PREFIX):
         layers = prepared.chart.layers
         file = layers[-1].file if layers else prepared.tree.locate_file("values.yaml")[0]
-        return FileLine(file, 1), preceding
+        return FileLine(file, 0), preceding
     for name, line in _ERROR_POSITION.findall(text):
         path, separator, rest = name.rpartition("/templates/")
-        if separator and path in nodes and (line or not position[1]):
+        if separator and path in nodes and (line or not preceding):
             content = nodes[path].files.get(f"templates/{rest}")
             if content is None or int(line or 0) > content.count(b"\n") + 1:
                 continue  # A `fail` message can look like a position.
             file, archive_path = nodes[path].locate_file(f"templates/{rest}")
-            position = (file, 1 if archive_path else int(line or 0))
+            position = (file, 0 if archive_path else int(line or 0))
             preceding = b"\n".join(content.split(b"\n")[: int(line or 0)])
-    return FileLine(position[0], max(1, position[1])), preceding
+    return FileLine(*position), preceding
 
 
 def _extract_cause(text: str) -> HelmCause:

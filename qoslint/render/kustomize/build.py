@@ -45,7 +45,7 @@ from qoslint.render.kustomize.inputs import (
     collect_build_inputs,
     find_value_line,
 )
-from qoslint.render.kustomize.kustomization import InputRole, iter_path_references
+from qoslint.render.kustomize.kustomization import GENERATED_KINDS, InputRole, iter_path_references
 from qoslint.render.kustomize.origins import (
     SourceObject,
     iter_source_objects,
@@ -69,7 +69,12 @@ from qoslint.render.kustomize.patching.results import (
     run_tripwires,
 )
 from qoslint.render.kustomize.renderers import KUBECTL_ENVIRONMENT, KustomizeRenderer
-from qoslint.render.kustomize.sandbox import BuildSandbox, reject_alias_bombs, reject_symlinks
+from qoslint.render.kustomize.sandbox import (
+    UNPARSED_ROLES,
+    BuildSandbox,
+    reject_alias_bombs,
+    reject_symlinks,
+)
 from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
@@ -99,6 +104,9 @@ _QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
 _ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
 _WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
 _SYNTAX_ERROR = re.compile(r"yaml: (?:line (\d{1,9}): )?.* in File: (\S+)")
+_DUPLICATE_KEY = re.compile(r'mapping (key ".*?" already) defined')
+_REWRITTEN_LINES = re.compile(r"line \d+: (mapping key .*? already defined) at line \d+")
+"""These numbers count the lines of an object that Kustomize has already transformed."""
 _FILE_AND_DIRECTORY_ERROR = re.compile(
     r"accumulation err='(.*?)': must build at directory: .*", re.DOTALL
 )
@@ -118,6 +126,7 @@ def _parse_build_error(
     file = find_kustomization_file(checkout, failed_directory)
     position = (
         _locate_syntax_error(stderr, checkout, file)
+        or _locate_invalid_input(stderr, sandbox)
         or _locate_generated_entry(stderr, sandbox.checkout, overlay, file)
         or (file, _find_error_line(stderr, sandbox.checkout, file))  # the copy may be rewritten
     )
@@ -153,7 +162,8 @@ def _sanitize_stderr(result: ProcessResult) -> str:
     stderr = _QUOTED_CONFLICT.sub(r" between \1 objects", stderr)
     stderr = _GENERATOR_DUMP.sub(lambda m: f": {m[1]} {m[2]}" if m[1] else "", stderr)
     stderr = _NON_STRING_KEY.sub(" has a key that is not a string; quote numeric keys", stderr)
-    stderr = _QUOTED_OBJECT.sub("an object", stderr)
+    stderr = _QUOTED_OBJECT.sub("an object", stderr).replace("map[string]interface {}(nil): ", "")
+    stderr = _REWRITTEN_LINES.sub(r"\1", stderr)
     if prefix := _ERROR_PREFIX.search(stderr):
         stderr = stderr[prefix.end() :]
     stderr = _TRAILING_PUNCTUATION.sub("", stderr)
@@ -190,9 +200,37 @@ def _locate_syntax_error(stderr: str, checkout: Path, file: str) -> tuple[str, i
     if content is None:
         return None
     # Kustomize counts lines from the start of the document, and does not say which one it is.
-    line = _find_invalid_line(resource, content) or int(reported_line or 1)
+    line = _find_invalid_line(resource, content) or int(reported_line or 0)
     last_line = content.rstrip().count("\n") + 1
     return resource, min(line, last_line)
+
+
+def _locate_invalid_input(stderr: str, sandbox: BuildSandbox) -> tuple[str, int] | None:
+    """Locate a YAML error for which Kustomize gives no position, by parsing the inputs."""
+    if "yaml: " not in stderr and "unable to parse" not in stderr:
+        return None
+    duplicate = _DUPLICATE_KEY.search(stderr)
+    files = [file for file, role in sandbox.inputs.files.items() if role not in UNPARSED_ROLES]
+    names = {posixpath.basename(word) for word in _WORD.findall(stderr)}
+    named = [file for file in files if posixpath.basename(file) in names]
+    for file in named or files:
+        content = read_checkout_file(sandbox.checkout, file) or ""
+        if duplicate:
+            line = _find_warning_line(file, content, duplicate[1])
+        else:
+            line = _find_invalid_line(file, content)
+        if line:
+            return file, line
+    return None
+
+
+def _find_warning_line(file: str, content: str, prefix: str) -> int | None:
+    for document in parse_valid_documents(file, content):
+        for notice in document.notices:
+            # The parser also warns about overriding a merged key, which Kustomize accepts.
+            if notice.message.startswith(prefix) and "<<:" not in document.text:
+                return notice.span.start.line
+    return None
 
 
 def _find_invalid_line(file: str, content: str) -> int | None:
@@ -213,38 +251,42 @@ def _locate_generated_entry(
         if f"'{entry}'" not in stderr and f"'{path}'" not in stderr:
             continue
         if (checkout / path).is_dir():
-            return find_kustomization_file(checkout, path), 1
+            return find_kustomization_file(checkout, path), 0
         return path, _find_object_line(stderr, checkout, path)
     return None
 
 
 def _find_object_line(stderr: str, checkout: Path, file: str) -> int:
-    """Return the line of the object that the error names as `Kind.v1.group/name.ns`, or 1."""
+    """Return the line of the object that the error names as `Kind.v1.group/name.ns`, or 0."""
     for document in reversed(parse_valid_documents(file, read_checkout_file(checkout, file) or "")):
         kind, name = get_str(document.data, "kind"), get_str(document.data, "metadata", "name")
         if f" {kind}." in stderr and f"/{name}." in stderr:
             return find_value_line(document, ("metadata", "name"))
-    return 1
+    return 0
 
 
 def _find_error_line(stderr: str, checkout: Path, file: str) -> int:
-    """Return the line of the entry that the error mentions, or 1."""
+    """Return the line of the entry that the error mentions, or 0."""
     documents = parse_valid_documents(file, read_checkout_file(checkout, file) or "")
     if not documents or not isinstance(documents[0].data, dict):
-        return 1
+        return 0
     directory = posixpath.dirname(file)
     words = {posixpath.normpath(word) for word in _WORD.findall(stderr)}
     for reference in iter_path_references(documents[0].data):
         path = posixpath.normpath(reference.value)
         if path in words or posixpath.normpath(posixpath.join(directory, path)) in words:
             return find_value_line(documents[0], reference.field)
-    return 1
+    for key, kind in GENERATED_KINDS.items():
+        for index, generator in enumerate(as_list(documents[0].data.get(key))):
+            if f"generator: {kind} {get_str(generator, 'name')} " in stderr:
+                return find_value_line(documents[0], (key, index, "name"))
+    return 0
 
 
 def _find_patch_line(error: RenderError, patches: Iterable[Patch]) -> int:
     """Return the line of the only patch that an error can be about, or else the error's own."""
     lines = set()
-    for patch in patches if error.line == 1 else ():
+    for patch in () if error.line else patches:
         if (
             patch.owner
             and patch.owner.source.path == error.file

@@ -145,7 +145,8 @@ class ChartInflater:
             # Kustomize does not build dependencies.
             error = result if isinstance(result, RenderError) else result.omitted[0]
             self.is_reproducible = error.cacheable
-            raise ValueError(f"{chart.name}/{error.file}:{error.line}: {error.message}")
+            position = f"{error.file}:{error.line}" if error.line else error.file
+            raise ValueError(f"{chart.name}/{position}: {error.message}")
         output = []
         for name, file, _, original in result.templates:
             text = strip_hooks(original, only_tests=False) if arguments.no_hooks else original

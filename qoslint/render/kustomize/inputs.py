@@ -228,7 +228,7 @@ class _InputCollector:
         if additions:
             # Additions have no line in the kustomization file.
             parsed = _parse_kustomization(as_mapping(normalize_fields(dict(additions))))
-            self._visit_kustomization(directory, parsed, lambda _: (path, 1))
+            self._visit_kustomization(directory, parsed, lambda _: (path, 0))
         self.build_order.append(self._ancestors.pop())
 
     def _visit_kustomization(

@@ -59,7 +59,7 @@ class BuildSandbox:
         self._kustomization = document.source.path if document is not None else default
         self._directories: set[Path] = set()
         self._changed: set[str] = set()
-        self._inputs = inputs
+        self.inputs = inputs
         self._omissions: defaultdict[str, list[Omission]] = defaultdict(list)
         for omission in inputs.omissions:
             self._omissions[omission.file].append(omission)
@@ -104,7 +104,7 @@ class BuildSandbox:
         self._changed = set(texts)
         for file, content in texts.items():
             self._write_text(file, content)
-        for item in self._inputs.fetched:
+        for item in self.inputs.fetched:
             self._copy_fetched(item)
         # These come last, because a fetched chart can put any file below its directory.
         self._remove_unverified_kustomizations()
@@ -126,17 +126,17 @@ class BuildSandbox:
 
     def _remove_unverified_kustomizations(self) -> None:
         """Keep Kustomize from building a file that was only copied as data, or with a chart."""
-        for path in (posixpath.dirname(self._kustomization), *self._inputs.files):
+        for path in (posixpath.dirname(self._kustomization), *self.inputs.files):
             if (self.root / path).is_dir():
                 for name in KUSTOMIZATION_FILE_NAMES:
                     self._remove_file(posixpath.join(path, name))
 
     def _write_plugin_configs(self, texts: Mapping[str, str], markers: Sequence[Marker]) -> None:
-        for file in self._inputs.plugin_files:
+        for file in self.inputs.plugin_files:
             text = texts.get(file) or read_checkout_file(self.checkout, file)
             if text and (own := [marker for marker in markers if marker.file == file]):
                 text = insert_configs(text, own)
-            copies = [item.build_path for item in self._inputs.fetched if item.path == file]
+            copies = [item.build_path for item in self.inputs.fetched if item.path == file]
             for path in (file, *copies):
                 if text is None:
                     self._remove_file(path)
@@ -148,13 +148,13 @@ class BuildSandbox:
     ) -> dict[str, Mapping[str, object]]:
         """Return each kustomization by file, without URLs and omissions and with `additions`."""
         contents: dict[str, Mapping[str, object]] = {}
-        for document in self._inputs.kustomizations.values():
+        for document in self.inputs.kustomizations.values():
             file = document.source.path
             edited = parse_valid_documents(file, texts.get(file, ""))
             contents[file] = as_mapping(
                 normalize_fields(edited[0].data) if edited else document.data
             )
-        for item in self._inputs.fetched:
+        for item in self.inputs.fetched:
             if item.reference:
                 url, _, field = item.reference
                 path = posixpath.relpath(f"/{item.build_path}", f"/{posixpath.dirname(item.file)}")
@@ -233,7 +233,7 @@ _ANCHOR = re.compile(r"&([\w-]+|\S)", re.ASCII)
 _ALIAS = re.compile(r"\*([\w-]+|\S)", re.ASCII)
 
 
-_UNCHECKED_ROLES = (InputRole.DATA, InputRole.VALUES)
+UNPARSED_ROLES = (InputRole.DATA, InputRole.VALUES)
 
 
 def reject_symlinks(checkout: Path, inputs: BuildInputs) -> None:
@@ -264,7 +264,7 @@ def reject_alias_bombs(checkout: Path, inputs: BuildInputs) -> None:
     Kustomize expands them without a limit (measured: 2.6 GB in five seconds).
     """
     for file, role in inputs.files.items():
-        content = read_checkout_file(checkout, file) if role not in _UNCHECKED_ROLES else None
+        content = read_checkout_file(checkout, file) if role not in UNPARSED_ROLES else None
         if content is None or not _has_alias_to_anchor(content):
             continue
         for document in parse_all_documents(file, content):

@@ -225,3 +225,39 @@ def test_origin_survives_replaced_annotations(repository, kubectl):
     built = build_overlay(repository.root, Overlay("prod"), kubectl)
     assert {origin.file for origin in built.origins} == {"base/service.yaml", "base/account.yaml"}
     assert all(origin.number == 0 for origin in built.origins)
+
+
+POD = "apiVersion: v1\nkind: Pod\nmetadata:\n  name: a\n"
+MERGED = "  labels: {<<: {name: a}, name: b}\n"
+
+
+@pytest.mark.parametrize(
+    ("entry", "base", "patch", "expected"),
+    [
+        ("namespace: x", "spec: {}\nspec: {}\n", "", ("base/pod.yaml", 6)),
+        ("namespace: x", f"{MERGED}---\n{POD[:-1]}b\n  name: ab\n", "", ("base/pod.yaml", 11)),
+        ("patches: [{path: p.yaml}]", "", " labels: {}\n", ("prod/p.yaml", 5)),
+        ("patchesStrategicMerge: [p.yaml]", "", " labels: {}\n", ("prod/p.yaml", 5)),
+        (
+            "configMapGenerator:\n- name: a\n- {name: ab, behavior: merge}",
+            "",
+            "",
+            ("prod/kustomization.yaml", 4),
+        ),
+        ("replicas: [{name: gone, count: 1}]", "", "", ("prod/kustomization.yaml", 0)),
+    ],
+)
+def test_error_without_position_is_located_in_inputs(
+    repository, kubectl, *, entry, base, patch, expected
+):
+    repository.write(
+        {
+            "base/kustomization.yaml": "resources: [pod.yaml]",
+            "base/pod.yaml": POD + base,
+            "prod/kustomization.yaml": f"resources: [../base]\n{entry}",
+            "prod/p.yaml": POD + patch,
+        }
+    )
+    with pytest.raises(RenderError) as caught:
+        build_overlay(repository.root, Overlay("prod"), kubectl)
+    assert (caught.value.file, caught.value.line) == expected

@@ -263,9 +263,11 @@ class TemplateLineMap:
 
     def find_output(self, location: Location, name: str) -> Location:
         """Return the one of the `list_output_lines` that writes the value `name`."""
-        is_named = False
-        for number, text in enumerate(self.list_output_lines(location), location.span.start.line):
-            is_named |= name in text.partition("{{")[2]  # `with` can name it on an earlier line.
+        lines = self.list_output_lines(location)
+        # `with` can name the value on an earlier line, even above all of these.
+        is_named = not any(name in text.partition("{{")[2] for text in lines)
+        for number, text in enumerate(lines, location.span.start.line):
+            is_named |= name in text.partition("{{")[2]
             if is_named and _OUTPUT_ACTION.search(text):
                 return Location(location.file, _get_trimmed_span(number, text))
         return location

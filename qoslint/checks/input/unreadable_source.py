@@ -21,6 +21,7 @@ _OVERLAY_HELP = (
     "Edit this line, or add what it refers to. "
     "If the overlay is unused, `--exclude` its kustomization file."
 )
+_OUTPUT_HELP = "Fix the template or its values; `helm template --debug` prints the invalid output."
 _SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
@@ -32,6 +33,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     is_template = document.source.rendered and "/templates/" in f"/{document.source.name}"
     subject = "the output of this template" if is_template else "this document"
+    syntax_help = _OUTPUT_HELP if is_template else _SYNTAX_HELP
     if document.reason in _SEVERITY:
         period = "" if document.message.endswith(("!", "?")) else "."
         severity = _SEVERITY[document.reason]
@@ -46,9 +48,9 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         )
     elif document.reason is UnreadReason.UNREACHED:
         message = f"Cannot parse {subject}, which GitOps does not reach: {document.message}."
-        yield Problem(ref, message, severity=Severity.WARNING, help=_SYNTAX_HELP)
+        yield Problem(ref, message, severity=Severity.WARNING, help=syntax_help)
     elif document.reason is None:
-        yield Problem(ref, f"Cannot parse {subject}: {document.message}.", help=_SYNTAX_HELP)
+        yield Problem(ref, f"Cannot parse {subject}: {document.message}.", help=syntax_help)
 
 
 def _get_help(failure: InvalidDocument) -> str:
@@ -58,10 +60,7 @@ def _get_help(failure: InvalidDocument) -> str:
         return "Use a version that exists, or publish it first."
     has_line = failure.span != FILE_START
     if not has_line and failure.depends_on_values and "yaml: line " in failure.message:
-        return (
-            "Fix the template or its values. The line number refers to the template's output, "
-            "which `helm template --debug` prints."
-        )
+        return f"{_OUTPUT_HELP} The line number refers to that output."
     if failure.reason is UnreadReason.UNSUPPORTED:
         return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()

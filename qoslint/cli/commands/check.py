@@ -227,6 +227,7 @@ def write_reports(result: CheckResult, options: CheckOptions) -> None:
 def _is_empty(report: Report) -> bool:
     coverage = report.coverage
     has_gap = any(notice.kind is NoticeKind.UNCHECKED for notice in report.notices)
+    has_gap |= any(finding.rule == "QOS901" for finding in report.findings)
     return not (coverage.objects or coverage.not_understood or coverage.unrendered or has_gap)
 
 

@@ -150,8 +150,9 @@ def test_remedies_for_a_render_failure_can_be_followed(qoslint, repository, comm
     [arguments] = re.findall(r"`qoslint (check .*?)`", qoslint(*command.split()).stderr)
     output = qoslint(*arguments.split()).stdout
     assert "gone.yaml does not exist" in output
-    assert "`--exclude` the overlay" in output
-    assert qoslint("check", "--require-complete", "--exclude", "old").returncode == 0
+    assert "`--exclude` its kustomization file" in output
+    excluded = qoslint("check", "--require-complete", "--exclude", "old/kustomization.yaml")
+    assert excluded.returncode == 0
 
 
 def test_explain_names_the_key_of_a_custom_resource_once(qoslint, repository):

@@ -139,12 +139,14 @@ LAYOUTS = {
     },
     "inferred": {},
 }
+COMPARE_CLUSTERS = "--extend=QOS108"
+"""This rule loads the whole project, so only a run without it tests partial loading."""
 
 
 @pytest.fixture
 def check(qoslint):
     def run(*arguments):
-        result = qoslint("check", "-o", "json", "--extend", "QOS108", *arguments)
+        result = qoslint("check", "-o", "json", *arguments)
         assert result.returncode in (0, 1), result.stderr
         return json.loads(result.stdout)
 
@@ -169,14 +171,26 @@ def list_fingerprints(*reports):
     return sorted(item["fingerprint"] for report in reports for item in report["findings"])
 
 
-@pytest.mark.parametrize("layout", LAYOUTS)
-def test_union_of_jobs_equals_single_run(repository, qoslint, check, layout):
+@pytest.mark.parametrize(
+    ("layout", "options"),
+    [pytest.param(layout, [], id=layout) for layout in LAYOUTS]
+    + [
+        pytest.param(layout, [COMPARE_CLUSTERS], id=f"{layout}-compared")
+        for layout in ("argo", "flux", "inferred")
+    ],
+)
+def test_union_of_jobs_equals_single_run(repository, qoslint, check, layout, options):
     repository.write(SOURCES | LAYOUTS[layout])
+    if options:  # A rejected pod has no class to compare.
+        repository.write({"overlays/prod/kustomization.yaml": "resources: [../../base, old.yaml]"})
+        (repository.root / "overlays/prod/limits.yaml").unlink()
+        repository.write({"overlays/prod/old.yaml": SOURCES["old/pod.yaml"]})
     clusters = json.loads(qoslint("clusters", "-o", "json").stdout)["clusters"]
     names = json.loads(qoslint("clusters", "--names", "-o", "json").stdout)
     assert {*names} - {item["name"] for item in clusters} <= {"standalone"}
-    jobs = {name: check("--cluster", name) for name in names}
-    whole = check()
+    jobs = {name: check("--cluster", name, *options) for name in names}
+    whole = check(*options)
+    assert any(item["rule"] == "QOS108" for item in whole["findings"]) is bool(options)
     reports = jobs.values()
     assert list_findings(*reports) == list_findings(whole)
     assert sum(len(report["pods"]) for report in reports) == len(whole["pods"])
@@ -297,11 +311,13 @@ def edit_randomly(files, rng):
     return files | {shifted: f"# This moves every line.\n{files[shifted]}"}
 
 
-@pytest.mark.parametrize("seed", [1, 2])
-def test_since_agrees_with_full_runs_after_random_edits(repository, check, qoslint_process, seed):
+@pytest.mark.parametrize(("seed", "rules"), [(1, []), (2, [COMPARE_CLUSTERS])])
+def test_since_agrees_with_full_runs_after_random_edits(
+    repository, check, qoslint_process, seed, rules
+):
     def run_uncached(*arguments):
         # A new process has no results in memory either.
-        options = ("-o", "json", "--extend", "QOS108", "--no-cache", "--jobs=1")
+        options = ("-o", "json", *rules, "--no-cache", "--jobs=1")
         return json.loads(qoslint_process("check", *options, *arguments).stdout)
 
     def list_problems(report):
@@ -309,11 +325,11 @@ def test_since_agrees_with_full_runs_after_random_edits(repository, check, qosli
 
     rng, files, introduced = random.Random(seed), SOURCES | LAYOUTS["argo"], set()
     repository.write(files).commit()
-    base = check()
+    base = check(*rules)
     for _ in range(4):
         files = edit_randomly(edit_randomly(files, rng), rng)
         repository.write(files)
-        since, full = check("--since=HEAD"), run_uncached()
+        since, full = check("--since=HEAD", *rules), run_uncached()
         assert since == run_uncached("--since=HEAD")
         assert all(
             item in full["findings"] or item["rule"] < "QOS100" for item in since["findings"]

@@ -104,8 +104,8 @@ _QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
 _ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
 _WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
 _SYNTAX_ERROR = re.compile(r"yaml: (?:line (\d{1,9}): )?.* in File: (\S+)")
-_DUPLICATE_KEY = re.compile(r'mapping (key ".*?" already) defined')
-_REWRITTEN_LINES = re.compile(r"line \d+: (mapping key .*? already defined) at line \d+")
+_DUPLICATE_KEY = re.compile(r'mapping (key ".{0,300}?" already) defined')
+_REWRITTEN_LINES = re.compile(r"line \d+: (mapping key .{0,300}? already defined) at line \d+")
 """These numbers count the lines of an object that Kustomize has already transformed."""
 _FILE_AND_DIRECTORY_ERROR = re.compile(
     r"accumulation err='(.*?)': must build at directory: .*", re.DOTALL

@@ -10,9 +10,7 @@ from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping, get_str
 from qoslint.render.parsing import ResourceId
-from qoslint.source.document import (
-    try_load_yaml,
-)
+from qoslint.source.document import try_load_yaml
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.stream import scan_kind
 

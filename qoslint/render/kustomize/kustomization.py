@@ -27,9 +27,9 @@ def merge_additions(
     for key, value in additions.items():
         existing = result.get(key)
         if key in _MERGED_BY_NAME and isinstance(value, list):
-            names = {get_field(item, "name") for item in value}
+            names = {get_str(item, "name") for item in value}
             result[key] = [
-                item for item in as_list(existing) if get_field(item, "name") not in names
+                item for item in as_list(existing) if get_str(item, "name") not in names
             ] + value
         elif isinstance(value, list) and isinstance(existing, list):
             result[key] = existing + value

@@ -63,9 +63,8 @@ def render_html(
         name: f"data:text/javascript;base64,{base64.b64encode(file.read_bytes()).decode()}"
         for name, file in modules.items()
     }
-    payload = json.dumps(map_leaves(_escape_string, data), separators=(",", ":")).replace(
-        "<", "\\u003c"
-    )
+    escaped = map_leaves(_escape_string, data)
+    payload = json.dumps(escaped, separators=(",", ":")).replace("<", "\\u003c")
     return Template((_STATIC / "index.html").read_text("utf-8")).substitute(
         # The output is reproducible, and the data cannot contain its own hash.
         nonce=hashlib.sha256(payload.encode()).hexdigest(),

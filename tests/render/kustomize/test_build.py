@@ -261,3 +261,11 @@ def test_error_without_position_is_located_in_inputs(
     with pytest.raises(RenderError) as caught:
         build_overlay(repository.root, Overlay("prod"), kubectl)
     assert (caught.value.file, caught.value.line) == expected
+
+
+def test_malformed_name_beside_an_addition_is_a_build_error(repository, kubectl):
+    kustomization = "resources: [pod.yaml]\nimages: [{name: [a]}]"
+    repository.write({"kustomization.yaml": kustomization, "pod.yaml": POD})
+    overlay = Overlay("", {"images": [{"name": "a", "newTag": "b"}]})
+    with pytest.raises(RenderError, match="cannot unmarshal"):
+        build_overlay(repository.root, overlay, kubectl)

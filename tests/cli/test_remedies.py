@@ -120,6 +120,15 @@ def test_printed_option(read_remedy, qoslint, cause):
     assert_complete(qoslint, *shlex.split(read_remedy(EXCLUDABLE[cause], cause)))
 
 
+@pytest.mark.parametrize("cause", ["a template", "SOPS", "only as data", "pods not in Git"])
+def test_printed_pipe_checks_the_pods(read_remedy, qoslint_process, cause):
+    command = read_remedy(EXCLUDABLE[cause], cause, 0)
+    arguments = command.partition("qoslint ")[2].partition(" <")[0].split()
+    result = qoslint_process(*arguments, "--require-complete", input=WEB)
+    assert result.returncode == 0
+    assert "1 pod: 1 " in result.stdout
+
+
 CONFIGURABLE = {
     "revision": {
         "app.yaml": APPLICATION,
@@ -511,6 +520,10 @@ EDITS = {
     "Include it in a kustomization": (
         {**OVERLAY, **EXCLUDABLE["kustomization that is not built"]},
         {"app/kustomization.yaml": KUSTOMIZATION % "components: [../c]"},
+    ),
+    "Use it in a kustomization": (
+        {**OVERLAY, "p.yaml": POD % ("web", "512Mi") + "$patch: merge"},
+        {"kustomization.yaml": "resources: [app, ok/pod.yaml]\npatches: [path: p.yaml]"},
     ),
     "Use it in a chart that renders": (
         {**SIZED_CHART, **EXCLUDABLE["template of a chart"]},

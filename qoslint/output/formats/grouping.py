@@ -273,20 +273,18 @@ def _is_named_by_keys(row: _Row) -> bool:
 def _build_entry(rows: Sequence[_Row], advice: str) -> GroupEntry:
     findings = [row.finding for row in rows]
     first = findings[0]
+    keys = list(dict.fromkeys(key for item in findings for key in item.values_keys))
     if _is_named_by_keys(rows[0]):
-        keys = dict.fromkeys(
-            format_field_path(key) for item in findings for key in item.values_keys
-        )
         release = join_truncated(first.targets, limit=1)
         label = "Helm values" if _is_release_in_path(first) else release
-        text = f"{label}: {join_truncated(keys, limit=_MAX_KEYS)}"
+        text = f"{label}: {join_truncated(map(format_field_path, keys), limit=_MAX_KEYS)}"
         sentences = []
     else:
         text = _describe_rows(row for row in rows if row.text)
-        sentences = [advice, *map(_describe_keys, findings)]
+        sentences = [advice, describe_values_keys(first.location, keys)]
     if clusters := [name for item in findings for name in item.clusters]:
         text = f"{text} ({_join_clusters(clusters)})".lstrip()
-    text = join_sentences(*filter(None, [text, *dict.fromkeys(sentences)]))
+    text = join_sentences(*filter(None, [text, *sentences]))
     return GroupEntry(first.location, sanitize_text(text), len(findings))
 
 

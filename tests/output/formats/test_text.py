@@ -154,3 +154,13 @@ def test_advice_with_backticks_and_a_line_break_is_listed(report, texts):
 
     lines = render_lines(replace(report, findings=tuple(map(report_patch, "ab"))), texts)
     assert "  help: Move the patch." in lines
+
+
+def test_entry_names_the_helm_values_of_its_findings_in_one_sentence(report, texts):
+    location = Location("values.yaml", Span(Position(1, 1), Position(1, 2)))
+    findings = tuple(
+        Finding("QOS103", Severity.WARNING, f"It lost {key}.", location, values_keys=((key,),))
+        for key in "ab"
+    )
+    entry = render_lines(replace(report, findings=findings), texts)[1]
+    assert entry.endswith("It lost a. It lost b. The Helm values to set are `a` and `b`.")

@@ -13,10 +13,12 @@ from functools import cache
 from itertools import islice
 from typing import TypeAlias
 
+from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_list, as_mapping, as_str, get_field
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.span import FieldPath, format_field_path
+from qoslint.core.text import join_with_or
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
@@ -70,11 +72,14 @@ def check_fields(
         error = owner.build_error(f"{format_field_path(path)} must be {expected}", *root, *path)
         yield error._replace(name=title or owner.title)
     for path in islice(_iter_unknown_fields(value, schema, ()), _MAX_NOTICES):
-        field = ".".join(key for key in path if isinstance(key, str))
+        names = tuple(key for key in path if isinstance(key, str))
+        field = ".".join(names)
         entry = f"{kind}.{field}"
+        advice = f"If it does not affect pods, configure `ignoreFields: {json.dumps([entry])}`."
+        if meant := _suggest_fields(names, schema):
+            advice = f"Did you mean {join_with_or(f'`{item}`' for item in meant)}?"
         yield Notice(
-            f"{title or owner.title}: field {field} is not supported and was ignored. "
-            f"If it does not affect pods, configure `ignoreFields: {json.dumps([entry])}`.",
+            f"{title or owner.title}: field {field} is not supported and was ignored. {advice}",
             *owner.locate(*root, *path),
             kind=NoticeKind.UNCHECKED,
             unknown_field=entry,
@@ -154,6 +159,28 @@ def _iter_unknown_fields(
             yield from _iter_unknown_fields(child, schema[key], (*path, key))
         elif child not in (None, "", [], {}) and not _has_known_value(key, child, schema):
             yield (*path, key)
+
+
+def _suggest_fields(path: tuple[str, ...], schema: _Schema | None) -> list[str]:
+    """Return the known fields that are one typo or one level of indentation away from `path`."""
+    parent, name = path[:-1], path[-1]
+    known = list(_iter_known_fields(schema, ()))
+    if path in known:  # Only its value is not supported.
+        return []
+    if sibling := correct_typo(name, {item[-1] for item in known if item[:-1] == parent}):
+        return [".".join((*parent, sibling))]
+    return [
+        ".".join(item)
+        for item in known
+        if item[-1] == name and (item[:-2] == parent or item[:-1] == parent[:-1])
+    ]
+
+
+def _iter_known_fields(schema: _Schema | None, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
+    fields = {_SUFFIX.sub("", key).partition("=")[0]: item for key, item in (schema or {}).items()}
+    for name, children in fields.items():
+        yield (*path, name)
+        yield from _iter_known_fields(children, (*path, name))
 
 
 def _has_known_value(key: str, value: object, schema: _Schema) -> bool:

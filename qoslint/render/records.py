@@ -241,11 +241,11 @@ class UnreadKey(NamedTuple):
     name: FieldPath
     """What to report: the whole block if no template reads any of it, or else the key."""
     suggestions: tuple[FieldPath, ...] = ()
-    """The keys that are certainly meant: they have an effect, and the user has not set them."""
+    """The keys that are certainly meant: they have an effect, and the setting can move there."""
     alternatives: tuple[FieldPath, ...] = ()
     """The keys that the user has set for the same component, which apply instead."""
     open_keys: tuple[FieldPath, ...] = ()
-    """If nothing is certain, all keys of its kind with an effect that the user has not set."""
+    """If nothing is certain, all keys of its kind with an effect to which it could move."""
     has_own_templates: bool = False
     """Whether the repository maintains the templates that could read the key."""
     is_documented: bool = False

@@ -132,7 +132,7 @@ class RenderContext(NamedTuple):
             location = FileLine(target.file, target.line)
             if target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
-            reason = self._classify_remote(target, remote) if remote else target.failure_kind
+            reason = self._classify_remote(remote) if remote else target.failure_kind
             if error := _find_values_error(target):  # The values fail with any chart.
                 message, remote = self._describe_failure(error.message, None)
                 location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
@@ -150,7 +150,7 @@ class RenderContext(NamedTuple):
             if error.depends_on_lookup:
                 caveat = _LOOKUP_CAVEAT
             local_reason = UnreadReason.UNSUPPORTED if caveat else UnreadReason.RENDER_FAILED
-            reason = self._classify_remote(target, error.remote) if error.remote else local_reason
+            reason = self._classify_remote(error.remote) if error.remote else local_reason
             message, remote = self._describe_failure(error.message, error.remote)
             source_id, inner = split_mount(error.file)
             if source_id:
@@ -205,16 +205,12 @@ class RenderContext(NamedTuple):
             return "", None
         return advice, FileLine(found.file, found.span.start.line)
 
-    def _classify_remote(
-        self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
-    ) -> UnreadReason:
+    def _classify_remote(self, remote: RemoteDependency) -> UnreadReason:
         failure = self.fetch_errors.get(remote.source.id) if remote.source else None
         if failure is None:
             return UnreadReason.REMOTE
         # The real installer would not find the source either.
-        if failure.is_missing and (target.deployer or target.is_configured):
-            return UnreadReason.RENDER_FAILED
-        return UnreadReason.FETCH_FAILED
+        return UnreadReason.RENDER_FAILED if failure.is_missing else UnreadReason.FETCH_FAILED
 
     def _describe_failure(
         self, message: str, remote: RemoteDependency | None

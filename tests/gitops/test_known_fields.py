@@ -49,6 +49,22 @@ def test_application_and_its_override_file(argo, application):
     assert (resolutions[0].file, resolutions[0].line) == ("app.yaml", 13)
 
 
+@pytest.mark.parametrize(
+    ("source", "advice"),
+    [
+        ("helm: {valuesFiles: [a]}", "Did you mean `source.helm.valueFiles`?"),
+        ("helm: {valuefiles: [a]}", "Did you mean `source.helm.valueFiles`?"),
+        ("valueFiles: [a]", "Did you mean `source.helm.valueFiles`?"),
+        ("helm: {targetRevision: a}", "Did you mean `source.targetRevision`?"),
+        ("directory: {disableExtensionFilter: true}", "ignoreFields"),
+        ("kustomize: {version: v5}", "ignoreFields"),
+    ],
+)
+def test_advice_for_an_unknown_field(argo, application, source, advice):
+    notice, *_ = argo({**CHART, "app.yaml": application(f"path: charts/web\n{source}")})
+    assert advice in notice.message
+
+
 def test_application_set_its_generators_and_its_patch(argo):
     text = make_application_set(
         "- matrix: {generators: [list: {elements: [a: b], new: 1}, list: {elements: [c: d]}]}",

@@ -272,7 +272,7 @@ def _has_untried_source(discovery: Discovery) -> bool:
     """Return whether `qoslint fetch` would download a source that has not failed already."""
     untried = set(discovery.plan.missing_sources)
     for document in discovery.invalid:
-        if document.remote and document.reason is UnreadReason.FETCH_FAILED:
+        if document.remote and document.reason is not UnreadReason.REMOTE:
             untried.discard(document.remote.source)
     return bool(untried)
 

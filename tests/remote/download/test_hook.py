@@ -99,6 +99,20 @@ def test_an_upgrade_from_a_withdrawn_version_is_not_silent(project, server):
     assert "How the pods of Application shop/a change" in result.stdout
 
 
+def test_a_missing_version_fails_without_a_deployer(project, server):
+    server.add_chart("web", "1.0.0", chart())
+    dependency = f"{{name: web, version: 1.0.1, repository: '{server.url}'}}"
+    wrapper = f"apiVersion: v2\nname: a\nversion: 1.0.0\ndependencies: [{dependency}]"
+    project.write({"b/kustomization.yaml": "resources: [b.yaml]", "b/b.yaml": pod("b")}).commit()
+
+    change = run_hook(project, {"a/Chart.yaml": wrapper})
+
+    for report in (change, project.run_json("check", "--fetch", "--select=QOS901")):
+        [finding] = report["findings"]
+        assert finding["severity"] == "error"
+        assert finding["help"].startswith("Use a version that exists")
+
+
 def test_a_failed_upgrade_shows_the_remedy_of_the_chart(project, server):
     notes = {"web/templates/NOTES.txt": '{{ fail (print (repeat 50 "Bad image. ") "Allow it") }}'}
     server.add_chart("web", "1.0.0", chart())

@@ -479,6 +479,12 @@ def test_advice_spares_set_keys_and_third_party_templates(repository, check, fil
     assert finding["help"] == advice
 
 
+def test_key_that_only_an_earlier_layer_sets_is_suggested(repository, check):
+    repository.write(wrapper(nest("db:", SET)) | {"web/values-prod.yaml": nest("db:", MISPLACED)})
+    [message] = list_messages(check())
+    assert message.endswith("did you mean `db.server.resources`?")
+
+
 @pytest.mark.parametrize("values", ["jobs: {resources: %s}", "  redis: %s"])
 def test_no_template_is_named_for_a_component_that_the_chart_lacks(repository, check, values):
     files = chart(

@@ -38,6 +38,7 @@ from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.render.helm.templates.steps import Step, walk_steps
 from qoslint.render.helm.value_use.containers import ContainerIndex, may_have_container
+from qoslint.render.helm.value_use.settings import rank_keys
 from qoslint.render.helm.value_use.suggestions import (
     is_certain_match,
     is_meant_for,
@@ -222,6 +223,7 @@ class _Suggester:
                 if item.alias:
                     self._aliases.setdefault((*prefix, item.name), []).append(item.alias)
 
+        self._ranks = rank_keys(prober.release.chart)
         self._overridden: set[FieldPath] = set()
         """The settings with an effect that a user of their chart has set, and their parents."""
         unread = set(keys)
@@ -305,7 +307,8 @@ class _Suggester:
 
     def _find_occupant(self, name: FieldPath, destination: FieldPath) -> FieldPath | None:
         """Return the user's key that moving `name` would overwrite or be overridden by, if any."""
-        if destination in self._overridden:
+        is_earlier = self._ranks.get(destination, 0) < self._ranks.get(name, 0)
+        if destination in self._overridden and not is_earlier:
             return destination
         resources = (*destination[:-1], "resources")
         if is_preset_key(destination) and resources in self._overridden:

@@ -72,6 +72,16 @@ def iter_release_settings(chart: ChartSpec) -> Iterator[Setting]:
             yield Setting(key, value, parameter)
 
 
+def rank_keys(chart: ChartSpec) -> dict[FieldPath, int]:
+    """Return the last layer that sets each setting or parent, from 1. Parameters are one layer."""
+    numbers: dict[object, int] = {layer: number for number, layer in enumerate(chart.layers, 1)}
+    return {
+        setting.key[: end + 1]: numbers.get(setting.source, len(chart.layers) + 1)
+        for setting in iter_release_settings(chart)
+        for end in range(len(setting.key))
+    }
+
+
 def list_dropped_nulls(
     layers: Sequence[ValuesLayer], parameters: Sequence[HelmParameter], tree: ChartTree | None
 ) -> list[Setting]:

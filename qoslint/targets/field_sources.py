@@ -214,8 +214,8 @@ class FieldSources:
         return self._files.find_literal(location, str(value))
 
     def _is_in_repository(self, location: Location) -> bool:
-        is_foreign = location.remote_file or is_under_any(self._vendored, location.file)
-        return location.exact and not is_foreign
+        # The location of a field in a remote file is never exact.
+        return location.exact and not is_under_any(self._vendored, location.file)
 
     def _place_missing(
         self, queries: list[LocationQuery]

@@ -332,6 +332,35 @@ class TestKustomize:
         files["base/web.yaml"] += deployment("api", memory(200))
         assert list(resize(files, {"dev/web": PEAK, "prod/web": PEAK})[0]) == ["base/web.yaml"]
 
+    def test_patch_overrides_a_generated_base(self, resize):
+        files = overlays(memory(100), "- {op: replace, path: /spec/replicas, value: 6}\n")
+        files["base/web.yaml"] = "# DO NOT EDIT\n" + files["base/web.yaml"]
+        del files["overlays/dev/kustomization.yaml"]
+        assert list(resize(files, {"prod/web": PEAK})[0]) == [PROD]
+
+    def test_missing_key_joins_its_relatives_in_a_shared_patch(self, resize):
+        files = overlays(None)
+        files["base/kustomization.yaml"] += "patches: [{path: size.yaml}]\n"
+        files["base/size.yaml"] = deployment("web", "{requests: {cpu: 10m}}")
+        assert list(resize(files, {"dev/web": PEAK, "prod/web": PEAK})[0]) == ["base/size.yaml"]
+
+    def test_missing_key_does_not_join_an_operation(self, resize):
+        path = "/spec/template/spec/containers/0/resources/requests/cpu"
+        files = overlays("{requests: {cpu: 1}}", f"- {{op: replace, path: {path}, value: 2}}\n")
+        changed, _ = resize(files, {"prod/web": PEAK})
+        assert "requests/memory" in changed[PROD]
+
+    def test_patch_for_a_kind_is_not_own_in_a_shared_component(self, resize):
+        files = overlays(memory(100))
+        files["extra/kustomization.yaml"] = (
+            "kind: Component\npatches: [{path: patch.yaml, target: {kind: Deployment}}]\n"
+        )
+        files["extra/patch.yaml"] = "- {op: replace, path: /spec/replicas, value: 6}\n"
+        files[PROD] += "components: [../../extra]\n"
+        files["overlays/qa/kustomization.yaml"] = files[PROD].replace("prod", "qa")
+        usage = {f"{name}/web": PEAK for name in ("dev", "qa", "prod")}
+        assert list(resize(files, usage)[0]) == ["base/web.yaml"]
+
     def test_patch_of_a_component_that_others_use_is_not_own(self, resize):
         files = overlays(memory(100))
         files["overlays/qa/kustomization.yaml"] = "namespace: qa\nresources: [../../base]\n"
@@ -440,6 +469,12 @@ class TestHelm:
         changed, _ = resize({**files, name: files[name] + rest}, {"shop/web": PEAK})
         assert changed == {name: files[name] + added + rest}
 
+    def test_template_that_is_not_yaml_gets_only_its_literals_replaced(self, resize):
+        files, name = chart(memory(100)), "web/templates/app.yaml"
+        files[name] += "  paused: {{ if true }}false{{ else }}a: b: [{{ end }}\n"
+        changed, _ = resize(files, {"shop/web": {**PEAK, "cpu": "100m"}})
+        assert changed == {name: files[name].replace("100Mi", "464Mi")}
+
     def test_argo_parameter(self, resize):
         parameter = "    - {name: app.resources.requests.memory, value: 100Mi}"
         other = "    - {name: tier, value: x}"
@@ -516,11 +551,87 @@ class TestHelm:
             **chart(),
             "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
             "apps/templates/apps.yaml": template,
+            "root.yaml": application(
+                URL, "HEAD", "path: apps", "helm: {values: 'x: 1'}", name="root"
+            ),
             "apps/values.yaml": values,
         }
         changed, _ = resize(files, {"shop/a": PEAK})
         added = "    values:\n" + textwrap.indent(ADDED, " " * 6)
         assert changed == {"apps/values.yaml": values + added}
+
+    def test_key_that_an_app_of_apps_renames(self, resize):
+        inline = "  valuesObject: {app: {resources: {{ toJson .Values.sizes }} }}"
+        files = (
+            REMOTES
+            | chart()
+            | {
+                "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
+                "apps/templates/a.yaml": application(URL, "HEAD", "path: web", "helm:", inline),
+                "apps/values.yaml": "sizes: {requests: {cpu: 1}}\n",
+            }
+        )
+        changed, _ = resize(files, {"shop/a": PEAK})
+        assert changed == {"apps/values.yaml": "sizes: {requests: {cpu: 1, memory: 464Mi}}\n"}
+
+    def test_values_in_the_template_of_an_application_set(self, resize):
+        generator = application_set("prod")
+        helm = {"releaseName": "a", "valuesObject": {"tier": "{{env}}"}}
+        generator["spec"]["template"]["spec"]["source"] |= {"path": "web", "helm": helm}
+        files = REMOTES | chart() | {"set.yaml": json.dumps(generator, indent=2)}
+        files["web/values.yaml"] = "# DO NOT EDIT\napp: {}"
+        changed, _ = resize(files, {"shop/a": PEAK})
+        helm["valuesObject"] |= load_yaml(ADDED)
+        assert load_yaml(changed["set.yaml"]) == generator
+
+    def test_release_of_a_shared_chart_gets_values_in_its_patch(self, resize):
+        files = {**REMOTES, **chart(), "base/source.yaml": flux_source("GitRepository", URL)}
+        files["base/a.yaml"] = release(*chart_spec("*", "GitRepository"))
+        files["base/kustomization.yaml"] = "resources: [source.yaml, a.yaml]\n"
+        files["overlays/dev/kustomization.yaml"] = "resources: [../../base]\n"
+        files[PROD] = "resources: [../../base]\npatches: [{path: a.yaml}]\n"
+        patch = files["overlays/prod/a.yaml"] = release("interval: 1h")
+        changed, _ = resize(files, {"shop/a": PEAK}, cluster="prod")
+        values = textwrap.indent(ADDED, " " * 4)
+        assert changed == {"overlays/prod/a.yaml": f"{patch}  values:\n{values}"}
+
+    def test_defaults_that_flux_skips_are_not_edited(self, resize):
+        files = {**REMOTES, **chart(), "source.yaml": flux_source("GitRepository", URL)}
+        files["a.yaml"] = release(
+            *chart_spec("*", "GitRepository"), "    valuesFiles: [web/a.yaml]"
+        )
+        files["web/a.yaml"] = "app: {}\n"
+        assert list(resize(files, {"shop/a": PEAK})[0]) == ["web/a.yaml"]
+
+    def test_inline_values_may_extend_the_block_of_a_shared_file(self, resize):
+        files = {**REMOTES, **chart(), "web/common.yaml": "app: {resources: {limits: {cpu: 1}}}\n"}
+        for name in "ab":
+            helm = "helm: {valueFiles: [common.yaml]}"
+            files[f"{name}.yaml"] = application(URL, "HEAD", "path: web", helm, name=name)
+        assert list(resize(files, {"shop/a": PEAK})[0]) == ["a.yaml"]
+
+    def test_parameter_of_an_application_set_is_held_back(self, resize):
+        generator = application_set("100Mi")
+        parameter = {"name": "app.resources.requests.memory", "value": "{{env}}"}
+        helm = {"releaseName": "a", "parameters": [parameter]}
+        generator["spec"]["template"]["spec"]["source"] |= {"path": "web", "helm": helm}
+        files = REMOTES | chart() | {"set.yaml": json.dumps(generator)}
+        changed, output = resize(files, {"shop/a": PEAK})
+        assert not changed
+        assert "Held back" in output
+
+    def test_application_set_gets_no_source_of_its_own(self, resize):
+        generator = application_set("dev", "prod")
+        helm = {"releaseName": "{{env}}"}
+        generator["spec"]["template"]["spec"]["source"] |= {"path": "web", "helm": helm}
+        files = REMOTES | chart() | {"set.yaml": json.dumps(generator)}
+        assert list(resize(files, {"shop/dev": PEAK, "shop/prod": PEAK})[0]) == ["web/values.yaml"]
+
+    def test_chart_without_defaults_gets_no_new_file(self, resize):
+        files = REMOTES | chart("{{ toJson (.Values.resources | default dict) }}")
+        del files["web/values.yaml"]
+        files["a.yaml"] = application(URL, "HEAD", "path: web")
+        assert list(resize(files, {"shop/a": PEAK})[0]) == ["a.yaml"]
 
     def test_amount_that_another_edit_raises_is_not_pinned(self, resize):
         shared = "{requests: {cpu: 10m, memory: 100Mi}}"
@@ -656,6 +767,11 @@ class TestHelm:
             expected = {"app/values.yaml": f"tier: x\n{ADDED}"}
         changed, _ = resize({**files, "app/kustomization.yaml": text}, {"shop/x-a": PEAK})
         assert changed == expected
+
+    def test_manifest_in_a_templates_directory_is_no_chart(self, resize):
+        name = "app/templates/web.yaml"
+        files = {"kustomization.yaml": f"resources: [{name}]", name: deployment("web", memory(100))}
+        assert list(resize(files, {"shop/web": PEAK})[0]) == [name]
 
     def test_patch_of_an_inflated_chart_is_edited(self, resize):
         files = {f"app/charts/{name}": text for name, text in chart().items()}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from qoslint.cluster.admission.wording import capitalize_first
 from qoslint.core.findings import FieldRef, Problem, RelatedField, Severity
@@ -38,16 +38,14 @@ _PER_WORKLOAD_CAUSES = (
 def check_changes(changes: ChangeSet) -> Iterator[Problem]:
     """Report each edit to a shared object, template or node profile that affects workloads."""
     for impact in changes.impacts:
-        affected = [change for change in impact.changes if change.after is not None]
-        is_shared = impact.cause.kind not in _PER_WORKLOAD_CAUSES or not _is_one_service(affected)
-        if affected and is_shared:
-            yield _report_cause(impact, affected, changes)
+        if impact.cause.kind not in _PER_WORKLOAD_CAUSES or not _is_one_service(impact.changes):
+            yield _report_cause(impact, changes)
     for node in changes.nodes:
         if node.pods and node.change_type is InputChangeType.CHANGED:
             yield _report_node_change(node, changes)
 
 
-def _is_one_service(changes: list[WorkloadChange]) -> bool:
+def _is_one_service(changes: Sequence[WorkloadChange]) -> bool:
     """Return whether the changes are to one workload, or to one chart of one Helm release.
 
     Copies in several clusters count once. Each subchart is a separate service.
@@ -62,17 +60,15 @@ def _is_one_service(changes: list[WorkloadChange]) -> bool:
     return len(labels) == 1 or labels in releases.values()
 
 
-def _report_cause(
-    impact: CauseImpact, affected: list[WorkloadChange], changes: ChangeSet
-) -> Problem:
-    cause = impact.cause
+def _report_cause(impact: CauseImpact, changes: ChangeSet) -> Problem:
+    cause, affected = impact.cause, impact.changes
     ref = next(changes.iter_head_refs(cause.edits), None)
     clause = capitalize_first(describe_change_cause(cause, changes.locations, changes.base))
     message = f"{clause}, affecting {describe_changed_workloads(affected)}."
     return Problem(
         ref or affected[0].primary_ref,
         message,
-        object_label=_get_subject_label(impact, affected, ref),
+        object_label=_get_subject_label(impact, ref),
         related=tuple(
             RelatedField(change.primary_ref, f"{change.subject.label}: {summarize_change(change)}")
             for change in affected[1:_MAX_LISTED]
@@ -92,20 +88,17 @@ def _is_improvement(change: WorkloadChange) -> bool:
     return all(cause.kind is CauseKind.TEMPLATE for cause in change.causes)
 
 
-def _get_subject_label(
-    impact: CauseImpact, affected: list[WorkloadChange], ref: FieldRef | None
-) -> str:
+def _get_subject_label(impact: CauseImpact, ref: FieldRef | None) -> str:
     """Return the label of the edited object or, if none exists, of the first workload."""
     is_object = impact.cause.kind not in (CauseKind.TEMPLATE, CauseKind.CLUSTER, CauseKind.NODE)
-    return impact.cause.name if is_object and ref else affected[0].subject.label
+    return impact.cause.name if is_object and ref else impact.changes[0].subject.label
 
 
 def _describe_immutable_fields(impact: CauseImpact) -> str:
     """Describe edits that `ValidatePriorityClassUpdate` rejects; empty if there are none."""
     fields = {edit.field for edit in impact.cause.edits}
     immutable = fields & {"value", "preemptionPolicy"}
-    is_updated = impact.cause.change_type is InputChangeType.CHANGED
-    if impact.cause.kind is not CauseKind.PRIORITY_CLASS or not is_updated or not immutable:
+    if impact.cause.kind is not CauseKind.PRIORITY_CLASS or not immutable:
         return ""
     return (
         f"Delete and recreate the PriorityClass: {join_with_and(sorted(immutable))} cannot be "

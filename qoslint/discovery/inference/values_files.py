@@ -84,7 +84,7 @@ class ChartMatcher:
         self._list_known_keys = recorder.memoize(self._read_known_keys)
 
     def match(self, path: str) -> ValuesFile | None:
-        """Describe a file with the values of a local chart. Return None for any other file."""
+        """Describe a file that has candidates, or return None if it holds values for none."""
         key = "values file", path, self._charts_key
         [file] = self._recorder.get_row(key, lambda: [self._match(path)])
         return file
@@ -92,8 +92,6 @@ class ChartMatcher:
     def list_candidates(self, path: str) -> Sequence[str]:
         """Return the charts that are nearest to a path. No file is read."""
         home = self._find_home(path)
-        if home is None:
-            return ()
         return [home] if home in self._charts else self._charts_under[home]
 
     def find_enclosing_charts(self, paths: Iterable[str]) -> dict[str, str]:
@@ -116,17 +114,15 @@ class ChartMatcher:
         # Without such a block, as in flow style, any key counts.
         return bool((keys or self._read_keys(path)) & self._list_known_keys(chart) - {"global"})
 
-    def _find_home(self, path: str) -> str | None:
-        """Return the nearest parent directory that is a chart or contains a chart."""
+    def _find_home(self, path: str) -> str:
+        """Return the nearest parent directory that is or contains a chart, or else the root."""
         for directory in iter_parents(path):
             if directory in self._charts or directory in self._charts_under:
                 return directory
-        return None
+        return ""
 
     def _match(self, path: str) -> ValuesFile | None:
         home = self._find_home(path)
-        if home is None:
-            return None
         relative = path.removeprefix(f"{home}/")
         is_in_chart = home in self._charts
         if is_in_chart and relative.startswith((*CHART_TESTS, "charts/")):

@@ -262,7 +262,7 @@ def may_be_values(file: str, text: str) -> bool:
     pending, seen = [data] if "apiVersion" not in data else [], set()
     while pending:
         fields = pending.pop()
-        if fields and id(fields) not in seen:  # Aliases can repeat a mapping any number of times.
+        if id(fields) not in seen:  # Aliases can repeat a mapping any number of times.
             seen.add(id(fields))
             if not fields.keys().isdisjoint(("requests", "limits", "priorityClassName")):
                 return True

@@ -19,6 +19,7 @@ from tests.remote.download.manifests import (
     release,
 )
 from tests.remote.download.servers import FLUX_TYPES, pack
+from tests.usage.snapshot.manifests import PEAK, deployment, snapshot
 
 pytestmark = pytest.mark.slow
 RULES = "best-effort-pod,QOS901,QOS902"
@@ -338,3 +339,15 @@ def test_build_revision_looks_like_a_commit(project):
         }
     )
     assert "extra" in project.classes()
+
+
+def test_resize_overrides_the_values_files_of_a_fetched_chart(project, server):
+    files = chart_files() | {"web/small.yaml": "app: {resources: {requests: {memory: 100Mi}}}"}
+    files["web/templates/pod.yaml"] = deployment("a", "{{ toJson .Values.app.resources }}")
+    server.add_chart("web", "1.0.0", pack(files))
+    app = application(server.url, "1.0.0", "chart: web", "helm: {valueFiles: [small.yaml]}")
+    project.write({"a.yaml": app, "qoslint-snapshot.yaml": snapshot({"shop/a": PEAK})})
+
+    diff = project.run("check", "--fetch", "--fix", "--unsafe-fixes", "--dry-run").stdout
+
+    assert "valuesObject: {app: {resources: {requests: {memory: 464Mi}}}}" in diff

@@ -64,6 +64,7 @@ DEPLOYED = {
 }
 
 
+@pytest.mark.usefixtures("cached")
 def test_file_that_a_deployer_lacks_is_an_error(repository):
     pods, report = check_pods(repository.write({**DEPLOYED, ".gitignore": "*.key\ncerts/\n"}))
     [failure] = [finding for finding in report.findings if finding.rule == "QOS901"]

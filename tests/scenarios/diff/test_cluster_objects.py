@@ -321,3 +321,31 @@ def test_node_change_mentions_a_lost_memory_threshold(history, files, signal, ex
     history.commit({**files, ".qoslint.yaml": config, "kubelet.yaml": kubelet})
     history.commit({"kubelet.yaml": kubelet + f"evictionHard: {{{signal}.available: 1Gi}}"})
     assert ["OOM-killed" in item["message"] for item in list_indirect_changes(history)] == expected
+
+
+@pytest.mark.slow
+def test_added_node_profile_is_no_indirect_change(history):
+    history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
+    history.commit({".qoslint.yaml": CONFIG.replace("n16", "large")})
+    assert list_indirect_changes(history) == []
+
+
+@pytest.mark.slow
+def test_deleted_priority_class_is_reported_on_a_remaining_workload(history):
+    text = "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: a}\n"
+    history.commit(
+        {"api.yaml": API, "web.yaml": WEB, "a.yaml": text + "value: 1\nglobalDefault: true"}
+    )
+    history.commit({}, "a.yaml", "api.yaml")
+    [finding] = list_indirect_changes(history)
+    assert finding["objects"] == ["Deployment shop/web"]
+    assert "Delete and recreate" not in json.dumps(finding)
+
+
+@pytest.mark.slow
+def test_new_capacity_is_reported_for_the_node_and_its_workloads(history):
+    api = API + "              resources: {requests: {memory: 1Gi}}\n"
+    history.commit({".qoslint.yaml": CONFIG, "api.yaml": api})
+    history.commit({".qoslint.yaml": CONFIG.replace("16Gi", "8Gi")})
+    labels = {label for finding in list_indirect_changes(history) for label in finding["objects"]}
+    assert labels == {"Deployment shop/api", "node profile n16"}

@@ -82,6 +82,8 @@ def test_file_that_no_target_reads_is_listed(repository, file, text):
         ("values.example.yaml", SIZED),
         ("tests/agent.yaml", SIZED),
         ("agent.yaml", "replicas: 2"),
+        ("agent.json", '{"limits": {"memory": "1Gi"}}'),
+        ("storage.yaml", "containers: [logs, backups]"),
         ("wait.yaml", PLAYBOOK.partition("          spec:")[0]),
     ],
 )
@@ -100,9 +102,58 @@ def test_template_in_another_encoding_is_listed(repository):
     assert list(list_gaps(repository, {"web.yaml": WEB})) == ["agent.yaml.j2"]
 
 
-@pytest.mark.parametrize(("header", "expected"), [("", True), ("apiVersion: tool/v1\n", False)])
-def test_versioned_configuration_is_not_offered_as_values(header, expected):
-    assert may_be_values("agent.yaml", header + SIZED) == expected
+@pytest.mark.parametrize(
+    ("file", "text", "expected"),
+    [
+        ("agent.yaml", SIZED, True),
+        ("agent.yaml", f"apiVersion: tool/v1\n{SIZED}", False),
+        ("agent.yaml", SIZED.replace("agent", "build-*"), False),
+        ("agent.yaml", "jobs: [{limits: {cpu: 1}}]", False),
+        ("values.yaml", "jobs: [{limits: {cpu: 1}}]", True),
+        (".github/workflows/update-values.yaml", SIZED, False),
+    ],
+)
+def test_file_of_another_program_is_not_offered_as_values(file, text, expected):
+    assert may_be_values(file, text) == expected
+
+
+def test_defaults_of_a_library_chart_are_not_listed(repository):
+    library = "{apiVersion: v2, name: lib, version: 1.0.0, type: library}"
+    files = {"web.yaml": WEB, "lib/Chart.yaml": library, "lib/values.yaml": SIZED}
+    assert list_gaps(repository, files) == {}
+
+
+@pytest.mark.slow
+def test_link_to_used_values_is_not_listed(repository):
+    repository.write(sources.chart("web") | {"web/values-prod.yaml": SIZED})
+    (repository.root / "agent.yaml").symlink_to("web/values-prod.yaml")
+    assert list_gaps(repository, {}) == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("directory", "is_listed"), [("base", True), ("vendor", False)])
+def test_patch_that_an_own_kustomization_drops_is_listed(repository, directory, is_listed):
+    file = f"{directory}/kustomization.yaml"
+    files = {
+        "kustomization.yaml": f"resources: [{directory}]",
+        file: f"resources: [web.yaml]\n---\npatches:\n- patch: |\n    {RAISE}",
+        f"{directory}/web.yaml": WEB,
+    }
+    assert list_gaps(repository, files) == ({file: UnreadReason.SHADOWED} if is_listed else {})
+
+
+def test_unused_component_is_listed_with_its_own_cause(repository):
+    files = {
+        "root.yaml": sources.application("web", "apps/web"),
+        "apps/web/web.yaml": WEB,
+        "large/kustomization.yaml": "kind: Component\npatches:\n- path: ../raise.yaml\n"
+        f"- patch: |\n    {RAISE}",
+        "raise.yaml": RAISE,
+    }
+    assert list_gaps(repository, files) == {
+        "large/kustomization.yaml": UnreadReason.KUSTOMIZATION,
+        "raise.yaml": UnreadReason.PATCH,
+    }
 
 
 @pytest.mark.parametrize(("first", "is_hidden"), [("port: 80", True), ("metadata: {}", False)])
@@ -117,7 +168,7 @@ def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
         "charts/web/templates/notes.yaml": '{{ $_ := .Files.Get "files/agent.yaml" }}',
         "charts/web/prod.yaml": SIZED,
         "charts/web/values-qa.yaml": SIZED,
-        "charts/web/ci/large-values.yaml": SIZED,
+        "charts/web/ci/large-values.yaml": f"{SIZED}agent: {{}}",
         "charts/web/files/agent.yaml": SIZED,
     }
     assert list_gaps(repository, files) == {"charts/web/values-qa.yaml": UnreadReason.NO_TARGET}
@@ -192,12 +243,15 @@ def test_custom_resource_read_as_data_is_listed_if_it_has_settings(repository, s
 def test_data_is_listed_only_if_kubectl_could_apply_it(repository):
     spec = "metadata: {name: a}, spec: {containers: [{name: a, image: a}]}"
     files = {
-        "kustomization.yaml": GENERATOR.replace("miner.yaml", "list.yaml, job.yaml, part.yaml"),
+        "kustomization.yaml": GENERATOR.replace("miner", "list.yaml, job.yaml, part.yaml, quota"),
+        "quota.yaml": sources.manifest(
+            "v1", "ResourceQuota", "a", "shop", spec={"hard": {"pods": 1}}
+        ),
         "list.yaml": f"{{apiVersion: v1, kind: List, items: [{MINER}]}}",
         "job.yaml": f"{{apiVersion: example.com/v1, kind: Runner, {spec}}}",
         "part.yaml": f"{{kind: Pod, {spec}}}",
     }
-    assert list_gaps(repository, files).keys() & files == {"list.yaml", "job.yaml"}
+    assert list_gaps(repository, files).keys() & files == {"list.yaml", "job.yaml", "quota.yaml"}
 
 
 def config_map(text, name="agent"):
@@ -481,3 +535,33 @@ def test_patch_for_a_namespace_that_is_set_later(repository, base, namespace, is
     assert ("Guaranteed" in report.coverage.pods) == is_applied
     advice = [item.help for item in report.findings if item.rule == "QOS712"]
     assert any("`namespace`" in text for text in advice) != is_applied
+
+
+@pytest.mark.slow
+def test_manifest_that_kustomize_passes_to_helm_is_listed(repository):
+    inflation = "helmCharts: [{name: web, releaseName: web, valuesFile: miner.yaml}]"
+    files = sources.chart("charts/web") | {"kustomization.yaml": inflation, "miner.yaml": MINER}
+    assert list_gaps(repository, files) == {"miner.yaml": UnreadReason.ONLY_DATA}
+
+
+@pytest.mark.slow
+def test_computed_file_name_does_not_account_for_values(repository):
+    files = sources.chart("web") | {
+        "root.yaml": sources.application("web", "web"),
+        "web/templates/notes.yaml": "{{ $_ := .Files.Get .Release.Name }}",
+        "web/values-qa.yaml": SIZED,
+    }
+    assert list_gaps(repository, files) == {"web/values-qa.yaml": UnreadReason.NO_TARGET}
+
+
+def test_installed_packages_are_not_counted_as_left_out(repository):
+    files = {"web.yaml": WEB, "tests/a.yaml": MINER, "node_modules/a/a.yaml": MINER}
+    notices = repository.write(files).commit().check().notices
+    assert any(item.message.startswith("Left out 1 file ") for item in notices)
+
+
+def test_project_inside_an_examples_directory_has_gaps(repository):
+    files = {".qoslint.yaml": "{}", "web.yaml": WEB, "agent.yaml": SIZED}
+    repository.write({f"examples/shop/{name}": text for name, text in files.items()}).commit()
+    [group] = repository.check("examples/shop").coverage.unchecked
+    assert group.cause == UnreadReason.NO_TARGET

@@ -239,8 +239,8 @@ class InvalidDocument:
     """Whether nothing shows that it must render, so that it is only listed as unchecked."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
-    has_guessed_values: bool = False
-    """Whether the failure is a warning only because the chart's values files are guessed."""
+    is_excused: bool = False
+    """Whether the failure is no error only because nothing states how the target is deployed."""
 
 
 class SkippedDocument(NamedTuple):

@@ -132,7 +132,7 @@ class RenderContext(NamedTuple):
             location = FileLine(target.file, target.line)
             if target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
-            reason = self._classify_remote(remote) if remote else target.failure_kind
+            reason = self._classify_remote(target, remote) if remote else target.failure_kind
             if error := _find_values_error(target):  # The values fail with any chart.
                 message, remote = self._describe_failure(error.message, None)
                 location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
@@ -150,7 +150,7 @@ class RenderContext(NamedTuple):
             if error.depends_on_lookup:
                 caveat = _LOOKUP_CAVEAT
             local_reason = UnreadReason.UNSUPPORTED if caveat else UnreadReason.RENDER_FAILED
-            reason = self._classify_remote(error.remote) if error.remote else local_reason
+            reason = self._classify_remote(target, error.remote) if error.remote else local_reason
             message, remote = self._describe_failure(error.message, error.remote)
             source_id, inner = split_mount(error.file)
             if source_id:
@@ -175,7 +175,11 @@ class RenderContext(NamedTuple):
             elif source_id and error.cause and not caveat:
                 advice = "Adapt your values to this version of the chart, or use another version."
             yield replace(
-                invalid, help=advice, remote=remote, depends_on_values=error.cause is not None
+                invalid,
+                help=advice,
+                remote=remote,
+                depends_on_values=error.cause is not None,
+                is_excused=reason is UnreadReason.FETCH_FAILED and self._is_missing(remote),
             )
 
     def _locate_named_key(
@@ -205,12 +209,20 @@ class RenderContext(NamedTuple):
             return "", None
         return advice, FileLine(found.file, found.span.start.line)
 
-    def _classify_remote(self, remote: RemoteDependency) -> UnreadReason:
+    def _is_missing(self, remote: RemoteDependency | None) -> bool:
+        failure = self.fetch_errors.get(remote.source.id) if remote and remote.source else None
+        return failure is not None and failure.is_missing
+
+    def _classify_remote(
+        self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
+    ) -> UnreadReason:
         failure = self.fetch_errors.get(remote.source.id) if remote.source else None
         if failure is None:
             return UnreadReason.REMOTE
         # The real installer would not find the source either.
-        return UnreadReason.RENDER_FAILED if failure.is_missing else UnreadReason.FETCH_FAILED
+        if failure.is_missing and (target.deployer or target.is_configured):
+            return UnreadReason.RENDER_FAILED
+        return UnreadReason.FETCH_FAILED
 
     def _describe_failure(
         self, message: str, remote: RemoteDependency | None

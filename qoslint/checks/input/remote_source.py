@@ -19,7 +19,9 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     if remote is None or document.reason is UnreadReason.RENDER_FAILED:  # see QOS901
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
-    if document.reason is UnreadReason.FETCH_FAILED:
+    if document.is_excused:  # The server has answered, so another try would not help.
+        advice = "Use a version that exists, or publish it first."
+    elif document.reason is UnreadReason.FETCH_FAILED:
         advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."

@@ -241,7 +241,7 @@ class StandaloneCharts:
 def _excuse_failures(result: RenderResult) -> RenderResult:
     """Make a variant's failures warnings, which still fail the change that causes them."""
     failures = tuple(
-        replace(item, has_guessed_values=item.reason is UnreadReason.RENDER_FAILED)
+        replace(item, is_excused=True) if item.reason is UnreadReason.RENDER_FAILED else item
         for item in result.failures
     )
     return downgrade_failures(result._replace(failures=failures))

@@ -125,7 +125,7 @@ class _FailurePolicy:
         if graph.evidence:
             return True
         # Without an entry point, nothing tells the deployed targets from the others.
-        if target.deployer or failure.remote or not is_error or not self.has_working_target:
+        if target.deployer or not is_error or not self.has_working_target:
             return False
         if isinstance(target.spec, Overlay) and self.checkout.find_inputs(target.spec).errors:
             return False

@@ -20,7 +20,7 @@ from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document, InvalidDocument, parse_valid_documents
 from qoslint.source.locations import locate_field
 
-_TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED)
+_TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED, UnreadReason.FETCH_FAILED)
 _LINE_NUMBER = re.compile(r"(?<![\w/-])\d+")
 
 
@@ -169,7 +169,7 @@ def promote_new_failures(
     base: ProjectState, head: ProjectState, files: ChangedFiles
 ) -> ProjectState:
     """Return `head` with errors for the targets and files that the change breaks."""
-    broken = {*_iter_new_failures(base, head, files), *_iter_broken_variants(base, head)}
+    broken = {*_iter_new_failures(base, head, files), *_iter_lost_renders(base, head)}
     leftovers = _select_leftovers(broken, base, head)
     broken -= leftovers
     broken.update(_iter_broken_roots(base, head))
@@ -215,11 +215,15 @@ def _iter_new_failures(
                 yield item
 
 
-def _iter_broken_variants(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
-    """Yield the failures under guessed values, if those values were enough before the change."""
+def _iter_lost_renders(base: ProjectState, head: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield the excused failures of the targets that rendered before the change."""
     rendered = {(item.name, item.route) for item in base.discovery.plan.targets if not item.reason}
+    roots = {route.file for _, route in rendered}
+    roots -= {item.route.file for item in base.discovery.plan.unrendered}
     for item in head.discovery.invalid:
-        if item.has_guessed_values and name_target(item) in rendered:
+        # A chart that lacks a dependency fails once, under another name than its variants.
+        has_lost_dependency = item.remote is not None and get_route(item).file in roots
+        if item.is_excused and (has_lost_dependency or name_target(item) in rendered):
             yield item
 
 

@@ -99,17 +99,18 @@ def test_an_upgrade_from_a_withdrawn_version_is_not_silent(project, server):
     assert "How the pods of Application shop/a change" in result.stdout
 
 
-def test_a_missing_version_fails_without_a_deployer(project, server):
+def test_a_missing_version_without_a_deployer_fails_only_its_change(project, server):
     server.add_chart("web", "1.0.0", chart())
     dependency = f"{{name: web, version: 1.0.1, repository: '{server.url}'}}"
     wrapper = f"apiVersion: v2\nname: a\nversion: 1.0.0\ndependencies: [{dependency}]"
-    project.write({"b/kustomization.yaml": "resources: [b.yaml]", "b/b.yaml": pod("b")}).commit()
+    project.write({"a/values-prod.yaml": "web: {replicas: 2}"})
+    project.write({"a/Chart.yaml": wrapper.replace("1.0.1", "1.0.0")}).commit()
 
     change = run_hook(project, {"a/Chart.yaml": wrapper})
 
-    for report in (change, project.run_json("check", "--fetch", "--select=QOS901")):
+    for report, severity in ((change, "error"), (project.run_json("check", "--fetch"), "warning")):
         [finding] = report["findings"]
-        assert finding["severity"] == "error"
+        assert finding["severity"] == severity
         assert finding["help"].startswith("Use a version that exists")
 
 

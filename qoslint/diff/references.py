@@ -9,8 +9,8 @@ revision is evidence that it does not:
     web needs gold, not here      the same                        it may exist elsewhere
     and db needs top, not here    web needs top                   it may exist elsewhere
 
-Classes, the ConfigMaps, Secrets and variables that Flux reads, values files and the workloads of
-autoscalers are all compared in this way.
+Classes, the sources, ConfigMaps, Secrets and variables that Flux reads, values files and the
+workloads of autoscalers are all compared in this way.
 """
 
 from __future__ import annotations
@@ -30,15 +30,18 @@ from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true
-from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.diff.coverage import pair_alike
 from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import TargetStatus
+from qoslint.gitops.flux.references import FluxSourceRef
 from qoslint.gitops.flux.variable_uses import iter_variable_uses
 from qoslint.gitops.objects import (
     SECRET_GENERATORS,
     GitOpsObject,
     find_provided_data,
+    format_title,
     get_values_key,
 )
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
@@ -54,7 +57,9 @@ _DATA = "data"
 """The kind of a reference to a ConfigMap or Secret, which can replace each other."""
 _WORKLOAD = "workload"
 """The kind of the reference of an autoscaler."""
-_OBJECT_KINDS = ("PriorityClass", "RuntimeClass", _DATA, _WORKLOAD)
+_SOURCE = "source"
+"""The kind of a Flux `sourceRef` or `chartRef`."""
+_OBJECT_KINDS = ("PriorityClass", "RuntimeClass", _DATA, _SOURCE, _WORKLOAD)
 """The kinds of references that something outside the repository can satisfy."""
 
 _DATA_FIELDS = {
@@ -62,6 +67,12 @@ _DATA_FIELDS = {
     ("kustomize.toolkit.fluxcd.io", "Kustomization"): ("spec", "postBuild", "substituteFrom"),
 }
 """The lists of ConfigMaps and Secrets that Flux objects read."""
+_SOURCE_FIELDS = (
+    (("helm.toolkit.fluxcd.io", "HelmRelease"), ("spec", "chart", "spec", "sourceRef")),
+    (("helm.toolkit.fluxcd.io", "HelmRelease"), ("spec", "chartRef")),
+    (("kustomize.toolkit.fluxcd.io", "Kustomization"), ("spec", "sourceRef")),
+    (("source.toolkit.fluxcd.io", "HelmChart"), ("spec", "sourceRef")),
+)
 
 
 class Provider(NamedTuple):
@@ -91,6 +102,8 @@ class Reference:
     """For a workload, the objects and targets that may create it without qoslint seeing it."""
     advice: str = ""
     """The remedy, if the workload exists with another kind."""
+    location: Location | None = None
+    """For a missing path, the line that names it. `ref` is then the failure of the target."""
 
 
 class BrokenReference(NamedTuple):
@@ -123,12 +136,15 @@ class ReferenceReader:
         for kind, field in _DATA_FIELDS.items():
             for obj in self.inventory.by_kind.get(kind, ()):
                 yield from self._iter_data_references(obj, field)
+        for kind, field in _SOURCE_FIELDS:
+            for obj in self.inventory.by_kind.get(kind, ()):
+                yield from self._iter_source_references(obj, field)
         yield from self._iter_path_references()
         # Of one user's references to a name, the last counts. One use without a default is enough.
         yield from sorted(self._iter_variable_references(), key=lambda item: not item.provider)
 
     def relies_on(self, name: str) -> bool:
-        """Return whether an object needs a class, ConfigMap or Secret that is not here."""
+        """Return whether an object needs a class, source, ConfigMap or Secret that is not here."""
         for item in self.iter_references():
             if item.name == name and item.kind in _OBJECT_KINDS and item.provider is None:
                 return True
@@ -234,6 +250,56 @@ class ReferenceReader:
                 return Provider(_locate_file(obj), obj.target.name)
         return None
 
+    def _iter_source_references(
+        self, obj: KubeObject, field: tuple[str, ...]
+    ) -> Iterator[Reference]:
+        entry, graph = get_field(obj.data, *field), self.discovery.plan.graph
+        namespace = get_str(entry, "namespace") or obj.namespace
+        source = FluxSourceRef(get_str(entry, "kind"), namespace, get_str(entry, "name"))
+        is_unused = graph.is_unreached(obj.route) or graph.is_ignored(obj.route)
+        # A controller creates each ExternalArtifact.
+        if is_unused or not source.name or source.kind == "ExternalArtifact":
+            return
+        label = truncate_label(format_title(obj.kind, obj.namespace, obj.name))
+        ref = obj.field_ref((*field, "name"))
+        for cluster in sorted(self.router.find_names(obj.route)):
+            provider = self._find_source(source, obj, cluster)
+            yield Reference(_SOURCE, source.title, label, cluster, provider, ref)
+
+    def _find_source(
+        self, source: FluxSourceRef, user: KubeObject, cluster: str
+    ) -> Provider | None:
+        """A source that GitOps does not reach counts too, as a bootstrap script may apply it."""
+        graph, router = self.discovery.plan.graph, self.router
+        for namespace, route, provider in self._sources.get((source.kind, source.name), ()):
+            is_known = namespace and source.namespace and "${" not in namespace
+            if (is_known and namespace != source.namespace) or graph.is_ignored(route):
+                continue
+            if self.external.contains(route.file):
+                return Provider()
+            is_anywhere = router.is_standalone(route) or router.is_standalone(user.route)
+            if (
+                is_anywhere
+                or self.context.contains(route.file)
+                or cluster in router.find_names(route)
+            ):
+                return provider
+        return Provider() if source.name == "flux-system" else None  # Installing Flux creates it.
+
+    @cached_property
+    def _sources(self) -> Mapping[tuple[str, str], Sequence[tuple[str | None, Route, Provider]]]:
+        """The namespace and origin of objects. Loaded ones come first: their manifest is known."""
+        sources, plan = defaultdict(list), self.discovery.plan
+        for obj in self.inventory.non_workloads:
+            if obj.group == "source.toolkit.fluxcd.io":
+                provider = Provider(_locate_file(obj), obj.target.name)
+                sources[obj.kind, obj.name].append((obj.namespace, obj.route, provider))
+        routes = {str(target.route): target.route for target in plan.targets}
+        for item in plan.gitops_objects:
+            route = routes.get(item.place.route, Route(item.place.file))
+            sources[item.kind, item.name].append((item.namespace, route, Provider(route.file)))
+        return sources
+
     def _iter_variable_references(self) -> Iterator[Reference]:
         plan = self.discovery.plan
         targets = {item.definition.id: item.definition for item in plan.targets if item.definition}
@@ -272,8 +338,10 @@ class ReferenceReader:
         if failure.missing_paths and failure.route and rendered and not failure.is_optional:
             ref = FieldRef(ObjectId(failure.source.id, failure.number, ()), ())
             for cluster in sorted(self.router.find_names(failure.route)):
-                for path in failure.missing_paths:
-                    yield Reference(PATH, path, rendered.target, cluster, None, ref)
+                for path, location in failure.missing_paths:
+                    yield Reference(
+                        PATH, path, rendered.target, cluster, None, ref, location=location
+                    )
 
 
 def _locate_file(obj: KubeObject) -> str:
@@ -302,7 +370,10 @@ def find_broken_references(
     # A target that no longer renders may still define the object, and is reported itself.
     failed = {target.name for target in head.discovery.plan.unrendered}
     failed -= {target.name for target in base.discovery.plan.unrendered}
+    may_create_sources = _has_new_unknown_output(base, head, unsatisfied)
     for after in unsatisfied:
+        if after.kind == _SOURCE and may_create_sources:
+            continue
         before = history.find_predecessor(after)
         if before is None or before.provider is None or not before.provider.file:
             continue
@@ -312,6 +383,24 @@ def find_broken_references(
             continue
         if before.name != after.name or before.provider.target not in failed:
             yield BrokenReference(after, before)
+
+
+def _has_new_unknown_output(
+    base: ReferenceReader, head: ReferenceReader, unsatisfied: Iterable[Reference]
+) -> bool:
+    """Return whether a change adds or alters a target that has its source, but is not rendered."""
+    users = (item.ref.object for item in unsatisfied if item.kind == _SOURCE)
+    sourceless = {(user.source, user.document) for user in users}
+    old = {_describe_inputs(target) for target in base.discovery.plan.unrendered}
+    for target in head.discovery.plan.unrendered:
+        is_candidate = not target.is_skipped and target.declared_by not in sourceless
+        if is_candidate and _describe_inputs(target) not in old:
+            return True
+    return False
+
+
+def _describe_inputs(target: TargetStatus) -> tuple[str, ...]:
+    return target.name, target.failure, *(layer.text for layer in target.values_layers)
 
 
 class _History:

@@ -18,6 +18,7 @@ from qoslint.discovery.inference.left_out import LeftOut, report_left_out
 from qoslint.discovery.inference.other_tools import ToolFile
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
+from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DataReference, is_deploying_object
 from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
 from qoslint.render.records import DroppedSettings, PatchResult, UnreadKey, list_values_files
@@ -113,6 +114,7 @@ class RenderBatch(NamedTuple):
     statuses: tuple[TargetStatus, ...] = ()
     parts: tuple[Part, ...] = ()
     data_references: frozenset[DataReference] = frozenset()
+    gitops_objects: tuple[ObjectHandle, ...] = ()
     paired_values: frozenset[str] = frozenset()
     """The values files of standalone charts, even of charts that never render."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
@@ -239,6 +241,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         missing_sources=batch.missing_sources,
         parts=(*files.plan.parts, *batch.parts),
         data_references=batch.data_references,
+        gitops_objects=batch.gitops_objects,
     )
     return discovery._replace(
         plan=plan,
@@ -334,7 +337,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         layers=target.layers,
         parameters=target.parameters,
         found_paths=target.found_paths,
-        unread_paths=(*directories, *target.missing_paths),
+        unread_paths=(*directories, *(item.path for item in target.missing_paths)),
         is_remote=target.remote is not None,
         directory=target.directory,
         needs_program=target.needs_program,

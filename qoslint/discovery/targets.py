@@ -16,6 +16,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
+from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DataReference
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, HelmParameter, PatchResult, ValuesLayer
@@ -132,6 +133,8 @@ class Plan:
     """The remote sources that the loaded targets need, each with its first reference."""
     parts: tuple[Part, ...] = ()
     data_references: frozenset[DataReference] = frozenset()
+    gitops_objects: tuple[ObjectHandle, ...] = ()
+    """The GitOps objects of all parts, loaded or not."""
 
     @cached_property
     def skipped(self) -> list[Part]:

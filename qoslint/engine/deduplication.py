@@ -28,7 +28,6 @@ from qoslint.core.findings import (
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
 from qoslint.engine.advice import get_list_order
 from qoslint.engine.fixes import compute_fixes
-from qoslint.engine.kinds import DOCUMENT_CHECK
 from qoslint.engine.runner import RefLocator, Violation, trace_violations
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
@@ -125,8 +124,7 @@ def _merge_across_clusters(
     for group in groups:
         first = group[0]
         path = format_field_path(first.ref.path)
-        # Targets that share a declaration can fail for unrelated reasons.
-        cause = first.template if first.rule.check.kind is DOCUMENT_CHECK else ""
+        cause = first.template if first.rule.check.kind.has_distinct_causes else ""
         field = (*_identify_subject(first), first.location, path, cause, first.details)
         clusters = {item.affected.cluster for item in group}
         ordinal = max(counts[*field, cluster] for cluster in clusters)

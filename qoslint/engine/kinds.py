@@ -63,6 +63,8 @@ class CheckKind:
     requires: Input | None = None
     filter: Filter = Filter.CLUSTER
     is_suppressible: bool = True
+    has_distinct_causes: bool = False
+    """Whether different messages at one line stay separate findings, even across clusters."""
     needs: Fact | None = None
     """What must be known about the pods of a workload. The check is not called for the others."""
 
@@ -97,7 +99,11 @@ def _has_prioritized_job(_: Config, summary: TargetSummary) -> bool:
 
 
 DOCUMENT_CHECK = CheckKind(
-    "check_document", "InvalidDocument", subjects.collect_documents, filter=Filter.NOTHING
+    "check_document",
+    "InvalidDocument",
+    subjects.collect_documents,
+    filter=Filter.NOTHING,
+    has_distinct_causes=True,
 )
 # The subjects of these two depend on the results of all other rules, so they are collected later.
 # If their findings could be suppressed, a bad suppression could hide itself.
@@ -191,6 +197,7 @@ CHECK_KINDS = (
         "check_broken_reference",
         "BrokenReference | PatchUse",
         subjects.collect_broken_references,
+        has_distinct_causes=True,
         requires=Input.CHANGE,
     ),
     CheckKind("check_upgrade", "Upgrade", subjects.collect_upgrades, requires=Input.CHANGE),

@@ -312,7 +312,8 @@ def collect_broken_references(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each reference that a change breaks."""
     for broken in run.change.references:
         after = broken.after
-        yield CheckSubject(broken, (AffectedObject(after.user, after.cluster, after.evaluated),))
+        affected = AffectedObject(after.user, after.cluster, after.evaluated)
+        yield CheckSubject(broken, (affected,), after.location)
     yield from _collect_patches(run, run.change.orphaned_patches)
 
 

@@ -32,6 +32,7 @@ from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import (
     DirectorySpec,
     InlineSpec,
+    MissingPath,
     PostRenderer,
     RenderTarget,
     TargetSpec,
@@ -48,6 +49,7 @@ _OMITTED_DOCUMENT = Document(Source("", "", ""), 0, 0, None)
 
 register_constant("Document", _OMITTED_DOCUMENT)
 register_types(RenderTarget, UnresolvedTarget, Notice, NoticeKind, FileLine, RemoteDependency)
+register_types(MissingPath)
 register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer, UnreadReason)
 register_types(ApplyMethod)
 

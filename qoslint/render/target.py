@@ -205,6 +205,15 @@ class RenderTarget(NamedTuple):
         return self.apply_method is ApplyMethod.NAMESPACE_METADATA
 
 
+class MissingPath(NamedTuple):
+    """A path that the repository lacks, and where the deployer's document names it."""
+
+    path: str
+    line: int = 1
+    field: FieldPath = ()
+    """The path of `UnresolvedTarget.field`, for a rendered object."""
+
+
 class UnresolvedTarget(NamedTuple):
     """A deployment that cannot be turned into a target. `message` has no final period."""
 
@@ -231,7 +240,7 @@ class UnresolvedTarget(NamedTuple):
     """The local directory that would have been rendered, if it is known."""
     failure_kind: UnreadReason = UnreadReason.UNSUPPORTED
     """RENDER_FAILED if the deployer is certain to fail too; otherwise what qoslint lacks."""
-    missing_paths: tuple[str, ...] = ()
+    missing_paths: tuple[MissingPath, ...] = ()
     """The values files or chart directory that it needs, and that the repository lacks."""
     has_blank_path: bool = False
     """Whether an empty value seems to stand in a missing path, as in `values-.yaml`."""
@@ -265,7 +274,8 @@ class UnresolvedTarget(NamedTuple):
 
     def with_missing_path(self, missing: str, written: str) -> UnresolvedTarget:
         """Record a path that the repository lacks, and that the object has as `written`."""
-        return self._replace(missing_paths=(missing,), has_blank_path=has_blank_word(written))
+        path = MissingPath(missing, self.line, self.field.path if self.field else ())
+        return self._replace(missing_paths=(path,), has_blank_path=has_blank_word(written))
 
 
 class RenderedText(NamedTuple):

@@ -210,6 +210,8 @@ class RemoteDependency(NamedTuple):
     """Whether it is a chart from a registry or chart repository."""
     source: RemoteSource | None = None
     """The source to fetch; None if it cannot be fetched."""
+    undefined_source: str = ""
+    """The title of the Flux source that would have the URL, if that source is not in Git."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -231,8 +233,8 @@ class InvalidDocument:
     """The route of a failed target, whose `source` is only the file that has the error."""
     inputs: tuple[str, ...] = ()
     """The files that a failed target would have read."""
-    missing_paths: tuple[str, ...] = ()
-    """See `UnresolvedTarget.missing_paths`."""
+    missing_paths: tuple[tuple[str, Location], ...] = ()
+    """Each of `UnresolvedTarget.missing_paths`, and the line that names it."""
     help: str = ""
     """Advice that replaces the general one of the rule."""
     is_optional: bool = False

@@ -19,6 +19,7 @@ from qoslint.render.helm.values import merge_layers
 from qoslint.render.parsing import KindFilter, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import (
+    MissingPath,
     MissingValue,
     RenderOutput,
     RenderResult,
@@ -140,7 +141,17 @@ class RenderContext(NamedTuple):
             invalid = self._build_invalid_document(target, message, location, reason, files)
             # A change cannot remove a file from another revision.
             missing = () if target.is_pinned and not target.is_certain else target.missing_paths
-            yield replace(invalid, remote=remote, missing_paths=missing)
+            located = tuple((item.path, self._locate_path(item, target)) for item in missing)
+            yield replace(invalid, remote=remote, missing_paths=located)
+
+    def _locate_path(self, missing: MissingPath, target: UnresolvedTarget) -> Location:
+        file, line = target.file, missing.line
+        if target.field and missing.field:
+            [origin] = self.source_map.locate([target.field._replace(path=missing.field)])
+            if origin.exact:
+                file, line = origin.file, origin.span.start.line
+        file = self.tree.resolve(file) or file
+        return Location(file, get_line_span(self.checkout.read_text(file) or "", line))
 
     def _iter_failures(
         self, target: RenderTarget, errors: Iterable[RenderError]

@@ -223,7 +223,7 @@ def _encode_error(error: RenderError) -> object:
 def _decode_error(data: CachedJson) -> RenderError:
     message, file, line, remote, cause, depends_on_lookup = data
     if remote:
-        url, is_chart, source = remote
+        url, is_chart, source, _ = remote  # Only an unresolved target has an undefined source.
         remote = RemoteDependency(url, is_chart, source and RemoteSource(*source))
     return RenderError(
         message,

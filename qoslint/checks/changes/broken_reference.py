@@ -8,6 +8,7 @@ from qoslint.core.findings import OBJECT, Problem
 from qoslint.core.text import join_truncated
 from qoslint.diff.references import PATH, VARIABLE, BrokenReference
 from qoslint.discovery.result import PatchUse
+from qoslint.source.remote import strip_mounts
 
 _MOVED_OBJECT = "If it is in another repository, add that repository's URL to `context`."
 _MOVED_PATH = "If it is in another repository, refer to it there."
@@ -44,8 +45,8 @@ def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Probl
         remedy = "Restore or deploy it, or update its users."
     yield Problem(
         after.ref,
-        message,
-        help=f"{remedy} {_MOVED_PATH if is_path else _MOVED_OBJECT}",
+        strip_mounts(message),
+        help=f"{strip_mounts(remedy)} {_MOVED_PATH if is_path else _MOVED_OBJECT}",
         group_key=after.name,
     )
 

@@ -23,6 +23,8 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         advice = "Use a version that exists, or publish it first."
     elif document.reason is UnreadReason.FETCH_FAILED:
         advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."
+    elif remote.undefined_source:
+        advice = f"{remote.undefined_source} is not in Git. Add it, or correct the reference to it."
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
     elif remote.source and not is_fetchable(remote.source):

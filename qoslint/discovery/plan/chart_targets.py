@@ -18,7 +18,7 @@ from qoslint.gitops.repository import (
 from qoslint.render.options import ChartEnvironment, RemoteRelease, RenderOptions
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer, build_chart_remote
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.render.target import MissingPath, RenderTarget, UnresolvedTarget
 
 
 def iter_root_charts(
@@ -108,7 +108,7 @@ def _build_environment_target(
         text = environment.external[values] if values in environment.external else read(values)
         if text is None:
             message = "the values file is not readable text"
-            return UnresolvedTarget(name, values, 1, message, missing_paths=(values,))
+            return UnresolvedTarget(name, values, 1, message, missing_paths=(MissingPath(values),))
         layers.append(ValuesLayer(values, text))
     spec = chart._replace(
         release=environment.release or chart.release,

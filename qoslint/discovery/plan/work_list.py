@@ -400,6 +400,7 @@ class WorkList:
             values=tuple(build_values_documents(completed.values())),
             graph=graph,
             data_references=self._builds.needs.data_references,
+            gitops_objects=tuple(self._list_objects(self._results)),
             resolved_helmfiles=self._releases.resolved_files,
             paired_values=frozenset(self._standalone.iter_paired_values()),
             pairings=self._standalone.suggest_pairings(),
@@ -475,7 +476,8 @@ class WorkList:
             if target.is_certain:  # An edit to one of its inputs is not deployed.
                 inputs = list_unresolved_inputs(target, self._runner.context.checkout)
                 data = data, [*map(self._runner.context.tree.identify, inputs)]
-            digest = compute_digest(data, target.missing_paths, target.found_paths)
+            missing = [item.path for item in target.missing_paths]
+            digest = compute_digest(data, missing, target.found_paths)
             key = _identify_unresolved(target)
             summary = add_values_kinds(VALUES_SUMMARY, [target.chart], kind_filter)
             yield Part(key, status, digest, summary, not status.is_skipped)

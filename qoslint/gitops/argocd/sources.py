@@ -178,14 +178,9 @@ def _add_available_layers(
     helm, layers = as_mapping(source.data.get("helm")), list[ValuesLayer]()
     failures, unread_after = [unresolved], None
     for number, name in enumerate(map(get_str, as_list(helm.get("valueFiles")))):
-        reference = name.partition("/")[0]
-        if _REF_NAME.fullmatch(reference) and reference not in ref_sources:
+        if undefined := files.check_ref(name, ("helm", "valueFiles", number)):
             if not is_true(helm, "ignoreMissingValueFiles"):
-                message = f"values file '{name}' needs a source with `ref: {reference[1:]}`"
-                path, is_certain = ("helm", "valueFiles", number), not _UNKNOWN_VARIABLE.match(name)
-                failures.append(
-                    source.build_missing_path(name, message, *path, is_certain=is_certain)
-                )
+                failures.append(undefined)
         elif _HELM_SECRETS.sub("", name, count=1).startswith("$"):
             only_this = {**helm, "valueFiles": [*[None] * number, name]}
             try:
@@ -340,10 +335,21 @@ class _ValueFileResolver:
                 )
             yield HelmParameter(name, content, literal=True)
 
+    def check_ref(self, name: str, field_path: FieldPath) -> UnresolvedTarget | None:
+        """Return the failure of a file whose `$ref` no source defines."""
+        reference = name.partition("/")[0]
+        if not _REF_NAME.fullmatch(reference) or reference in self._ref_sources:
+            return None
+        message = f"values file '{name}' needs a source with `ref: {reference[1:]}`"
+        is_certain = not _UNKNOWN_VARIABLE.match(name)
+        return self._source.build_error(message, *field_path, is_certain=is_certain)
+
     def _build_missing_file(
         self, name: str, path: str, message: str, field_path: FieldPath
     ) -> UnresolvedTarget:
         """Describe the absence of `path`, which the source writes as `name`."""
+        if (undefined := self.check_ref(name, field_path)) and undefined.is_certain:
+            return undefined
         reference, _, relative_path = _HELM_SECRETS.sub("", name, count=1).partition("/")
         holder = self._ref_sources.get(reference)
         is_certain = not _UNKNOWN_VARIABLE.search(relative_path if holder else name)

@@ -12,6 +12,7 @@ from qoslint.gitops.flux.references import (
     FluxContext,
     FluxSourceRef,
     find_remote_source,
+    find_source,
     find_source_url,
     parse_source_ref,
 )
@@ -65,10 +66,13 @@ def _resolve_source_root(
     root = context.sources.find_root(url, remote) if source_ref.kind in _FILE_SOURCE_KINDS else None
     if root is None:
         title = source_ref.title if url == source_ref.title else f"{source_ref.title} ({url})"
+        undefined = "" if find_source(source_ref, owner, context.objects) else title
         owner.reject(
             f"{title} is not this repository; {format_remedy(remote, REMOTES_ADVICE)}",
             *field_path,
-            remote=RemoteDependency(normalize_repo_url(url), source=remote),
+            remote=RemoteDependency(
+                normalize_repo_url(url), source=remote, undefined_source=undefined
+            ),
         )
     return root
 

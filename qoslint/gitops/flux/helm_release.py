@@ -502,11 +502,12 @@ def _resolve_registry_chart(
     if directory is None:
         version_suffix = f", version {version}" if version else ""
         title = f"{chart_ref.source.title}, {known_url}" if known_url else chart_ref.source.title
+        undefined = "" if source else title
         obj.reject(
             f"chart {name} ({title}{version_suffix}) is not in the repository; "
             f"{format_vendoring_advice(chart, context.repository)}",
             *field_path,
-            remote=build_chart_remote(chart.url, name, remote),
+            remote=build_chart_remote(chart.url, name, remote)._replace(undefined_source=undefined),
         )
     return directory
 

@@ -358,3 +358,52 @@ def test_mistyped_variable_is_named_with_the_original(history):
     history.commit({"app/a.yaml": text})
     output = history.run("check", "--since=HEAD~1", "--select=QOS010", "-o", "json").stdout
     assert " instead of " in json.loads(output)["findings"][0]["message"]
+
+
+SOURCE, USER = release("").split("---\n")
+INSTANCE = f"""\
+apiVersion: fluxcd.controlplane.io/v1
+kind: FluxInstance
+metadata: {{name: flux, namespace: flux-system}}
+spec: {{sync: {{kind: GitRepository, name: deploy, url: "{URL}", path: flux}}}}
+"""
+OTHER_SOURCE, OTHER_USER = (text.replace("name: deploy", "name: b") for text in (SOURCE, USER))
+SOURCE_CHANGES = {
+    "deleted": ({"source": ""}, True),
+    "renamed": ({"source": OTHER_SOURCE}, True),
+    "mistyped": ({"user": OTHER_USER}, True),
+    "moved": ({"source": "", "new": SOURCE}, False),
+    "renamed with its user": ({"source": OTHER_SOURCE, "user": OTHER_USER}, False),
+    "FluxInstance": ({"source": INSTANCE}, False),
+    "unrendered chart": ({"source": application(REMOTE_CHART)}, False),
+    "never here": ({"new": OTHER_USER.replace("web", "db")}, False),
+}
+
+
+@slow
+@pytest.mark.parametrize("kind", ["GitRepository", "HelmRepository"])
+@pytest.mark.parametrize(("edits", "is_broken"), SOURCE_CHANGES.values(), ids=SOURCE_CHANGES)
+def test_flux_source_is_a_reference(check, history, kind, edits, is_broken):
+    def build_files(**texts):
+        return {f"flux/{n}.yaml": text.replace("GitRepository", kind) for n, text in texts.items()}
+
+    history.commit({**CHART, **build_files(source=SOURCE, user=USER)})
+    assert check(build_files(**edits), "--staged") == ["QOS010 flux/user.yaml:4"] * is_broken
+
+
+def test_renamed_ref_is_one_error(check, history):
+    text = application(f"{REMOTE_CHART}, helm: {{valueFiles: [$values/a.yaml]}}", VALUES_REF)
+    history.commit({"app.yaml": text, "a.yaml": "a: 1"})
+    edited = text.replace("ref: values", "ref: config")
+    assert check({"app.yaml": edited}, "--staged") == ["QOS901 app.yaml:7"]
+
+
+def test_each_removed_values_file_is_reported_at_its_line(check, history):
+    files = "[$values/v/all.yaml,\n        '$values/v/{{.env}}.yaml']"
+    sources = f"sources: [{{{REMOTE_CHART}, helm: {{valueFiles: {files}}}}}, {{{VALUES_REF}}}]"
+    text = application_set("list: {elements: [{env: dev}, {env: prod}]}").partition("    meta")[0]
+    text += "    metadata: {name: '{{.env}}'}\n"
+    text += "    spec: {destination: {name: '{{.env}}'}, " + sources + "}"
+    history.commit({"app.yaml": text, **{f"v/{n}.yaml": "a: 1" for n in ("all", "dev", "prod")}})
+    history.git("mv", "v", "w")
+    assert check({}, "--staged") == [f"QOS010 app.yaml:{line}" for line in (10, 11, 11)]

@@ -207,6 +207,7 @@ def test_findings_point_at_declared_value(repository, file, text, line):
         ("helmfile.yaml", RELEASE % "namespace: {{ .Values.a }}", "does not run helmfile"),
         ("helmfile.yaml.gotmpl", RELEASE % "namespace: {{ .Values.a }}", "does not run helmfile"),
         ("helmfile.yaml", RELEASE % "" + "bases: [helmfile.yaml]", "does not run helmfile"),
+        ("helmfile.yaml", RELEASE % "" + "bases: [absent.yaml]", "does not run helmfile"),
     ],
 )
 def test_unsupported_release_is_unchecked_and_no_error(check, file, text, expected):
@@ -512,3 +513,12 @@ def test_unknown_field_is_a_gap_of_the_selected_chart(check, repository):
     }
     repository.write(files).commit()
     assert "field new is not supported" in check({}, "charts/web")[1]
+
+
+@pytest.mark.slow
+def test_edited_input_of_a_command_that_did_not_run_is_unchecked(repository, check):
+    config = configure("make", file="Makefile", inputs=["src"])
+    repository.write({**config, "Makefile": "", "src/pod.txt": "a"})
+    repository.commit().write({"src/pod.txt": "b"}).commit()
+    status, output = check({}, "--since=HEAD~1", "--require-complete")
+    assert (status, "src/pod.txt" in output) == (1, True), output

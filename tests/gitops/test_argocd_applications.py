@@ -687,3 +687,12 @@ def test_missing_values_file_is_certain_without_a_variable(argo, application, fi
     text = application(f"path: charts/web\nref: OWN\nhelm: {{valueFiles: [{file}]}}")
     (unresolved,) = argo({**CHART, "app.yaml": text})
     assert (unresolved.is_certain, unresolved.directory) == (is_certain, "charts/web")
+
+
+def test_override_file_replaces_a_values_string(argo, application):
+    files = {
+        **CHART,
+        "charts/web/.argocd-source.yaml": "helm: {values: 'b: 2'}",
+        "app.yaml": application("path: charts/web\nhelm: {values: 'a: 1'}\n"),
+    }
+    assert merge_layers(_get_only_chart(argo(files)).layers) == {"b": 2}

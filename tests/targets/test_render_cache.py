@@ -312,3 +312,11 @@ def test_cache_key_covers_all_imported_code():
     imports = re.compile(r"^\s*(?:from qoslint import|(?:from|import) qoslint\.)(?:\s*)(\w+)", re.M)
     imported = {name for file in files for name in imports.findall(file.read_text("utf-8"))}
     assert imported == hashed
+
+
+def test_other_kustomize_invalidates_post_rendered_output(repository, run, monkeypatch):
+    release = RELEASE + "  postRenderers: [{kustomize: {images: [{name: web, newTag: b}]}}]"
+    repository.write({**CHART, "flux/source.yaml": SOURCE, "flux/web.yaml": release})
+    run(Project.clusters)
+    monkeypatch.setattr(Renderers, "kustomize_fingerprint", "upgraded")
+    assert run(Project.clusters)[1] > 0

@@ -357,7 +357,9 @@ def test_mistyped_variable_is_named_with_the_original(history):
     history.commit({"clusters/prod/app.yaml": kustomization(spec), "app/a.yaml": old_text})
     history.commit({"app/a.yaml": text})
     output = history.run("check", "--since=HEAD~1", "--select=QOS010", "-o", "json").stdout
-    assert " instead of " in json.loads(output)["findings"][0]["message"]
+    [finding] = json.loads(output)["findings"]
+    assert " instead of " in finding["message"]
+    assert "`postBuild` of Kustomization " in finding["help"]
 
 
 SOURCE, USER = release("").split("---\n")

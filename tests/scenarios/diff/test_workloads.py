@@ -194,3 +194,28 @@ def test_blocked_rollout_leaves_stale_qos_class(history, kind, setting, advice):
     history.commit({"api.yaml": text.replace('limits: {cpu: "1", ', "limits: {")})
     output = history.run("check", "--since", "HEAD~1", "--select", "QOS006").stdout
     assert f"help: {advice}" in output if advice else "QOS006" not in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("api", "kind", "advice"),
+    [
+        ("apps/v1", "Deployment", "Run `kubectl -n shop rollout restart deployment/api`."),
+        ("batch/v1", "Job", "Delete and recreate the Job."),
+        ("apps/v1", "ReplicaSet", "Delete the pods so that"),
+    ],
+)
+def test_advice_for_a_stale_qos_class_fits_the_kind(history, api, kind, advice):
+    text = API.replace("apps/v1", api).replace("Deployment", kind).partition("resources:")[0]
+    if kind == "Job":
+        text = text.replace("containers:", "restartPolicy: Never\n          containers:")
+        text = text.replace("selector: {matchLabels: {app: api}}", "")
+    limits = """
+        apiVersion: v1
+        kind: LimitRange
+        metadata: {name: defaults, namespace: shop}
+        spec: {limits: [{type: Container, default: {memory: 1Gi}}]}
+    """
+    history.commit({".qoslint.yaml": CONFIG, "api.yaml": text})
+    history.commit({"limits.yaml": limits})
+    assert advice in history.run("check", "--since=HEAD~1", "--select=QOS006").stdout

@@ -1209,3 +1209,25 @@ def test_edit_to_a_generated_variable_reaches_its_pod(history):
     }
     history.commit(files).commit({"vars/sizes.env": "SIZE=2Gi"})
     assert "QOS203" in history.run("check", "--since=HEAD~1").stdout
+
+
+@slow
+def test_invalid_expression_is_not_located_in_an_exempt_object(repository):
+    text = pod("%s", spec="hostname: '${a b}'").removesuffix("---\n")
+    files = {
+        "clusters/prod/a.yaml": flux("a", "a", "postBuild: {substitute: {A: b}}"),
+        "a/a.yaml": text % "a, annotations: {kustomize.toolkit.fluxcd.io/substitute: disabled}",
+        "a/b.yaml": text % "b",
+    }
+    findings = repository.write(files).check().findings
+    assert [item.location.file for item in findings if item.rule == "QOS901"] == ["a/b.yaml"]
+
+
+@slow
+def test_lone_kustomization_beside_a_cluster_is_deployed(repository):
+    files = {
+        "sites/east/sync.yaml": flux("flux-system", "sites/east") + pod("a"),
+        "sites/west/sync.yaml": flux("sync", "sites/west") + pod("b"),
+        "sites/north/sync.yaml": flux("flux-system", "sites/north") + pod("c"),
+    }
+    assert list_pods(repository.write(files)) == {**SPLIT, "north": "c"}

@@ -221,3 +221,11 @@ def test_owner_cycle_hides_nothing(load):
 def test_malformed_owner_references_are_ignored(load, references):
     pod = {**POD, "metadata": {**POD["metadata"], "ownerReferences": references}}
     assert list_classes(load([WEB, pod])).keys() == {"web", "web-5d-x"}
+
+
+def test_status_class_that_is_no_string_is_no_mismatch(repository):
+    pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\n%s\n"
+    pod += "spec: {containers: [{name: a, image: a}]}"
+    for status, count in (("Burstable", 1), ("[BestEffort]", 0)):
+        report = repository.write({"a.yaml": pod % f"status: {{qosClass: {status}}}"}).check()
+        assert sum("its spec makes it" in item.message for item in report.findings) == count

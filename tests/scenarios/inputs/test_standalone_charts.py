@@ -587,3 +587,16 @@ def test_broken_chart_that_only_default_values_deploy_is_no_error(repository):
     [finding] = repository.write(chart(image="{{ end }}") | files).check().findings
     assert finding.severity.name == "WARNING"
     assert "only with its default values" in finding.message
+
+
+def test_ci_values_are_ignored_if_an_environment_renders(repository):
+    files = chart(image='{{ if not .Values.mode }}{{ fail "unusable" }}{{ end }}web')
+    files["deploy/web/values-prod.yaml"] = LIMIT % "2Gi" + "mode: a"
+    files["deploy/web/ci/a-values.yaml"] = LIMIT % "3Gi" + "mode: a"
+    assert list_pods(repository.write(files)) == {"prod web 2Gi"}
+
+
+def test_rejected_placeholder_is_reported_as_the_missing_value(repository):
+    image = '{{ required "Set the tag." .Values.tag }}\n{{ fail (print "bad " .Values.tag) }}'
+    [finding] = repository.write(chart(image=image)).check().findings
+    assert "Set the tag" in finding.message

@@ -409,3 +409,10 @@ def test_each_removed_values_file_is_reported_at_its_line(check, history):
     history.commit({"app.yaml": text, **{f"v/{n}.yaml": "a: 1" for n in ("all", "dev", "prod")}})
     history.git("mv", "v", "w")
     assert check({}, "--staged") == [f"QOS010 app.yaml:{line}" for line in (10, 11, 11)]
+
+
+def test_chart_ref_is_a_reference(check, history):
+    source = SOURCE.replace("GitRepository", "OCIRepository").replace("https:", "oci:")
+    user = USER.partition("spec:")[0] + "spec: {chartRef: {kind: OCIRepository, name: deploy}}"
+    history.commit({"flux/source.yaml": source, "flux/user.yaml": user})
+    assert check({"flux/source.yaml": ""}, "--staged") == ["QOS010 flux/user.yaml:4"]

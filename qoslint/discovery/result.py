@@ -268,7 +268,7 @@ def _drop_reported_errors(
             reported.update(failure.source.rendered.inputs)
     for document in invalid:
         source = document.source
-        if document.reason is None and not source.rendered and source.path in reported:
+        if not source.rendered and source.path in reported:
             reported.remove(source.path)
         else:
             yield document

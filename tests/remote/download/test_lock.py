@@ -7,6 +7,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from tests.project.sources import manifest
 from tests.remote.download.manifests import GUARANTEED, application, chart, pod
 from tests.remote.download.servers import FLUX_TYPES, digest, pack
 
@@ -141,4 +142,19 @@ def test_a_failed_build_does_not_remove_entries(project, lock):
     project.write({"a.yaml": pod("a"), "kustomization.yaml": "resources: [absent.yaml]"})
 
     assert "1 target still cannot be rendered" in project.run("fetch", "--lock").stderr
+    assert lock.read_text() == original
+
+
+def test_the_lock_keeps_what_a_template_may_need_if_helm_is_not_installed(project, server, lock):
+    original = lock.read_text()
+    source = {"repoURL": server.url, "chart": "{{ lower .name }}", "targetRevision": "1.x"}
+    template = {"metadata": {"name": "a"}, "spec": {"source": source}}
+    generators = [{"list": {"elements": [{"name": "WEB"}]}}]
+    spec = {"goTemplate": True, "generators": generators, "template": template}
+    text = manifest("argoproj.io/v1alpha1", "ApplicationSet", "a", "argocd", spec=spec)
+    project.write({"a.yaml": text, ".qoslint.yaml": "helmVersion: 3.99.0"})
+
+    result = project.run("fetch", "--lock", f"--mirror=conda-forge={server.url}")
+
+    assert "Cannot install helm" in result.stdout
     assert lock.read_text() == original

@@ -631,3 +631,17 @@ def test_nested_block_moves_only_to_its_own_container(repository, check, values,
     files = chart(template=WITH_SIDECAR, values=defaults)
     repository.write(files | {"web/values-prod.yaml": values})
     assert [text.partition("release web")[2] for text in list_messages(check())] == expected
+
+
+def test_path_of_a_config_map_selects_the_failure_at_its_value(repository):
+    check = '{{ if .Values.auth.legacy }}{{ fail "auth.legacy is gone" }}{{ end }}\n'
+    config_map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\n"
+    files = {
+        "apps/source.yaml": FLUX_SOURCE,
+        "apps/web.yaml": helm_release("valuesFrom: [{kind: ConfigMap, name: a}]"),
+        "apps/map.yaml": config_map + "data:\n  values.yaml: |\n    auth: {legacy: true}\n",
+        "apps/kustomization.yaml": "resources: [source.yaml, web.yaml, map.yaml]",
+    }
+    repository.write(chart(template=check + POD) | files).commit()
+    [finding] = repository.check("apps/map.yaml").findings
+    assert (finding.rule, finding.location.file) == ("QOS901", "apps/map.yaml")

@@ -19,7 +19,13 @@ from qoslint.core.fields import Fields, as_list, as_mapping, as_str, get_field
 from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity, QuantityError, quantity_from_json
+from qoslint.k8s.api.quantity import (
+    NANOS_PER_UNIT,
+    Quantity,
+    QuantityError,
+    divide_amounts,
+    quantity_from_json,
+)
 from qoslint.k8s.api.utilization import UtilizationTarget
 from qoslint.k8s.gocompat.integers import MAX_INT32
 
@@ -107,7 +113,7 @@ class ScaledAmounts(NamedTuple):
     def ratio(self) -> float | None:
         """The limit as a multiple of the request, to two decimals; None as for `limit`."""
         base = self.old_request.nanos or self.old_limit.nanos
-        return None if self.limit is None else round(self.old_limit.nanos / base, 2)
+        return None if self.limit is None else round(divide_amounts(self.old_limit.nanos, base), 2)
 
 
 def parse_vertical_autoscaler(obj: KubeObject) -> VerticalAutoscaler:
@@ -266,7 +272,9 @@ def _parse_horizontal_autoscaler(obj: KubeObject) -> HorizontalAutoscaler:
 
 def _parse_tolerance(spec: object, direction: str) -> float:
     tolerance = _parse_quantity(get_field(spec, "behavior", direction, "tolerance"))
-    return DEFAULT_TOLERANCE if tolerance is None else tolerance.nanos / NANOS_PER_UNIT
+    return (
+        DEFAULT_TOLERANCE if tolerance is None else divide_amounts(tolerance.nanos, NANOS_PER_UNIT)
+    )
 
 
 def parse_metrics(spec: Fields) -> Iterator[UtilizationTarget]:

@@ -341,3 +341,9 @@ def _build_arbitrary_precision(unscaled: int, scale: int, format: QuantityFormat
         if 0 < abs(nanos) < 10**-_NANO:
             format = QuantityFormat.DECIMAL_SI
     return Quantity(nanos, format, None, _NANO, arbitrary_precision=True)
+
+
+def divide_amounts(dividend: int, divisor: int) -> float:
+    """Return a quotient, capped at the range of int64: `1e400` is a quantity, but no float."""
+    bound = MAX_INT64 * abs(divisor)
+    return max(-bound, min(dividend, bound)) / divisor

@@ -32,7 +32,7 @@ from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import CPU, MEMORY, NO_RESOURCES, FieldPath, Pod, Resources
 from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
 from qoslint.k8s.api.qos import iter_qos_blocks, uses_pod_level_qos
-from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, divide_amounts
 from qoslint.k8s.kubelet.thresholds import Signal, get_threshold_quantity
 from qoslint.output.documents import QuantitiesJson, serialize_quantities
 from qoslint.reports.pods.document import iter_pod_rows
@@ -352,9 +352,9 @@ def _sum_resource(name: str, population: Population, kubelet: Kubelet) -> Explor
         )
     return {
         "resource": name,
-        "allocatable": get_allocatable(kubelet)[name].nanos / NANOS_PER_UNIT,
-        "requests": requests / NANOS_PER_UNIT,
-        "limits": limits / NANOS_PER_UNIT,
+        "allocatable": divide_amounts(get_allocatable(kubelet)[name].nanos, NANOS_PER_UNIT),
+        "requests": divide_amounts(requests, NANOS_PER_UNIT),
+        "limits": divide_amounts(limits, NANOS_PER_UNIT),
         "unlimited": unlimited,
     }
 

@@ -39,3 +39,16 @@ def test_omits_secret_data_and_environment_values(qoslint, repository):
     assert "requests: {memory: 2m}" in page
     assert "canary" not in page
     assert "7777m" not in page
+
+
+def test_amounts_beyond_a_float_do_not_stop_the_report(qoslint, repository):
+    autoscaler = """
+        apiVersion: autoscaling/v2
+        kind: HorizontalPodAutoscaler
+        metadata: {name: a}
+        spec: {behavior: {scaleUp: {tolerance: 1e400}}}
+    """
+    repository.write({"all.yaml": MANIFESTS.replace("1Gi", "1e400"), "hpa.yaml": autoscaler})
+    result = qoslint("report", "--node", "m5.large", "--output", "-")
+    assert result.returncode == 0
+    assert "OverflowError" not in result.stdout + result.stderr

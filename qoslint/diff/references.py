@@ -269,7 +269,7 @@ class ReferenceReader:
     def _find_source(
         self, source: FluxSourceRef, user: KubeObject, cluster: str
     ) -> Provider | None:
-        """A source that GitOps does not reach counts too, as a bootstrap script may apply it."""
+        """Return what defines a source, even outside GitOps: a bootstrap script may apply it."""
         graph, router = self.discovery.plan.graph, self.router
         for namespace, route, provider in self._sources.get((source.kind, source.name), ()):
             is_known = namespace and source.namespace and "${" not in namespace

@@ -49,9 +49,8 @@ _OMITTED_DOCUMENT = Document(Source("", "", ""), 0, 0, None)
 
 register_constant("Document", _OMITTED_DOCUMENT)
 register_types(RenderTarget, UnresolvedTarget, Notice, NoticeKind, FileLine, RemoteDependency)
-register_types(MissingPath)
 register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer, UnreadReason)
-register_types(ApplyMethod)
+register_types(ApplyMethod, MissingPath)
 
 
 class DeployerRows:

@@ -227,11 +227,10 @@ class RenderContext(NamedTuple):
     def _classify_remote(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
     ) -> UnreadReason:
-        failure = self.fetch_errors.get(remote.source.id) if remote.source else None
-        if failure is None:
+        if not remote.source or remote.source.id not in self.fetch_errors:
             return UnreadReason.REMOTE
         # The real installer would not find the source either.
-        if failure.is_missing and (target.deployer or target.is_configured):
+        if self._is_missing(remote) and (target.deployer or target.is_configured):
             return UnreadReason.RENDER_FAILED
         return UnreadReason.FETCH_FAILED
 

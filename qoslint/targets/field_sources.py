@@ -142,8 +142,7 @@ class FieldSources:
             path = _find_copy(own, query.data, query.path[:depth])
             if not path and (entries := list(_iter_named_mappings(own, name))):
                 siblings = (item for item in self._documents.values() if item.source is source)
-                copies = (_find_copy(own, item.data, query.path[:depth]) for item in siblings)
-                path = next(((*entries[-1][0], copy[-1]) for copy in copies if copy), ())
+                path = _infer_copy(own, entries[-1][0], siblings, query.path[:depth])
             if path:
                 field = enter_layer(self._files, layer, (*path, *query.path[depth:]))
                 return field if isinstance(field, SourceField) else None
@@ -398,6 +397,17 @@ def _find_copy(values: object, release: object, values_path: FieldPath) -> Field
     for path, mapping in _iter_named_mappings(values, get_resource_id(release).name):
         if mapping and all(rendered.get(key) == value for key, value in mapping.items()):
             return path
+    return ()
+
+
+def _infer_copy(
+    values: object, entry: FieldPath, siblings: Iterable[Document], values_path: FieldPath
+) -> FieldPath:
+    """Return the path in `entry` at which a sibling's entry has its values, or ()."""
+    for sibling in siblings:
+        if copy := _find_copy(values, sibling.data, values_path):
+            is_whole_entry = copy[-1] == get_resource_id(sibling.data).name
+            return entry if is_whole_entry else (*entry, copy[-1])
     return ()
 
 

@@ -711,8 +711,9 @@ class TestHelm:
     @pytest.mark.parametrize("measured", ["a", "ab"])
     def test_inline_values_do_not_shadow_a_shared_file(self, resize, measured):
         files = {**REMOTES, **chart(), "web/common.yaml": ADDED.replace("464", "100")}
+        inline = "  valuesObject: {app: {resources: {limits: {cpu: 1}}}}"
         for name in "ab":
-            helm = ("path: web", "helm:", "  valueFiles: [common.yaml]", "  valuesObject: {a: b}")
+            helm = ("path: web", "helm:", "  valueFiles: [common.yaml]", inline)
             files[f"{name}.yaml"] = application(URL, "HEAD", *helm, name=name)
         changed, output = resize(files, {f"shop/{name}": PEAK for name in measured})
         assert changed == ({"web/common.yaml": ADDED} if measured == "ab" else {})

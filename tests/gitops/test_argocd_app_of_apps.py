@@ -58,3 +58,20 @@ def test_unresolved_target_is_reported_at_template_line(rendered_application):
         resolve_argocd, [rendered_application("path: charts/none")], REPOSITORY
     )
     assert (unresolved.file, unresolved.line) == ("apps/templates/web.yaml", 7)
+
+
+def test_parameter_is_located_without_another_render(rendered_application, monkeypatch):
+    monkeypatch.setattr("qoslint.gitops.argocd.sources.is_mounted", lambda path: True)
+    monkeypatch.delattr(FixedSourceMap, "locate")
+    document = rendered_application("path: charts/web\nhelm: {parameters: [{name: a, value: b}]}")
+    (target,) = resolve_documents(resolve_argocd, [document], REPOSITORY)
+    assert target.spec.parameters[0].location.file == "apps/templates/web.yaml"
+
+
+@pytest.mark.parametrize(("uncertainty", "directory"), [("", "charts/web"), ("A guess", None)])
+def test_uncertain_failure_leaves_the_chart_to_be_checked(application, uncertainty, directory):
+    text = application("path: charts/web\nhelm: {valueFiles: [gone.yaml]}")
+    rendered = RenderInfo("apps", FixedSourceMap(), (), uncertainty=uncertainty)
+    documents = list(parse_documents(Source("apps!web", "apps/Chart.yaml", text, rendered)))
+    (unresolved,) = resolve_documents(resolve_argocd, documents, REPOSITORY)
+    assert unresolved.directory == directory

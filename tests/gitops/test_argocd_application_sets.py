@@ -9,10 +9,12 @@ from textwrap import indent
 import pytest
 
 from qoslint.gitops.argocd.templates import TemplateEvaluator
+from qoslint.gitops.repository import ScanBudget
 from qoslint.render.errors import TemplateError
 from qoslint.render.records import ArgoCluster
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from tests.cli.conftest import run_in_process
+from tests.project import sources
 
 ORIGIN = "https://github.com/acme/deploy"
 APPS = {f"apps/{name}/deployment.yaml": "" for name in ("api", "web")}
@@ -624,6 +626,7 @@ FILES = f"git: {{repoURL: {ORIGIN}, files: [path: a.json], pathParamPrefix: p}}"
         ("{scmProvider: {}, list: null}", "needs data from outside the repository"),
         (f"{{{LIST}, clusters: {{}}}}", "sets both list and clusters"),
         ("list: {elements: [null]}", "must be a mapping"),
+        ("list: {elements: [a: 1]}", "'a' in the list generator must be a string"),
         (FILES, "must contain a mapping or a list of mappings"),
         (f"matrix: {{generators: [{LIST}]}}", "needs exactly 2 generators"),
         (f"matrix: {{generators: [{LIST}, list: {{elements: [a: c]}}]}}", "different values"),
@@ -649,6 +652,11 @@ NESTED_LISTS = "list: {elements: [{k: a, v: {b: c}}]}, list: {elements: [{k: a, 
     [
         (FILES, "{{p.path.filename}}-{{zones.1}}", "a.json-west"),
         (FILES, "{{.p.path.filename}}", "a.json"),
+        (
+            f"git: {{repoURL: {ORIGIN}, directories: [path: apps]}}",
+            "{{path.filename}}",
+            "{{path.filename}}",
+        ),
         ("pullRequest: {github: {}, values: {a: b}}", "{{.values.a}}", "b"),
         (f"merge: {{mergeKeys: [k], generators: [{NESTED_LISTS}]}}", "{{.v.b}}-{{.v.d}}", "c-e"),
     ],
@@ -681,3 +689,24 @@ def test_malformed_override_file_of_an_assumed_application_is_no_error(argo, gen
     }
     (error,) = (item for item in argo(files) if isinstance(item, UnresolvedTarget))
     assert not error.is_certain
+
+
+@pytest.mark.slow
+def test_failure_is_uncertain_if_a_function_reads_unknown_metadata(argo):
+    path = """'gone/{{ dig "labels" "app" "web" (.metadata | default dict) }}'"""
+    text = make_application_set("- clusters: {}", path, "'{{.name}}'", "goTemplate: true")
+    assert {item.is_certain for item in argo({**CLUSTER_SECRETS, "set.yaml": text})} == {False}
+
+
+@pytest.mark.slow
+def test_exceeded_scan_budget_is_not_cached(repository, cached, monkeypatch):
+    monkeypatch.setattr("qoslint.gitops.argocd.resolver.ScanBudget", lambda: ScanBudget(25))
+    files = {f"web/{number}.yaml": "" for number in range(10)}
+    files |= {f"{name}.yaml": sources.application(name, "web") for name in "ab"}
+    assert repository.write(files).commit().check().coverage.unchecked
+    assert not repository.write({"a.yaml": ""}).check().coverage.unchecked
+
+
+def test_application_with_generators_is_not_expanded_as_a_set(argo):
+    text = make_application_set(f"- {LIST}", "apps/web").replace("ApplicationSet", "Application")
+    assert not any(isinstance(item, RenderTarget) for item in argo({**APPS, "set.yaml": text}))

@@ -696,3 +696,15 @@ def test_override_file_replaces_a_values_string(argo, application):
         "app.yaml": application("path: charts/web\nhelm: {values: 'a: 1'}\n"),
     }
     assert merge_layers(_get_only_chart(argo(files)).layers) == {"b": 2}
+
+
+def test_file_parameter_of_a_fetched_chart_is_kept_without_a_line(argo, application, monkeypatch):
+    monkeypatch.setattr("qoslint.gitops.argocd.sources.is_mounted", lambda path: True)
+    text = application("path: charts/web\nhelm: {fileParameters: [{name: a, path: values.yaml}]}")
+    (target,) = argo({**CHART, "a.yaml": text})
+    assert target.spec.parameters == (HelmParameter("a", "a: 1\n", literal=True),)
+
+
+def test_inline_values_are_kept_if_the_chart_is_missing(argo, application):
+    (unresolved,) = argo({"a.yaml": application("path: gone\nhelm: {valuesObject: {a: 1}}")})
+    assert merge_layers(unresolved.layers) == {"a": 1}

@@ -383,3 +383,14 @@ def test_named_context_is_loaded_from_another_variant(repository, check):
     files = {"web/prod/a.yaml": pod("web"), "web/dev/a.yaml": pod("web")}
     repository.write(files | overlay("platform/dev", WEBHOOK)).commit()
     assert "inject" in check("web/prod", "--context=platform/dev", "-v").stdout
+
+
+def test_path_selects_what_a_cached_hub_deploys_to_the_cluster(repository, check):
+    edge = sources.application("web", "web").replace("in-cluster", "edge")
+    files = {"root.yaml": sources.application("root", "apps"), ".qoslint.yaml": "{}"}
+    repository.write(files | overlay("apps", edge) | overlay("web", pod("web"))).commit()
+    check()
+    pods = json.loads(check("apps/kustomization.yaml", "--cluster=edge", "-o", "json").stdout)[
+        "pods"
+    ]
+    assert [item["name"] for item in pods] == ["web"]

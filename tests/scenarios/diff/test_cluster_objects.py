@@ -349,3 +349,31 @@ def test_new_capacity_is_reported_for_the_node_and_its_workloads(history):
     history.commit({".qoslint.yaml": CONFIG.replace("16Gi", "8Gi")})
     labels = {label for finding in list_indirect_changes(history) for label in finding["objects"]}
     assert labels == {"Deployment shop/api", "node profile n16"}
+
+
+def share_pod_spec(fields):
+    """Return a List of two Pods whose spec is written once."""
+    return f"""
+        apiVersion: v1
+        kind: List
+        items:
+          - {{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: &spec {{{fields}}}}}
+          - {{apiVersion: v1, kind: Pod, metadata: {{name: b}}, spec: *spec}}
+    """
+
+
+@pytest.mark.slow
+def test_shared_edit_in_a_templates_directory_without_a_chart(history):
+    spec = "containers: [{name: a, image: a}], preemptionPolicy: "
+    for policy in ("PreemptLowerPriority", "Never"):
+        history.commit({"k8s/templates/pods.yaml": share_pod_spec(spec + policy)})
+    [finding] = list_indirect_changes(history)
+    assert "Delete and recreate" not in json.dumps(finding)
+
+
+@pytest.mark.slow
+def test_pod_whose_class_was_unknown_is_no_improvement(history):
+    labels = "metadata: {labels: {"
+    history.commit({"api.yaml": API.replace(labels, labels + "sidecar.istio.io/inject: 'true', ")})
+    history.commit({"limits.yaml": make_limit_range("caps", "shop", "defaultRequest: {cpu: 1}")})
+    assert [finding["severity"] for finding in list_indirect_changes(history)] == ["warning"]

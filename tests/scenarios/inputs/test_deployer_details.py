@@ -169,3 +169,10 @@ def test_managed_namespace_does_not_deploy_an_unlisted_application(repository):
     }
     pods = repository.write(files).check().pods
     assert [pod.name for pod in pods if pod.cluster == "in-cluster"] == ["db"]
+
+
+def test_applications_with_one_name_do_not_override_each_other(repository):
+    files = {"apps.yaml": dump(make_application("a"), make_application("b"))}
+    files |= {"a/pod.yaml": SMALL_POD, "b/pod.yaml": SMALL_POD.replace("256Mi", "256m")}
+    findings = repository.write(files).check().findings
+    assert "b/pod.yaml" in {item.location.file for item in findings}

@@ -565,3 +565,23 @@ def test_project_inside_an_examples_directory_has_gaps(repository):
     repository.write({f"examples/shop/{name}": text for name, text in files.items()}).commit()
     [group] = repository.check("examples/shop").coverage.unchecked
     assert group.cause == UnreadReason.NO_TARGET
+
+
+def test_broken_manifest_outside_gitops_is_listed_once(repository):
+    files = {"root.yaml": sources.application("web", "web"), "web/web.yaml": WEB}
+    files["miner.yaml"] = f"apiVersion: v1\nkind: Pod\n{SIZED}\t- ["
+    assert UnreadReason.NO_TARGET not in list_gaps(repository, files).values()
+
+
+@pytest.mark.slow
+def test_undeployed_release_with_inline_values_is_no_data(repository):
+    files = sources.chart("charts/web") | {
+        "examples/web.yaml": sources.helm_release("web"),
+        "examples/source.yaml": sources.GIT_REPOSITORY,
+    }
+    assert list_gaps(repository, files) == {}
+
+
+def test_example_of_a_third_party_is_left_out_as_vendored(repository):
+    report = repository.write({"web.yaml": WEB, "examples/vendor/agent.yaml": SIZED}).check()
+    assert "a copy of another project" in report.notices[-1].message

@@ -21,6 +21,8 @@ class HelmCause(NamedTuple):
     text: str
     expression: str = ""
     """The action that failed, such as `.Values.image.tag`, unless it only includes a template."""
+    is_invalid_output: bool = False
+    """Whether the templates ran, but Helm cannot parse their output."""
 
     def __str__(self) -> str:
         """Join both for a message."""

@@ -16,7 +16,7 @@ from qoslint.render.errors import RendererDownloadError, RenderError, RendererUn
 from qoslint.render.helm.error_keys import find_named_key
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
-from qoslint.render.parsing import KindFilter, UnreadReason
+from qoslint.render.parsing import OUTPUT_HELP, KindFilter, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import (
     MissingPath,
@@ -185,6 +185,8 @@ class RenderContext(NamedTuple):
                 advice = key_advice
             elif source_id and error.cause and not caveat:
                 advice = "Adapt your values to this version of the chart, or use another version."
+            elif error.cause and error.cause.is_invalid_output:
+                advice = f"{OUTPUT_HELP} A line number in the message refers to that output."
             yield replace(
                 invalid,
                 help=advice,

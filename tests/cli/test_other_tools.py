@@ -210,6 +210,7 @@ def test_findings_point_at_declared_value(repository, file, text, line):
         ("helmfile.yaml", RELEASE % "" + "bases: [absent.yaml]", "does not run helmfile"),
     ],
 )
+@pytest.mark.slow
 def test_unsupported_release_is_unchecked_and_no_error(check, file, text, expected):
     status, output = check({**CHART, file: text, "v.yaml.gotmpl": "a: {{ env `A` }}"})
     assert (status, expected in output) == (0, True), output
@@ -428,6 +429,7 @@ def test_helmfile_inheritance_and_version_match_real_helmfile(pods, check, real_
 
 
 @pytest.mark.parametrize("templates", ["{}", "{a: {inherit: [template: a]}}"])
+@pytest.mark.slow
 def test_missing_or_circular_helmfile_template(check, templates):
     text = f"templates: {templates}\n" + RELEASE % "inherit: [template: a]"
     status, output = check({**CHART, "helmfile.yaml": text})

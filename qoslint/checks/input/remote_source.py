@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
 from qoslint.remote.references import is_fetchable
-from qoslint.render.parsing import UnreadReason
+from qoslint.render.parsing import MISSING_VERSION_HELP, UnreadReason
 from qoslint.source.document import InvalidDocument
 
 
@@ -20,14 +20,16 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
     if document.is_excused:  # The server has answered, so another try would not help.
-        advice = "Use a version that exists, or publish it first."
+        advice = MISSING_VERSION_HELP
     elif document.reason is UnreadReason.FETCH_FAILED:
         advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."
     elif remote.undefined_source:
         advice = f"{remote.undefined_source} is not in Git. Add it, or correct the reference to it."
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
-    elif remote.source and not is_fetchable(remote.source):
+    elif remote.source is None:  # The remedy depends on the reference, so the message has it.
+        advice = "qoslint cannot fetch it, so `--fetch` does not help."
+    elif not is_fetchable(remote.source):
         advice = (
             "qoslint cannot fetch it, because only the cluster knows a variable in its URL or "
             "version. Set the variable under `postBuild.substitute`, or configure `remotes`."

@@ -7,7 +7,12 @@ from collections.abc import Iterator, Mapping
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
 from qoslint.core.span import FILE_START
-from qoslint.render.parsing import UnreadReason, format_revision_advice
+from qoslint.render.parsing import (
+    MISSING_VERSION_HELP,
+    OUTPUT_HELP,
+    UnreadReason,
+    format_revision_advice,
+)
 from qoslint.source.document import InvalidDocument
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
@@ -21,7 +26,6 @@ _OVERLAY_HELP = (
     "Edit this line, or add what it refers to. "
     "If the overlay is unused, `--exclude` its kustomization file."
 )
-_OUTPUT_HELP = "Fix the template or its values; `helm template --debug` prints the invalid output."
 _SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
@@ -33,7 +37,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     is_template = document.source.rendered and "/templates/" in f"/{document.source.name}"
     subject = "the output of this template" if is_template else "this document"
-    syntax_help = _OUTPUT_HELP if is_template else _SYNTAX_HELP
+    syntax_help = OUTPUT_HELP if is_template else _SYNTAX_HELP
     if document.reason in _SEVERITY:
         period = "" if document.message.endswith(("!", "?")) else "."
         severity = _SEVERITY[document.reason]
@@ -57,10 +61,7 @@ def _get_help(failure: InvalidDocument) -> str:
     if failure.help:
         return failure.help
     if failure.remote:
-        return "Use a version that exists, or publish it first."
-    has_line = failure.span != FILE_START
-    if not has_line and failure.depends_on_values and "yaml: line " in failure.message:
-        return f"{_OUTPUT_HELP} The line number refers to that output."
+        return MISSING_VERSION_HELP
     if failure.reason is UnreadReason.UNSUPPORTED:
         return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()
@@ -68,7 +69,7 @@ def _get_help(failure: InvalidDocument) -> str:
         if failure.source.rendered and failure.source.rendered.declared_by:
             return "Fix the template, or add the values that it needs to the release."
         return "Fix the template, or supply the values that it needs with -f, --set or `charts`."
-    if not has_line:
+    if failure.span == FILE_START:
         return "Fix the cause in this file or its inputs; the line is not known."
     is_deployed = failure.source.rendered and failure.source.rendered.declared_by
     if posixpath.basename(failure.source.path) in KUSTOMIZATION_FILE_NAMES and not is_deployed:

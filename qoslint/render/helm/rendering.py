@@ -160,8 +160,11 @@ def _extract_cause(text: str) -> HelmCause:
     match = _ERROR_CAUSE.match(text)
     message = text if match is None else match["message"] or match["cause"] or match["yaml"] or text
     expression = (match and match["expression"]) or ""
-    is_include = "include" in expression
-    return HelmCause(" ".join(message.split()).rstrip("."), "" if is_include else expression)
+    return HelmCause(
+        text=" ".join(message.split()).rstrip("."),
+        expression="" if "include" in expression else expression,
+        is_invalid_output=bool(match and match["yaml"]),
+    )
 
 
 _HOOK_ANNOTATION = "helm.sh/hook"

@@ -1231,3 +1231,11 @@ def test_lone_kustomization_beside_a_cluster_is_deployed(repository):
         "sites/north/sync.yaml": flux("flux-system", "sites/north") + pod("c"),
     }
     assert list_pods(repository.write(files)) == {**SPLIT, "north": "c"}
+
+
+def test_remote_component_of_flux_gets_no_advice_to_fetch(repository):
+    sync = flux("x", "web", "components: ['https://git.example/a/b//small?ref=v1']")
+    report = repository.write({"clusters/c/x.yaml": sync, "web/pod.yaml": pod("a")}).check()
+    [finding] = (item for item in report.findings if item.rule == "QOS902")
+    assert "copy it into the repository" in finding.message
+    assert "cannot fetch it" in finding.help

@@ -108,6 +108,7 @@ def test_file_that_a_name_leaves_out_is_counted_and_named(repository, file, text
 
 
 @pytest.mark.parametrize("directory", ["k8s/web", "k8s/apps/web"])
+@slow
 def test_components_join_the_only_bootstrap(repository, run_clusters, directory):
     files = {**component("k8s/tenants", LIMITS), **component(directory, pod("web"))}
     repository.write({**BOOTSTRAP, **files})
@@ -125,6 +126,7 @@ def test_components_join_the_only_bootstrap(repository, run_clusters, directory)
     ],
     ids=["environment", "clusters", "deploys another directory"],
 )
+@slow
 def test_other_cluster_is_no_component(repository, run_clusters, files):
     home = next(iter(files)).rpartition("/")[0]
     repository.write({**files, f"{home}/limits.yaml": LIMITS})

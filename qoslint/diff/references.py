@@ -284,11 +284,16 @@ class ReferenceReader:
                 or cluster in router.find_names(route)
             ):
                 return provider
-        return Provider() if source.name == "flux-system" else None  # Installing Flux creates it.
+        # Installing Flux creates a source of this name, which is never a chart repository.
+        is_bootstrap = source.name == "flux-system" and source.kind != "HelmRepository"
+        return Provider() if is_bootstrap else None
 
     @cached_property
     def _sources(self) -> Mapping[tuple[str, str], Sequence[tuple[str | None, Route, Provider]]]:
-        """The namespace and origin of objects. Loaded ones come first: their manifest is known."""
+        """The definitions of each kind and name, with their namespaces and origins.
+
+        Loaded objects come first, because their files are known.
+        """
         sources, plan = defaultdict(list), self.discovery.plan
         for obj in self.inventory.non_workloads:
             if obj.group == "source.toolkit.fluxcd.io":
@@ -391,15 +396,15 @@ def _has_new_unknown_output(
     """Return whether a change adds or alters a target that has its source, but is not rendered."""
     users = (item.ref.object for item in unsatisfied if item.kind == _SOURCE)
     sourceless = {(user.source, user.document) for user in users}
-    old = {_describe_inputs(target) for target in base.discovery.plan.unrendered}
+    old = {_identify_inputs(target) for target in base.discovery.plan.unrendered}
     for target in head.discovery.plan.unrendered:
         is_candidate = not target.is_skipped and target.declared_by not in sourceless
-        if is_candidate and _describe_inputs(target) not in old:
+        if is_candidate and _identify_inputs(target) not in old:
             return True
     return False
 
 
-def _describe_inputs(target: TargetStatus) -> tuple[str, ...]:
+def _identify_inputs(target: TargetStatus) -> tuple[str, ...]:
     return target.name, target.failure, *(layer.text for layer in target.values_layers)
 
 

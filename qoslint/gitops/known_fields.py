@@ -76,8 +76,8 @@ def check_fields(
         field = ".".join(names)
         entry = f"{kind}.{field}"
         advice = f"If it does not affect pods, configure `ignoreFields: {json.dumps([entry])}`."
-        if meant := _suggest_fields(names, schema):
-            advice = f"Did you mean {join_with_or(f'`{item}`' for item in meant)}?"
+        if suggestions := _suggest_fields(names, schema):
+            advice = f"Did you mean {join_with_or(f'`{item}`' for item in suggestions)}?"
         yield Notice(
             f"{title or owner.title}: field {field} is not supported and was ignored. {advice}",
             *owner.locate(*root, *path),
@@ -169,11 +169,13 @@ def _suggest_fields(path: tuple[str, ...], schema: _Schema | None) -> list[str]:
         return []
     if sibling := correct_typo(name, {item[-1] for item in known if item[:-1] == parent}):
         return [".".join((*parent, sibling))]
-    return [
-        ".".join(item)
-        for item in known
-        if item[-1] == name and (item[:-2] == parent or item[:-1] == parent[:-1])
-    ]
+    suggestions = []
+    for field in known:
+        is_deeper = field[:-2] == parent
+        is_shallower = field[:-1] == parent[:-1]
+        if field[-1] == name and (is_deeper or is_shallower):
+            suggestions.append(".".join(field))
+    return suggestions
 
 
 def _iter_known_fields(schema: _Schema | None, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:

@@ -242,7 +242,10 @@ class InvalidDocument:
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
     is_excused: bool = False
-    """Whether the failure is no error only because nothing states how the target is deployed."""
+    """Whether the failure would be an error if something stated how the target is deployed.
+
+    With `remote`, the server lacks the version. Otherwise, a chart failed with guessed values.
+    """
 
 
 class SkippedDocument(NamedTuple):

@@ -317,6 +317,6 @@ def test_cache_key_covers_all_imported_code():
 def test_other_kustomize_invalidates_post_rendered_output(repository, run, monkeypatch):
     release = RELEASE + "  postRenderers: [{kustomize: {images: [{name: web, newTag: b}]}}]"
     repository.write({**CHART, "flux/source.yaml": SOURCE, "flux/web.yaml": release})
-    run(Project.clusters)
+    assert_second_run_is_cached(run, Project.clusters)
     monkeypatch.setattr(Renderers, "kustomize_fingerprint", "upgraded")
     assert run(Project.clusters)[1] > 0

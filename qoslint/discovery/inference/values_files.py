@@ -84,7 +84,7 @@ class ChartMatcher:
         self._list_known_keys = recorder.memoize(self._read_known_keys)
 
     def match(self, path: str) -> ValuesFile | None:
-        """Describe a file that has candidates, or return None if it holds values for none."""
+        """Pair a file with a chart, or return None. `list_candidates(path)` must not be empty."""
         key = "values file", path, self._charts_key
         [file] = self._recorder.get_row(key, lambda: [self._match(path)])
         return file

@@ -344,6 +344,6 @@ def _build_arbitrary_precision(unscaled: int, scale: int, format: QuantityFormat
 
 
 def divide_amounts(dividend: int, divisor: int) -> float:
-    """Return a quotient, capped at the range of int64: `1e400` is a quantity, but no float."""
+    """Return the quotient, clamped to int64, because a quantity like `1e400` overflows a float."""
     bound = MAX_INT64 * abs(divisor)
     return max(-bound, min(dividend, bound)) / divisor

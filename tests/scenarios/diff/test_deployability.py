@@ -416,3 +416,13 @@ def test_chart_ref_is_a_reference(check, history):
     user = USER.partition("spec:")[0] + "spec: {chartRef: {kind: OCIRepository, name: deploy}}"
     history.commit({"flux/source.yaml": source, "flux/user.yaml": user})
     assert check({"flux/source.yaml": ""}, "--staged") == ["QOS010 flux/user.yaml:4"]
+    assert "correct the reference" in history.run("check", "--format=json").stdout
+
+
+@pytest.mark.parametrize(("kind", "is_lost"), [("GitRepository", False), ("HelmRepository", True)])
+def test_installing_flux_creates_no_chart_repository(check, history, kind, is_lost):
+    source = SOURCE.replace("GitRepository", kind).replace("name: deploy", "name: flux-system")
+    chart = f"{{spec: {{chart: web, sourceRef: {{kind: {kind}, name: flux-system}}}}}}"
+    user = USER.partition("spec:")[0] + f"spec: {{chart: {chart}}}"
+    history.commit({"flux/source.yaml": source, "flux/user.yaml": user})
+    assert ("QOS010 flux/user.yaml:4" in check({"flux/source.yaml": ""}, "--staged")) == is_lost

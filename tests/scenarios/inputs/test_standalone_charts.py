@@ -2,11 +2,13 @@
 
 import json
 import re
+from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from tests.programs import require_variable
 
 pytestmark = pytest.mark.slow
 
@@ -600,3 +602,17 @@ def test_rejected_placeholder_is_reported_as_the_missing_value(repository):
     image = '{{ required "Set the tag." .Values.tag }}\n{{ fail (print "bad " .Values.tag) }}'
     [finding] = repository.write(chart(image=image)).check().findings
     assert "Set the tag" in finding.message
+
+
+@pytest.mark.parametrize("helm", ["helm-3", "helm-4"])
+@pytest.mark.parametrize(("image", "is_output"), [("a: b", True), ('{{ fail "no" }}', False)])
+def test_help_explains_a_line_number_in_helms_output(
+    repository, cached, tmp_path_factory, monkeypatch, helm, image, is_output
+):
+    programs = tmp_path_factory.mktemp("bin")
+    (programs / "helm").symlink_to(Path(require_variable("QOSLINT_TEST_RENDERERS"), helm).resolve())
+    monkeypatch.setenv("QOSLINT_RENDERER_PATH", str(programs))
+    repository.write(chart(image=image))
+    for report in (repository.check(), repository.check()):
+        [finding] = report.findings
+        assert ("refers to that output" in finding.help) == is_output

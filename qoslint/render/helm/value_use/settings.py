@@ -73,7 +73,10 @@ def iter_release_settings(chart: ChartSpec) -> Iterator[Setting]:
 
 
 def rank_keys(chart: ChartSpec) -> dict[FieldPath, int]:
-    """Return the last layer that sets each setting or parent, from 1. Parameters are one layer."""
+    """Map the key of each setting, and its parents, to the last layer that sets the key.
+
+    Layers count from 1. All parameters together are the last layer.
+    """
     numbers: dict[object, int] = {layer: number for number, layer in enumerate(chart.layers, 1)}
     return {
         setting.key[: end + 1]: numbers.get(setting.source, len(chart.layers) + 1)

@@ -308,6 +308,7 @@ def test_commands_select_their_clusters(pods, clusters):
     ]
 
 
+@pytest.mark.slow
 def test_command_runs_in_both_revisions(repository, check):
     files = {"render": "#!/bin/sh\ncat pod.in\n", "pod.in": POD % ("a", "2Gi")}
     repository.write({**files, **configure("./render", file="pod.in")})

@@ -76,6 +76,7 @@ def test_unsupported_version_uses_the_nearest(
     assert result.stdout.count(notice) == 1
 
 
+@pytest.mark.slow
 def test_charts_are_rendered_for_the_stated_version(qoslint, repository):
     chart = "{apiVersion: v2, name: web, version: 1.0.0, kubeVersion: <1.30.0-0}"
     repository.write({"web/Chart.yaml": chart, "web/templates/pod.yaml": make_pod()})
@@ -173,6 +174,7 @@ def test_configured_baseline_stays_in_project(qoslint, repository):
     assert (result.returncode, ".qoslint.yaml:1: baseline" in result.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_help_is_grouped_and_complete(qoslint, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
     assert "..." not in qoslint("--help").stdout.partition("Commands:")[2]

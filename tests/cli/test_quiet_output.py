@@ -54,6 +54,7 @@ def test_same_error_of_many_objects_is_one_list(qoslint, repository):
     assert "10 errors" in summary
 
 
+@pytest.mark.slow
 def test_error_precedes_one_list_of_repeats(qoslint, repository):
     repository.write(
         {f"{n:02}.yaml": pod(f"p{n}") for n in range(30)} | {"z.yaml": pod("z", REJECTED)}
@@ -97,6 +98,7 @@ def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, reposi
     assert severities({"web/values-prod.yaml": "a: b"}, "web") == [("QOS103", "warning")]
 
 
+@pytest.mark.slow
 def test_advice_about_a_hook_is_a_note_unless_configured(severities):
     hook = pod("a").replace("metadata:", "metadata:\n  annotations: {helm.sh/hook: pre-install}")
     assert severities({"a.yaml": hook.replace("{}", REJECTED)}) == [("QOS201", "error")]
@@ -205,6 +207,7 @@ def test_limit_policies_select_namespaces(pattern, count, severities):
     assert len(severities({"a.yaml": workload(), ".qoslint.yaml": config})) == count
 
 
+@pytest.mark.slow
 def test_quiet_report_prints_nothing(qoslint, repository):
     repository.write({"a.yaml": pod("a")})
     assert qoslint("report", "-q").stderr == ""
@@ -250,6 +253,7 @@ def test_release_is_one_entry_with_its_values_keys(qoslint, repository):
     )
 
 
+@pytest.mark.slow
 def test_advice_about_an_example_is_a_note_unless_it_is_deployed(qoslint, severities):
     assert severities({"examples/a.yaml": pod("a", REJECTED)}) == [("QOS201", "error")]
     assert severities({"examples/a.yaml": pod("a")}) == [("QOS103", "note")]

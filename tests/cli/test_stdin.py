@@ -236,6 +236,7 @@ def test_source_comment_is_escaped(qoslint):
         assert "\u202e" not in process.stdout
 
 
+@pytest.mark.slow
 def test_piped_application_renders_repository_chart(qoslint, repository):
     repository.write(
         {

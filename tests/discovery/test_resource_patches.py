@@ -64,6 +64,7 @@ def test_component_patch_applies_to_parent_resources(base):
     assert find_patched(base) == {("base/api.yaml", "Deployment", "api")}
 
 
+@pytest.mark.slow
 def test_name_pattern_matches_every_name(base):
     target = "{kind: Deployment, name: a.*}"
     base.write(
@@ -73,6 +74,7 @@ def test_name_pattern_matches_every_name(base):
     assert find_patched(base) == {("base/api.yaml", "Deployment", "")}
 
 
+@pytest.mark.slow
 def test_patch_of_other_fields_is_ignored(base):
     base.write(
         "overlay/kustomization.yaml",
@@ -82,6 +84,7 @@ def test_patch_of_other_fields_is_ignored(base):
     assert find_patched(base) == set()
 
 
+@pytest.mark.slow
 def test_patch_does_not_apply_to_excluded_file(base):
     base.write("overlay/kustomization.yaml", "resources: []\npatches: [{path: patch.yaml}]")
     assert find_patched(base) == set()

@@ -158,6 +158,7 @@ def run_diff(*arguments):
     return result.stdout if result.exit_code == 0 else str(result.exception)
 
 
+@pytest.mark.slow
 def test_configured_programs_are_not_run(trapped, started_programs):
     trapped.commit({"api.yaml": POD, ".gitattributes": "* filter=x diff=x merge=x ident\n"})
     trapped.commit({"api.yaml": POD.replace("1Gi", "2Gi")})
@@ -177,6 +178,7 @@ def test_plain_git_triggers_trap(trapped):
     assert trapped.marker.exists()
 
 
+@pytest.mark.slow
 def test_partial_clone_does_not_fetch(trapped, started_programs):
     trapped.commit({"api.yaml": POD})
     blob = trapped.git("rev-parse", "HEAD:api.yaml")
@@ -197,6 +199,7 @@ def test_git_inside_repository_is_not_run(trapped, monkeypatch):
     assert not (trapped.root / "started").exists()
 
 
+@pytest.mark.slow
 def test_committed_symlinks_are_ignored(trapped, tmp_path):
     outside = tmp_path / "outside.yaml"
     outside.write_text(POD.replace("name: api", "name: outside"), "utf-8")
@@ -211,6 +214,7 @@ def test_committed_symlinks_are_ignored(trapped, tmp_path):
     assert "Pod shop/inner" in output
 
 
+@pytest.mark.slow
 def test_unusual_file_names_are_read(trapped):
     trapped.commit({"api.yaml": POD})
     trapped.commit({'a\nb "c"\t\u202e.yaml': POD.replace("name: api", "name: odd")})
@@ -219,6 +223,7 @@ def test_unusual_file_names_are_read(trapped):
     assert "\u202e" not in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["..", ".git", ".GIT"])
 def test_unsafe_tree_entries_are_not_extracted(trapped, name, tmp_path):
     trapped.commit({"api.yaml": POD})
@@ -234,6 +239,7 @@ def test_unsafe_tree_entries_are_not_extracted(trapped, name, tmp_path):
     assert list(tmp_path.rglob("escaped.yaml")) == []
 
 
+@pytest.mark.slow
 def test_submodule_is_not_cloned(trapped, started_programs):
     trapped.commit({"api.yaml": POD})
     commit = trapped.git("rev-parse", "HEAD")
@@ -317,6 +323,7 @@ def with_submodule(trapped):
     return trapped
 
 
+@pytest.mark.slow
 def test_submodule_notice_is_printed_once(with_submodule):
     with_submodule.commit({"api.yaml": POD.replace("1Gi", "2Gi")})
     messages = [
@@ -340,6 +347,7 @@ def test_root_chart_does_not_include_all_ignored_files(with_submodule):
     assert "ignored/module.js" not in paths
 
 
+@pytest.mark.slow
 def test_unversioned_files_count_toward_memory_limit(with_submodule, monkeypatch, tmp_path):
     """In a container with a small /dev/shm, the run would fail despite free disk space."""
     monkeypatch.delenv("TMPDIR", raising=False)
@@ -358,6 +366,7 @@ def test_unversioned_files_count_toward_memory_limit(with_submodule, monkeypatch
     assert directories == [tmp_path, None]
 
 
+@pytest.mark.slow
 def test_submodules_are_copied_before_ignored_files(with_submodule, monkeypatch):
     everything = list_copied_files(with_submodule)
     assert {"sub/pod.yaml", "sub/templates/_helper"} < everything

@@ -45,6 +45,7 @@ def plugins(tmp_path, monkeypatch):
         del sys.modules[name]
 
 
+@pytest.mark.slow
 def test_new_rule_is_discovered_and_valid(plugins):
     (pack,) = plugins.rule_packs
     validate_pack(pack)

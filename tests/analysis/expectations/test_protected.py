@@ -106,6 +106,7 @@ def test_protected_pod_is_never_the_victim(node, data):
         del pods[order[evicted[0]]]
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(kubelets())
 def test_excessive_reclaim_is_reported_iff_threshold_stays_met(node):

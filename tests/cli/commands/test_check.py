@@ -32,6 +32,7 @@ def test_version_is_one_line(qoslint):
     assert result.stdout == f"qoslint {__version__}, {versions}\n"
 
 
+@pytest.mark.slow
 def test_version_imports_nothing_heavy():
     code = (
         "import sys; sys.argv = ['qoslint', '--version']\n"
@@ -169,6 +170,7 @@ def test_file_names_are_relative_to_the_git_root(qoslint, repository):
     assert "deploy/app.yaml:" in result.stdout
 
 
+@pytest.mark.slow
 def test_output_is_reproducible(qoslint, repository):
     repository.write({f"{name}.yaml": BEST_EFFORT_POD.replace("bare", name) for name in "cab"})
     for format_name in ("text", "json", "sarif"):
@@ -257,6 +259,7 @@ def test_partial_write_to_unbuffered_stdout_is_reported(repository):
     assert result.stderr == "qoslint: cannot write to standard output: File too large\n"
 
 
+@pytest.mark.slow
 def test_closed_stdout_preserves_exit_status(repository):
     repository.write({"a.yaml": REJECTED_POD})
     result = subprocess.run(

@@ -112,6 +112,7 @@ def test_missing_directory_is_an_error(qoslint):
     assert (result.returncode, result.stderr) == (2, "qoslint: 'missing' does not exist\n")
 
 
+@pytest.mark.slow
 def test_directory_gets_its_own_config_and_each_cluster_its_nodes(qoslint, root):
     (root / ".git").mkdir()
     (root / "deploy/nodes").mkdir(parents=True)
@@ -134,6 +135,7 @@ def test_directory_gets_its_own_config_and_each_cluster_its_nodes(qoslint, root)
     assert [pod["cluster"] for pod in pods] == ["prod", "prod-eu"]
 
 
+@pytest.mark.slow
 def test_clusters_without_pods_are_left_out_with_their_nodes(qoslint, root):
     namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"
     files = {

@@ -54,6 +54,7 @@ def test_table(qoslint):
     )
 
 
+@pytest.mark.slow
 def test_unknown_workflow_templates_take_one_line(repository, qoslint):
     steps = [{"name": name, "container": {"image": "x"}} for name in ("build", "push")]
     template = {
@@ -132,6 +133,7 @@ def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository)
     assert lines[-1].startswith("No room for")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["pods b", "explain lab/web b"])
 def test_context_supplies_limit_ranges(qoslint, repository, command):
     limit_range = (

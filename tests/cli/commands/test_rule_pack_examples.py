@@ -202,6 +202,7 @@ def test_repetitive_page_is_parsed_in_linear_time(run_examples, piece):
     assert result.returncode in (1, 2)
 
 
+@pytest.mark.slow
 def test_recognizes_installed_pack_directory(qoslint, monkeypatch):
     # tests/test_rule_examples.py runs the examples themselves.
     monkeypatch.setattr(
@@ -246,6 +247,7 @@ DIFF = """
 """
 
 
+@pytest.mark.slow
 def test_fix_must_match_diff(run_examples):
     assert run_examples(FIXABLE_PAGE + DIFF).returncode == 0
     for wrong in (FIXABLE_PAGE, FIXABLE_PAGE + DIFF.replace("500Mi", "500M")):

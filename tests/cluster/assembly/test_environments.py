@@ -102,6 +102,7 @@ def test_two_apps_with_two_environments_make_two_clusters(
     }
 
 
+@pytest.mark.slow
 def test_limit_range_applies_to_environment_in_its_path(
     repository, write_chart, deployment, limit_range
 ):
@@ -116,6 +117,7 @@ def test_limit_range_applies_to_environment_in_its_path(
     assert get_requests_by_cluster(clusters)["staging"] == {"web": "1"}
 
 
+@pytest.mark.slow
 def test_ambiguous_limit_range_is_excluded_with_notice(repository, write_chart, limit_range):
     write_chart("charts/web", staging=1, prod=2)
     repository.write("limits/a.yaml", limit_range(namespace="default", cpu="1"))
@@ -132,6 +134,7 @@ def test_ambiguous_limit_range_is_excluded_with_notice(repository, write_chart, 
     ]
 
 
+@pytest.mark.slow
 def test_chart_with_environments_skips_default_render(repository, write_chart):
     write_chart("charts/web", prod=2)
     write_chart("charts/bare")

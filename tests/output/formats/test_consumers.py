@@ -335,6 +335,7 @@ def test_markdown_shows_100_most_severe_findings(report, texts):
     assert "50 more findings not shown here." in printed
 
 
+@pytest.mark.slow
 def test_markdown_always_fits_a_comment(report, texts):
     findings = tuple(
         make_finding(number, Severity.ERROR, message="<" * (3000 + number))

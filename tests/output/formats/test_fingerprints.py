@@ -91,6 +91,7 @@ def test_unrequested_lines_count_as_occurrences():
     assert compute_line_hashes(text, {120})[120].endswith(":120")
 
 
+@pytest.mark.slow
 @given(st.text(st.sampled_from("a b\t\n\r\U0001f600\ud83d\0"), max_size=300))
 def test_line_hashes_match_reference_implementation(text):
     normalized = "".join(

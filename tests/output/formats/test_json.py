@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from qoslint.core.findings import (
     ContainerScore,
     Coverage,
@@ -123,6 +125,7 @@ def test_schema_accepts_full_report():
     assert list_schema_errors(build_report_document(make_full_report())) == []
 
 
+@pytest.mark.slow
 def test_schema_requires_every_key():
     report = build_report_document(make_full_report())
     for mapping in iter_fixed_mappings(report):

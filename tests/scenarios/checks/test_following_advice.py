@@ -746,6 +746,7 @@ def test_every_default_rule_about_resources_is_followed():
     assert default - followed == {f"QOS{number:03}" for number in NOT_ABOUT_RESOURCES}
 
 
+@pytest.mark.slow
 def test_advice_restores_a_limit_that_a_change_lowered(history):
     files = {
         "app.yaml": app("{limits: {memory: 2Gi}}"),

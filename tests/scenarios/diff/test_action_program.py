@@ -97,6 +97,7 @@ def change(history, monkeypatch):
     monkeypatch.chdir(history.root)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("change")
 def test_summary_states_each_change_once(create_job):
     summary = run(create_job(since="HEAD~1", fetch="false", args="--ignore QOS006")).summary
@@ -110,6 +111,7 @@ def test_summary_states_each_change_once(create_job):
     assert "LimitRange" not in changes
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("change")
 @pytest.mark.parametrize(("since", "loads"), [("none", 1), ("HEAD~1", 2)])
 def test_loads_each_revision_once(create_job, monkeypatch, since, loads):
@@ -135,6 +137,7 @@ def test_category_input_wins_over_the_cluster(create_job, category, expected):
     assert log.get("automationDetails", {}).get("id") == expected
 
 
+@pytest.mark.slow
 def test_summary_does_not_call_an_unrendered_chart_unchanged(create_job, history):
     history.commit({"web.yaml": REMOTE_RELEASE, "api.yaml": POD % "api"})
     history.commit({"web.yaml": REMOTE_RELEASE.replace("1.0.0", "2.0.0")})
@@ -143,6 +146,7 @@ def test_summary_does_not_call_an_unrendered_chart_unchanged(create_job, history
     assert "Not compared: HelmRelease shop/web" in summary
 
 
+@pytest.mark.slow
 def test_summary_lists_only_the_gaps_of_the_change(create_job, history, capfd):
     history.commit({"web/release.yaml": REMOTE_RELEASE, "api/api.yaml": POD % "api"})
     history.commit({"api/api.yaml": (POD % "api").replace("1Gi", "2Gi")})

@@ -30,6 +30,7 @@ def list_indirect_changes(history):
     return report["findings"]
 
 
+@pytest.mark.slow
 def test_deleting_limit_range_changes_qos_classes(history):
     history.commit(
         {
@@ -78,6 +79,7 @@ Compared HEAD~1 (78aa37f3c847) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_removing_max_removes_default_limit(history):
     limits = make_limit_range(
         "caps",
@@ -125,6 +127,7 @@ def test_overtaken_pods_are_named_up_to_a_maximum(history, monkeypatch, maximum,
     assert f"can now be evicted before {overtaken} on node n16" in output
 
 
+@pytest.mark.slow
 def test_priority_value_changes_eviction_order(history):
     priority_classes = """
         apiVersion: scheduling.k8s.io/v1
@@ -169,6 +172,7 @@ Compared HEAD~1 (9e300c2f273a) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_disabling_threshold_merge_disables_memory_eviction(history):
     kubelet = """
         apiVersion: kubelet.config.k8s.io/v1beta1
@@ -208,6 +212,7 @@ Compared HEAD~1 (ec78745f912e) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_new_quota_rejects_pods_without_limits(history):
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
     history.commit(
@@ -237,6 +242,7 @@ Compared HEAD~1 (1a7dc68d752d) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_diff_and_finding_identify_init_container(history):
     resources = "resources: {limits: {cpu: 1, memory: 1Gi}}"
     setup = "{name: setup, image: registry.example/setup:1}"
@@ -259,6 +265,7 @@ def test_diff_and_finding_identify_init_container(history):
     assert f"Deployment shop/api {clause} and 1 more" in result.stdout
 
 
+@pytest.mark.slow
 def test_one_workload_in_two_clusters_has_no_blast_radius(history):
     config = "clusters: [{name: east, paths: [apps]}, {name: west, paths: [apps]}]"
     api = API + "              resources: {limits: {cpu: 1, memory: 1Gi}}\n"

@@ -54,6 +54,7 @@ def check_since(history, *arguments):
     return findings, report
 
 
+@pytest.mark.slow
 def test_omits_existing_findings_and_counts_those_of_edited_objects(history):
     history.commit({"old.yaml": OLD, "other.yaml": BARE.replace("NAME", "other")})
     edited = OLD.replace("app:1", "app:2")
@@ -65,6 +66,7 @@ def test_omits_existing_findings_and_counts_those_of_edited_objects(history):
     }
 
 
+@pytest.mark.slow
 def test_reports_finding_caused_by_other_file(history):
     history.commit({"api.yaml": API, "old.yaml": OLD})
     history.commit({"caps.yaml": CAPS})
@@ -73,6 +75,7 @@ def test_reports_finding_caused_by_other_file(history):
     assert ("QOS003", "caps.yaml", 3, ["LimitRange shop/caps"]) in findings
 
 
+@pytest.mark.slow
 def test_tracks_findings_across_moved_lines_and_files(history):
     history.commit({"old.yaml": OLD})
     history.commit({"apps/older.yaml": f"\n    # Moved, and longer.{OLD}"}, "old.yaml")
@@ -80,6 +83,7 @@ def test_tracks_findings_across_moved_lines_and_files(history):
     assert findings == []
 
 
+@pytest.mark.slow
 def test_reports_existing_finding_on_edited_line(history):
     history.commit({"old.yaml": OLD})
     history.commit({"old.yaml": OLD.replace("name: app", "name: app # one")})
@@ -87,6 +91,7 @@ def test_reports_existing_finding_on_edited_line(history):
     assert findings == [("QOS103", "old.yaml", 8, ["Pod shop/old"])]
 
 
+@pytest.mark.slow
 def test_inserted_container_does_not_make_findings_new(history):
     two_containers = OLD.replace(
         "        - name: app\n",
@@ -98,6 +103,7 @@ def test_inserted_container_does_not_make_findings_new(history):
     assert {rule for rule, *_ in findings} <= {"QOS103"}
 
 
+@pytest.mark.slow
 def test_demotion_that_violates_expectation_is_an_error(history):
     annotated = API.replace(
         "      namespace: shop\n",
@@ -114,6 +120,7 @@ def test_demotion_that_violates_expectation_is_an_error(history):
     )
 
 
+@pytest.mark.slow
 def test_change_cannot_disable_rule_with_base_config(history):
     history.commit({".qoslint.yaml": "rules: {preset: default}\n", "api.yaml": API})
     history.commit(
@@ -128,6 +135,7 @@ def test_change_cannot_disable_rule_with_base_config(history):
     ]
 
 
+@pytest.mark.slow
 def test_change_rules_require_since(history):
     history.commit({"api.yaml": API})
     result = history.run("check", "--format", "json")
@@ -137,6 +145,7 @@ def test_change_rules_require_since(history):
     assert {"QOS001", "QOS006"} <= {entry["code"] for entry in report["rules"]}
 
 
+@pytest.mark.slow
 def test_commit_id_is_labeled_as_base(history):
     history.commit({"api.yaml": API})
     base = history.git("rev-parse", "HEAD").strip()
@@ -157,6 +166,7 @@ def test_rejects_incompatible_options(history):
         assert expected in str(result.exception)
 
 
+@pytest.mark.slow
 def test_change_may_delete_requested_path(history):
     history.commit({"apps/old.yaml": OLD})
     history.commit({"other.yaml": "a: 1\n"}, "apps/old.yaml")
@@ -173,6 +183,7 @@ def test_path_missing_from_both_revisions_is_an_error(history):
         assert "'aps' does not exist in either revision" in str(result.exception)
 
 
+@pytest.mark.slow
 def test_omits_previously_unused_suppression(history):
     unused = OLD.replace("name: app\n", "name: app # qoslint: ignore[QOS103] gone since\n", 1)
     unused = unused.replace("app:1\n", "app:1\n          resources: {requests: {memory: 1Gi}}\n")
@@ -187,6 +198,7 @@ def test_omits_previously_unused_suppression(history):
     assert findings == []
 
 
+@pytest.mark.slow
 def test_reports_newly_unused_suppression(history):
     used = OLD.replace("- name: app\n", "- name: app # qoslint: ignore[QOS103] a toy\n")
     history.commit({"accepted.yaml": used})
@@ -200,6 +212,7 @@ def check_all(history):
     return history.run("check", "--format", "json").stdout
 
 
+@pytest.mark.slow
 def test_reports_finding_that_spreads_to_another_cluster(history):
     config = "clusters: [{name: one, paths: [apps]}, {name: two, paths: [other]}]\n"
     history.commit({".qoslint.yaml": config, "apps/old.yaml": OLD, "other/api.yaml": API})
@@ -210,6 +223,7 @@ def test_reports_finding_that_spreads_to_another_cluster(history):
     assert report["findings"][0]["clusters"] == ["one", "two"]
 
 
+@pytest.mark.slow
 def test_renamed_cluster_does_not_make_findings_new(history):
     config = "clusters: [{name: one, paths: [apps]}]\n"
     history.commit({".qoslint.yaml": config, "apps/old.yaml": OLD})
@@ -235,6 +249,7 @@ def test_change_cannot_extend_baseline(history):
     ]
 
 
+@pytest.mark.slow
 def test_baseline_missing_from_base_suppresses_nothing(history):
     history.commit({"api.yaml": API})
     history.commit({"new.yaml": BARE.replace("NAME", "new")})
@@ -254,6 +269,7 @@ def list_notices(report):
     return [entry["message"] for entry in report["notices"]]
 
 
+@pytest.mark.slow
 def test_config_missing_from_base_gives_notice(history):
     history.commit({"api.yaml": API})
     files = {"ci.yaml": "rules: {ignore: [QOS103]}\n", "new.yaml": BARE.replace("NAME", "new")}
@@ -271,6 +287,7 @@ def test_config_missing_from_base_gives_notice(history):
     assert expected not in list_notices(report)
 
 
+@pytest.mark.slow
 def test_config_missing_from_both_revisions_is_an_error(history):
     history.commit({"api.yaml": API, "ci.yaml": "rules: {}\n"})
     for config_args in ((), ("--config-from", "HEAD")):
@@ -280,6 +297,7 @@ def test_config_missing_from_both_revisions_is_an_error(history):
             assert "cy.yaml' does not exist" in str(result.exception)
 
 
+@pytest.mark.slow
 def test_change_can_fix_invalid_config_and_baseline(history):
     history.commit({"api.yaml": API, "ci.yaml": "rules: 1\n", "known.json": "[]\n"})
     history.commit({"ci.yaml": "rules: {}\n", "known.json": '{"schemaVersion": 1, "findings": []}'})

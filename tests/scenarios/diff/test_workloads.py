@@ -33,6 +33,7 @@ def diff_edit(history, old, new):
     return history.diff("HEAD~1", "-v")
 
 
+@pytest.mark.slow
 def test_injection_label_changes_qos_class(history):
     config = f"{CONFIG}        injectors: [istio]\n"
     expected = API.replace(
@@ -68,6 +69,7 @@ Compared HEAD~1 (e51585e1c980) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_moved_workload_gets_limits_of_new_namespace(history):
     limits = make_limit_range("caps", "batch", "max: {memory: 512Mi}")
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API, "limits.yaml": limits})
@@ -91,6 +93,7 @@ Compared HEAD~1 (413e34dd0b40) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_detects_renamed_workload(history):
     output = diff_edit(history, "name: api\n", "name: gateway\n")
     assert (
@@ -125,6 +128,7 @@ Compared HEAD~1 (4b6aa49f83b7) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_lists_added_and_removed_workloads(history):
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
     bare = API[: API.index("              resources")]
@@ -147,6 +151,7 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_same_qos_class_allows_in_place_resize(history):
     output = diff_edit(history, "memory: 1Gi", "memory: 2Gi")
     assert (
@@ -168,6 +173,7 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
     )
 
 
+@pytest.mark.slow
 def test_ignores_image_change(history):
     output = diff_edit(history, "app:1", "app:2")
     assert (
@@ -179,6 +185,7 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "setting", "advice"),
     [

@@ -94,6 +94,7 @@ def test_follows_application_despite_remote_base(run_check):
     assert list_locations(report, "QOS902") == ["apps/kustomization.yaml:2"]
 
 
+@pytest.mark.slow
 def test_clusters_can_reuse_application_name(run_check):
     report = run_check(
         {
@@ -157,6 +158,7 @@ def test_inflated_chart_is_checked_once(run_check):
     assert report.coverage.workloads == 1
 
 
+@pytest.mark.slow
 def test_reports_render_failure_outside_requested_paths(run_check):
     files = {
         "overlays/prod/kustomization.yaml": "resources: [../../base]\n",
@@ -175,6 +177,7 @@ def test_counts_unreadable_deployed_manifest(run_check):
     assert (coverage.read, coverage.not_understood) == (2, {"encrypted with SOPS": 1})
 
 
+@pytest.mark.slow
 def test_encrypted_object_does_not_hide_rest_of_kustomization(run_check):
     report = run_check(
         {
@@ -199,6 +202,7 @@ def test_counts_only_application_of_requested_path(run_check):
     assert (coverage.workloads, coverage.unassigned_files) == (1, ())
 
 
+@pytest.mark.slow
 def test_included_kustomization_is_checked_once(run_check):
     flux = """\
         apiVersion: source.toolkit.fluxcd.io/v1
@@ -229,6 +233,7 @@ def test_recursive_applications_terminate(run_check):
     assert any("more than 10 levels deep" in entry.message for entry in report.notices)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("reference", "rule"), [(REMOTE, "QOS902"), ("gone.yaml", "QOS901")])
 def test_reports_shared_missing_resource_once(run_check, reference, rule):
     report = run_check(
@@ -263,6 +268,7 @@ def test_reports_remote_chart_at_first_reference(run_check):
     ]
 
 
+@pytest.mark.slow
 def test_groups_remote_files_by_directory(run_check):
     reference = ("x.org/v1/a.yaml", "x.org/v1/b.yaml", "x.org/v2/a.yaml", "x.org/v2//in?ref=v2")
     resources = "".join(f"- https://{entry}\n" for entry in reference)

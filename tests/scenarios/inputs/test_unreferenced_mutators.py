@@ -51,12 +51,14 @@ def get_qos_classes(repository):
     return evaluate
 
 
+@pytest.mark.slow
 def test_unreferenced_webhook_applies(get_qos_classes):
     unlabeled = POD.replace('  labels: {sidecar.istio.io/inject: "true"}\n', "")
     assert get_qos_classes(pod=unlabeled) == ["Guaranteed"]
     assert "Burstable" in get_qos_classes(pod=unlabeled, webhook=WEBHOOK)
 
 
+@pytest.mark.slow
 def test_unreferenced_injector_config_applies(get_qos_classes):
     config = "injectors: [istio]\n"
     assert get_qos_classes(settings=config) == ["Burstable"]

@@ -27,6 +27,7 @@ def list_entries(output):
     return re.findall(r"(?m)^  (\S+):\d+:\d+", output)
 
 
+@pytest.mark.slow
 def test_missing_requests_show_five_entries_by_importance(qoslint, repository):
     files = {f"dev/{name}.yaml": pod(name) for name in "abc"}
     files |= {
@@ -276,6 +277,7 @@ def test_notes_name_a_workload_if_that_fits_their_line(qoslint, repository, name
     assert f"note QOS103 best-effort-pod: {expected} (list: -v)\n" in qoslint("check").stdout
 
 
+@pytest.mark.slow
 def test_long_report_shortens_a_note_and_repeated_advice(qoslint, repository):
     critical = pod("agent") + "  priorityClassName: system-node-critical\n"
     unsized = {"a.yaml": pod("a"), "b.yaml": pod("b", "{requests: {cpu: 1}}"), "c.yaml": critical}

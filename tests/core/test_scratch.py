@@ -23,6 +23,7 @@ with start_process(["/bin/sh", "-c", script, sys.argv[1]], cwd="/", environment=
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="needs F_SETSIG")
 def test_killed_run_leaves_no_process_or_directory(tmp_path):
     fifo, environment = tmp_path / "fifo", {**os.environ, "TMPDIR": str(tmp_path)}
@@ -86,6 +87,7 @@ def test_lack_of_resources_for_a_child_is_fatal(tmp_path, number):
         run_process(["/bin/sh"], cwd=tmp_path, environment={})
 
 
+@pytest.mark.slow
 def test_output_truncated_by_an_inherited_limit_is_fatal():
     code = """
 import resource

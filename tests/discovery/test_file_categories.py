@@ -186,6 +186,7 @@ def test_patch_also_used_as_resource_is_read(repository):
     assert repository.categorize("b/p.yaml") == "read"
 
 
+@pytest.mark.slow
 def test_unreferenced_file_in_patch_directory_is_not_read(repository):
     repository.write("kustomization.yaml", "patches: [{path: patches/a.yaml}]")
     repository.write("patches/b.yaml", POD)
@@ -226,6 +227,7 @@ def test_kustomization_determines_file_category(repository, content, path, categ
     assert repository.categorize(path) == category
 
 
+@pytest.mark.slow
 def test_unreferenced_file_of_irrelevant_kind_is_read(repository):
     repository.write("kustomization.yaml", "resources: [b.yaml]")
     repository.write("a.yaml", CONFIG_MAP)

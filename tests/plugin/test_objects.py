@@ -29,6 +29,7 @@ def list_messages(path):
     return [item.message for item in report.findings if item.rule == "ACME101"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "budget", "is_reported"),
     [

@@ -120,6 +120,7 @@ def test_post_renderer_patches_chart_output(render_pod):
     assert locate("requests", "memory") == ("web.yaml", 12), "the release, whose pass sets it"
 
 
+@pytest.mark.slow
 def test_substituted_variable_keeps_its_location(render_pod):
     resources, locate = render_pod({"cluster.yaml": KUSTOMIZATION, "apps/pod.yaml": POD})
     assert resources == {"requests": {"memory": "48Mi"}}

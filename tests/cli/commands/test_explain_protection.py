@@ -135,6 +135,7 @@ def test_a_request_that_would_not_fit_the_node_is_not_suggested(explain_json):
     assert list_assignments(pod["eviction"]["resize"]) == ["app:limits.memory=1Gi"]
 
 
+@pytest.mark.slow
 def test_an_old_kubelet_cannot_protect_a_pod_with_a_sidecar(explain):
     objects = [make_deployment("db", CAPPED, initContainers=[SIDECAR])]
     assert "But a kubelet before 1.34 does not count" in explain(objects, "--kube-version", "1.33")

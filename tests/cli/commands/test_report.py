@@ -1,5 +1,7 @@
 """`qoslint report`."""
 
+import pytest
+
 MANIFESTS = """
     apiVersion: v1
     kind: Pod
@@ -24,6 +26,7 @@ MANIFESTS = """
 """
 
 
+@pytest.mark.slow
 def test_writes_a_reproducible_file_despite_findings(qoslint, repository):
     root = repository.write({"all.yaml": MANIFESTS}).root
     assert qoslint("report", "--node", "m5.large").returncode == 0

@@ -170,6 +170,7 @@ def test_label_keys_may_resemble_field_names(repository, kubectl):
     assert "Resources: a" in build_overlay(repository.root, Overlay("prod"), kubectl).text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "entry", ["resources: [..]", "configMapGenerator: [{name: a, files: [.]}]"]
 )

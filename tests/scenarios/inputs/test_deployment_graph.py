@@ -501,6 +501,7 @@ def test_other_revision_has_its_own_advice(repository):
     assert "`revisions: ['v1']`" in finding.help
 
 
+@slow
 @pytest.mark.parametrize("config", ["{}", "clusters: [{name: east}]"])
 def test_context_option_reaches_detected_clusters(history, config):
     history.repository.write({".qoslint.yaml": config, **FLEET, "live/limits.yaml": LIMITS})
@@ -577,6 +578,7 @@ def test_vault_placeholder_is_unknown(repository):
     assert report.coverage.pods == {"unknown": 1}
 
 
+@slow
 @pytest.mark.parametrize("length", [1, 2, 3])
 def test_applications_that_deploy_each_other(repository, length):
     files = {f"d{n}/app.yaml": app(f"n{n}", f"d{(n + 1) % length}") for n in range(length)}
@@ -784,6 +786,7 @@ def test_roots_for_other_clusters_do_not_split_the_hub(repository):
     assert list_pods(repository.write(PODS | roots)) == {"in-cluster": "a", "west": "b"}
 
 
+@slow
 def test_snapshot_of_the_hub_does_not_merge_the_environments(history):
     shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": pod("c", "1Gi")}
     history.repository.write(environment_roots() | shared)

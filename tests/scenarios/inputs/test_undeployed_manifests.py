@@ -1,5 +1,7 @@
 """Manifests that are not deployed as written: patched, test data or without a namespace."""
 
+import pytest
+
 BARE = """
 apiVersion: v1
 kind: Pod
@@ -58,6 +60,7 @@ def test_unrelated_limit_range_does_not_apply(repository):
     assert ("QOS103", "other/a.yaml") in collect_findings(repository, files)
 
 
+@pytest.mark.slow
 def test_checks_pod_after_kustomize_patch(repository):
     files = {
         "base/kustomization.yaml": "resources: [a.yaml, b.yaml]",

@@ -141,6 +141,7 @@ def declare_clusters(**paths):
     return {".qoslint.yaml": f"{CONFIG['.qoslint.yaml']}clusters: {json.dumps(clusters)}\n"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prod", [BAD, GOOD], ids=["unchanged", "fixed"])
 @pytest.mark.parametrize("name", ["prod", "renamed"])
 def test_entry_applies_only_to_its_cluster(run_check, name, prod):
@@ -154,6 +155,7 @@ def test_entry_applies_only_to_its_cluster(run_check, name, prod):
         assert run_check(files, "--baseline", BASELINE, "--cluster", job)[1] == expected
 
 
+@pytest.mark.slow
 def test_partial_run_uses_the_entries_of_its_own_cluster(run_check):
     run_check({"dev/x.yaml": GOOD, "prod/x.yaml": BAD}, "--write-baseline", BASELINE)
     for path in ("dev", "prod"):
@@ -247,6 +249,7 @@ def test_reports_only_new_object_of_shared_finding(run_check, repository):
     assert "Deployment stage/web" in finding["message"]
 
 
+@pytest.mark.slow
 def test_reports_stale_entries_only_for_checked_objects(run_check, read_baseline):
     files = {"x/a.yaml": make_manifest("a"), "y/b.yaml": make_manifest("b")}
     run_check(files, "--write-baseline", BASELINE)

@@ -42,11 +42,6 @@ _SCRUBBED_VARIABLES = (
 _CACHE_IDS = itertools.count()
 
 
-def pytest_collection_finish():
-    """Spare the garbage collector the modules and test items, which live until the end."""
-    gc.freeze()
-
-
 def _remember(patch, module, name, known_calls):
     """Make a function answer the given tuples of arguments from one real call each."""
     function = getattr(module, name)

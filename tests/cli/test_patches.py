@@ -460,3 +460,25 @@ def test_lost_setting_explains_only_its_own_request(repository, gate, resource, 
     repository.write({**PATCHED, **files}).commit()
     _, output = gate({"base/web.yaml": after, "prod/kustomization.yaml": "resources: [../base]"})
     assert set(re.findall(r"warning: (QOS[01]11)", output)) == rules, output
+
+
+@pytest.mark.parametrize("prefix", ["", "web-"])
+@pytest.mark.parametrize(("web", "database", "count"), [(APP, BARE, 0), (BARE, APP, 1)])
+def test_patched_object_of_a_chart_is_compared_with_itself(
+    repository, prefix, web, database, count
+):
+    value = [{"name": "app", "image": "other"}]
+    operation = {"op": "replace", "path": "/spec/template/spec/containers", "value": value}
+    kustomization = {
+        "namePrefix": prefix,
+        "helmCharts": [{"name": "web"}],
+        "patches": [{"target": {"name": "web-db"}, "patch": json.dumps([operation])}],
+    }
+    workloads = deployment("web", f"[{web}]"), deployment("web-db", f"[{database}]")
+    files = {
+        "app/charts/web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "app/charts/web/values.yaml": "{}",
+        "app/charts/web/templates/all.yaml": "---\n".join(workloads),
+        "app/kustomization.yaml": json.dumps(kustomization),
+    }
+    assert len(list_findings(repository.write(files).check(), "QOS713")) == count

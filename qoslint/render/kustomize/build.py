@@ -75,7 +75,6 @@ from qoslint.render.kustomize.sandbox import (
     reject_alias_bombs,
     reject_symlinks,
 )
-from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.paths import join_path
@@ -309,6 +308,13 @@ class KustomizeOutput(NamedTuple):
     inflated: Sequence[InflatedTemplate] = ()
 
 
+class _ChartObject(NamedTuple):
+    """An object in the output of a template, before Kustomize transforms the object."""
+
+    template: InflatedTemplate
+    source: SourceObject
+
+
 def build_overlay(
     checkout: Path,
     overlay: Overlay,
@@ -343,13 +349,14 @@ def build_overlay(
 
         read_objects = cache(partial(_read_source_objects, checkout))
         origins = None
+        chart_objects: dict[int, _ChartObject] = {}
         if (index := index_declared_objects(overlay, inputs, patches, read_objects)) is not None:
             output, has_markers = _build_with_markers(marked, build)
             texts = [item.text for item in kustomize_documents.split_build_output(output.text)]
             origins = match_declared_objects(texts, index, read_objects)
         if origins is None:
             output, has_markers = _build_with_markers(marked, partial(build, with_origins=True))
-            texts, origins = _resolve_output(sandbox.root, overlay, inputs, output)
+            texts, origins, chart_objects = _resolve_output(sandbox.root, overlay, inputs, output)
 
         found = set(find_markers(output.text))
         verdicts: dict[int, bool | None] = {
@@ -363,7 +370,7 @@ def build_overlay(
         elif missing and may_lose_markers(kinds, patches, inputs, read):
             verdicts |= run_tripwires(missing, build)
 
-    read_source = partial(_read_source, read, texts, origins, output.inflated)
+    read_source = partial(_read_source, read, origins, chart_objects)
     return BuiltOverlay(
         kustomize_documents.DOCUMENT_SEPARATOR.join(map(remove_markers, texts)),
         origins,
@@ -385,23 +392,21 @@ def _build_with_markers(
 
 def _read_source(
     read: TextReader,
-    texts: Sequence[str],
     origins: Sequence[DocumentOrigin],
-    inflated: Iterable[InflatedTemplate],
+    chart_objects: Mapping[int, _ChartObject],
     index: int,
 ) -> object:
     """Return a built object as its manifest or chart has it, or None."""
     file, number, root = origins[index]
-    if number is not None:
-        for chunk in islice(split_documents(read(file) or ""), number, number + 1):
-            for document in parse_valid_documents(file, chunk.text):
-                return get_at_path(document.data, root)
-    built = kustomize_documents.scan_built_id(texts[index])
-    for template in (item for item in inflated if file.endswith(item.file)):
-        for document in parse_valid_documents(file, template.text):
-            identity = get_resource_id(document.data)
-            if identity.kind == built.kind and identity.name in built.name:
-                return document.data
+    if obj := chart_objects.get(index):
+        text, number, root = obj.template.text, obj.source.number, obj.source.root
+    elif number is not None:
+        text = read(file) or ""
+    else:
+        return None
+    for chunk in islice(split_documents(text), number, number + 1):
+        for document in parse_valid_documents(file, chunk.text):
+            return get_at_path(document.data, root)
     return None
 
 
@@ -416,8 +421,8 @@ def _create_loader(checkout: Path) -> KustomizationLoader:
 
 def _resolve_output(
     checkout: Path, overlay: Overlay, inputs: BuildInputs, output: KustomizeOutput
-) -> tuple[list[str], tuple[DocumentOrigin, ...]]:
-    """Return the built documents without their origin annotations, and the source of each."""
+) -> tuple[list[str], tuple[DocumentOrigin, ...], dict[int, _ChartObject]]:
+    """Return the documents without origin annotations, their origins, and their chart objects."""
     annotated = list(kustomize_documents.split_build_output(output.text))
     documents = _recover_lost_origins(checkout, inputs, annotated, output.wrapper)
     root = checkout.resolve()
@@ -428,10 +433,12 @@ def _resolve_output(
         # A patch can forge the annotation to name any file, even outside the checkout.
         files.append(file if file in inputs.files else kustomization_file)
 
-    origins = _find_origins(checkout, documents, files, output)
+    chart_objects = _match_chart_objects(documents, output.inflated)
+    origins = _find_origins(checkout, documents, files, chart_objects)
     return (
         [document.text for document in documents],
         tuple(item._replace(file=inputs.find_original(item.file)) for item in origins),
+        chart_objects,
     )
 
 
@@ -468,46 +475,44 @@ def _find_origins(
     checkout: Path,
     documents: Sequence[kustomize_documents.BuiltDocument],
     files: Sequence[str],
-    output: KustomizeOutput,
+    chart_objects: Mapping[int, _ChartObject],
 ) -> Iterator[DocumentOrigin]:
     """Yield the origin of each document. `files` has the file that its annotation names."""
-    chart_ids, other_ids, other_files = [], [], []
+    other_ids, other_files = [], []
     objects_by_file: dict[str, tuple[SourceObject, ...]] = {}
     for document, file in zip(documents, files, strict=True):
-        identity = kustomize_documents.scan_built_id(document.text)
         if document.generator == HELM_GENERATOR:
-            chart_ids.append(identity)
             continue
-        other_ids.append(identity)
+        other_ids.append(kustomize_documents.scan_built_id(document.text))
         other_files.append(file)
         if document.path and file not in objects_by_file:
             objects_by_file[file] = _read_source_objects(checkout, file)
 
-    templates = _match_templates(chart_ids, output.inflated, checkout.resolve())
+    root = checkout.resolve()
     origins = iter(match_origins(other_files, other_ids, objects_by_file))
-    for document, file in zip(documents, files, strict=True):
-        if document.generator == HELM_GENERATOR:
-            yield DocumentOrigin(next(templates) or file)
+    for index, document in enumerate(documents):
+        if obj := chart_objects.get(index):
+            path = obj.template.chart.resolve() / obj.template.file
+            yield DocumentOrigin(path.relative_to(root).as_posix())
+        elif document.generator == HELM_GENERATOR:
+            yield DocumentOrigin(files[index])
         else:
             yield next(origins)
 
 
-def _match_templates(
-    built: Sequence[ResourceId], inflated: Iterable[InflatedTemplate], root: Path
-) -> Iterator[str | None]:
-    """Yield the path of the chart template that each object comes from, or None."""
-    candidates: list[SourceObject] = []
-    templates: list[InflatedTemplate] = []
+def _match_chart_objects(
+    documents: Sequence[kustomize_documents.BuiltDocument], inflated: Iterable[InflatedTemplate]
+) -> dict[int, _ChartObject]:
+    """Return the source of each document that comes from a chart, by the document's index."""
+    objects: list[_ChartObject] = []
     for template in inflated:
-        for obj in iter_source_objects(template.text):
-            candidates.append(obj._replace(number=len(templates)))
-            templates.append(template)
-    for match in match_objects(built, candidates):
-        if match is None:
-            yield None
-        else:
-            template = templates[match.number]
-            yield (template.chart.resolve() / template.file).relative_to(root).as_posix()
+        objects += [_ChartObject(template, item) for item in iter_source_objects(template.text)]
+    # Document numbers repeat in each template, so the candidates are numbered again.
+    candidates = [obj.source._replace(number=number) for number, obj in enumerate(objects)]
+    indexes = [index for index, item in enumerate(documents) if item.generator == HELM_GENERATOR]
+    built = [kustomize_documents.scan_built_id(documents[index].text) for index in indexes]
+    matches = zip(indexes, match_objects(built, candidates), strict=True)
+    return {index: objects[match.number] for index, match in matches if match}
 
 
 def _resolve_origin_file(

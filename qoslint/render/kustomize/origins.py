@@ -117,8 +117,10 @@ def _rank_affixes(
     compared = candidates[:_MAX_COMPARED]
     count: Counter[NameAffixes] = Counter()
     for built_id in built[:_SAMPLE_SIZE]:
-        affixes = {_find_affixes(built_id, candidate.identity) for candidate in compared}
-        count.update(affix for affix in affixes if affix is not None)
+        affixes: set[NameAffixes] = set()
+        for candidate in compared:
+            affixes.update(_find_affixes(built_id, candidate.identity))
+        count.update(affixes)
     return sorted(count, key=lambda affix: (-count[affix], len(affix.prefix + affix.suffix), affix))
 
 
@@ -154,8 +156,9 @@ def _match_by_kind(
     return unmatched[0] if len(unmatched) == 1 else None
 
 
-def _find_affixes(built: ResourceId, source: ResourceId) -> NameAffixes | None:
+def _find_affixes(built: ResourceId, source: ResourceId) -> list[NameAffixes]:
+    """Return the possible affixes: `db-db` is `db` with either a prefix or a suffix."""
     if not source.name or (built.group, built.kind) != (source.group, source.kind):
-        return None
-    prefix, stem, suffix = built.name.partition(source.name)
-    return NameAffixes(prefix, suffix) if stem else None
+        return []
+    splits = built.name.partition(source.name), built.name.rpartition(source.name)
+    return [NameAffixes(prefix, suffix) for prefix, stem, suffix in splits if stem]

@@ -165,11 +165,19 @@ def test_additions_create_missing_kustomization(repository, kubectl):
     assert not (repository.root / "app/kustomization.yaml").exists()
 
 
-def test_origins_survive_name_prefix_and_suffix(repository, kubectl):
-    names = ["web", "web-x", "x-web", "web-web"]
+@pytest.mark.parametrize(
+    ("prefix", "names", "suffix"),
+    [
+        ("x-", ["web", "web-x", "x-web", "web-web"], "-web"),
+        ("db-", ["a", "db"], ""),
+        ("", ["a", "db"], "-db"),
+    ],
+)
+def test_origins_survive_name_prefix_and_suffix(repository, kubectl, prefix, names, suffix):
+    affixes = f"namePrefix: '{prefix}', nameSuffix: '{suffix}'"
     repository.write(
         {
-            "app/kustomization.yaml": "{resources: [all.yaml], nameSuffix: -web, namePrefix: x-}",
+            "app/kustomization.yaml": f"{{resources: [all.yaml], {affixes}}}",
             "app/all.yaml": "---\n".join(
                 f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\n" for name in names
             ),
@@ -181,7 +189,7 @@ def test_origins_survive_name_prefix_and_suffix(repository, kubectl):
     ]
     assert {
         name: origin.number for name, origin in zip(built_names, built.origins, strict=True)
-    } == {f"x-{name}-web": number for number, name in enumerate(names)}
+    } == {f"{prefix}{name}{suffix}": number for number, name in enumerate(names)}
 
 
 def test_renamed_object_is_matched_by_kind(repository, kubectl):

@@ -35,7 +35,7 @@ from qoslint.diff.coverage import pair_alike
 from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
-from qoslint.gitops.flux.references import FluxSourceRef
+from qoslint.gitops.flux.references import FILE_SOURCE_KINDS, FluxSourceRef
 from qoslint.gitops.flux.variable_uses import iter_variable_uses
 from qoslint.gitops.objects import (
     SECRET_GENERATORS,
@@ -284,8 +284,8 @@ class ReferenceReader:
                 or cluster in router.find_names(route)
             ):
                 return provider
-        # Installing Flux creates a source of this name, which is never a chart repository.
-        is_bootstrap = source.name == "flux-system" and source.kind != "HelmRepository"
+        # Installing Flux creates a source of this name for its own manifests.
+        is_bootstrap = source.name == "flux-system" and source.kind in FILE_SOURCE_KINDS
         return Provider() if is_bootstrap else None
 
     @cached_property

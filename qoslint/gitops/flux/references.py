@@ -30,6 +30,9 @@ from qoslint.source.document import LocationQuery
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, strip_credentials
 
+FILE_SOURCE_KINDS = ("GitRepository", "Bucket", "OCIRepository")
+"""The sources that download a tree of files."""
+
 
 class ArtifactDefinition(NamedTuple):
     """One artifact of an ArtifactGenerator."""

@@ -430,3 +430,13 @@ def test_installing_flux_creates_no_chart_repository(check, history, kind, is_lo
     user = USER.partition("spec:")[0] + f"spec: {{chart: {chart}}}"
     history.commit({"flux/source.yaml": source, "flux/user.yaml": user})
     assert ("QOS010 flux/user.yaml:4" in check({"flux/source.yaml": ""}, "--staged")) == is_lost
+
+
+@slow
+def test_installing_flux_creates_no_chart(check, history):
+    chart = SOURCE.partition("spec:")[0].replace("GitRepository", "HelmChart")
+    chart = chart.replace("name: deploy", "name: flux-system")
+    chart += "spec: {chart: web, sourceRef: {kind: HelmRepository, name: charts}}"
+    user = USER.partition("spec:")[0] + "spec: {chartRef: {kind: HelmChart, name: flux-system}}"
+    history.commit({"flux/source.yaml": chart, "flux/user.yaml": user})
+    assert "QOS010 flux/user.yaml:4" in check({"flux/source.yaml": ""}, "--staged")

@@ -223,8 +223,8 @@ def _encode_error(error: RenderError) -> object:
 def _decode_error(data: CachedJson) -> RenderError:
     message, file, line, remote, cause, depends_on_lookup = data
     if remote:
-        url, is_chart, source, _ = remote  # Only an unresolved target has an undefined source.
-        remote = RemoteDependency(url, is_chart, source and RemoteSource(*source))
+        url, is_chart, source, *advice = remote
+        remote = RemoteDependency(url, is_chart, source and RemoteSource(*source), *advice)
     return RenderError(
         message,
         file,

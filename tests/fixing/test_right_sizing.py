@@ -564,6 +564,23 @@ class TestHelm:
         added = "    values:\n" + textwrap.indent(ADDED, " " * 6)
         assert changed == {"apps/values.yaml": values + added}
 
+    def test_app_of_apps_with_an_empty_entry(self, resize):
+        copy = "    {{- with $app }}{{ toYaml . | nindent 8 }}{{ end }}"
+        inline = ("  values: |", "    shared: x", copy)
+        app = application(URL, "HEAD", "path: web", "helm:", *inline, name="{{ $name }}")
+        template = "{{ range $name, $app := .Values.apps }}\n---\n" + app + "{{ end }}\n"
+        files = {
+            **REMOTES,
+            **chart(),
+            "apps/Chart.yaml": "apiVersion: v2\nname: apps\nversion: 1.0.0\n",
+            "apps/templates/apps.yaml": template,
+            "apps/values.yaml": "apps:\n  a: {}\n  b: {tier: x}\n",
+        }
+        changed, _ = resize(files, {"shop/a": PEAK})
+        assert list(changed) == ["apps/values.yaml"]
+        apps = {"a": load_yaml(ADDED), "b": {"tier": "x"}}
+        assert load_yaml(changed["apps/values.yaml"]) == {"apps": apps}
+
     def test_key_that_an_app_of_apps_renames(self, resize):
         inline = "  valuesObject: {app: {resources: {{ toJson .Values.sizes }} }}"
         files = (

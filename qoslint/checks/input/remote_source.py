@@ -27,8 +27,9 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         advice = f"{remote.undefined_source} is not in Git. Add it, or correct the reference to it."
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
-    elif remote.source is None:  # The remedy depends on the reference, so the message has it.
-        advice = "qoslint cannot fetch it, so `--fetch` does not help."
+    elif remote.source is None:
+        remedy = remote.remedy or "map it to a local copy with `remotes`"
+        advice = f"qoslint cannot fetch it, so {remedy}."
     elif not is_fetchable(remote.source):
         advice = (
             "qoslint cannot fetch it, because only the cluster knows a variable in its URL or "

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from qoslint.core.fields import Fields, as_list, get_field, get_str, iter_mappings
 from qoslint.gitops.flux.references import (
+    FILE_SOURCE_KINDS,
     ArtifactDefinition,
     FluxContext,
     FluxSourceRef,
@@ -23,8 +24,6 @@ from qoslint.remote.references import format_remedy, normalize_repo_url
 from qoslint.source.document import RemoteDependency
 from qoslint.source.paths import secure_join
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
-
-_FILE_SOURCE_KINDS = ("GitRepository", "Bucket", "OCIRepository")
 
 
 class CopyOperation(NamedTuple):
@@ -63,7 +62,7 @@ def _resolve_source_root(
 ) -> str:
     url = find_source_url(source_ref, owner, context.objects)
     remote = find_remote_source(source_ref, owner, context.objects)
-    root = context.sources.find_root(url, remote) if source_ref.kind in _FILE_SOURCE_KINDS else None
+    root = context.sources.find_root(url, remote) if source_ref.kind in FILE_SOURCE_KINDS else None
     if root is None:
         title = source_ref.title if url == source_ref.title else f"{source_ref.title} ({url})"
         undefined = "" if find_source(source_ref, owner, context.objects) else title
@@ -89,7 +88,7 @@ def _resolve_artifact_path(
         owner.reject(
             f"no ArtifactGenerator in the repository produces {source_ref.title}; {PIPE_ADVICE}",
             *field_path,
-            remote=RemoteDependency(source_ref.title),
+            remote=RemoteDependency(source_ref.title, remedy=PIPE_ADVICE),
         )
     generator, artifact = definition
     copies = list(_iter_copy_operations(generator, artifact))
@@ -223,12 +222,12 @@ def iter_source_paths(
     source_ref: FluxSourceRef, path: str, owner: GitOpsObject, context: FluxContext
 ) -> Iterator[ReferencedPath]:
     """Yield the repository paths that `path` in a source or artifact refers to."""
-    if source_ref.kind in _FILE_SOURCE_KINDS:
+    if source_ref.kind in FILE_SOURCE_KINDS:
         yield ReferencedPath(find_source_url(source_ref, owner, context.objects), secure_join(path))
     elif source_ref.kind == "ExternalArtifact":
         definition = context.artifacts.find(source_ref.name, source_ref.namespace, owner.place)
         for copy in _iter_copy_operations(*definition) if definition else ():
-            if copy.source.kind in _FILE_SOURCE_KINDS:
+            if copy.source.kind in FILE_SOURCE_KINDS:
                 yield ReferencedPath(
                     find_source_url(copy.source, owner, context.objects), copy.from_
                 )

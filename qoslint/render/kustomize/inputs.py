@@ -294,9 +294,11 @@ class _InputCollector:
             self._visit_reference(directory, reference._replace(value=relative_path), locate)
             return
         remote = RemoteDependency(
-            _get_remote_base(redact_url(url)), source=source if can_edit else None
+            _get_remote_base(redact_url(url)),
+            source=source if can_edit else None,
+            remedy="copy it into the repository",
         )
-        remedy = format_remedy(remote.source, "copy it into the repository")
+        remedy = format_remedy(remote.source, remote.remedy)
         message = f"remote {role} {redact_url(url)} is not available; {remedy}"
         # Unlike a base, a component or patch can change the local objects.
         self._add_remote(

@@ -1240,5 +1240,4 @@ def test_remote_component_of_flux_gets_no_advice_to_fetch(repository):
     sync = flux("x", "web", "components: ['https://git.example/a/b//small?ref=v1']")
     report = repository.write({"clusters/c/x.yaml": sync, "web/pod.yaml": pod("a")}).check()
     [finding] = (item for item in report.findings if item.rule == "QOS902")
-    assert "copy it into the repository" in finding.message
-    assert "cannot fetch it" in finding.help
+    assert finding.help == "qoslint cannot fetch it, so copy it into the repository."

@@ -27,6 +27,7 @@ from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap.value_keys import parse_parameter_path
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
+from qoslint.render.kustomize.origins import match_identities
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.render.records import ChartSpec, ValuesLayer
@@ -161,7 +162,7 @@ class FieldSources:
         info = built.source.rendered
         if not (info and info.origins and isinstance(info.source_map, CachedSourceMap)):
             return None
-        origin, identity = info.origins[built.number], get_resource_id(built.data)
+        origin = info.origins[built.number]
         if "/templates/" not in origin and not origin.endswith(".tgz"):
             return None
         releases = [
@@ -170,14 +171,18 @@ class FieldSources:
             if origin.startswith(f"{release.directory}/")
         ]
         self._vendored.update(release.directory for release in releases)
-        by_name = {}
+        inflated: list[Document] = []
         for result in info.source_map.render(releases):
-            for document in chain(*(parsed.documents for parsed in result.parsed_files)):
-                own = get_resource_id(document.data)
-                # The build may add a prefix or suffix to the name.
-                if own.kind == identity.kind and own.name in identity.name:
-                    by_name[own.name] = document
-        return by_name[max(by_name, key=len)] if by_name else None
+            inflated += chain(*(parsed.documents for parsed in result.parsed_files))
+        # The other objects of the chart show which prefix and suffix the build adds to names.
+        directories = tuple(f"{release.directory}/" for release in releases)
+        built_ids = {}
+        for number, file in enumerate(info.origins):
+            document = self._documents.get((built.source.id, number))
+            if document and file.startswith(directories):
+                built_ids[number] = get_resource_id(document.data)
+        matches = match_identities(built_ids, [get_resource_id(item.data) for item in inflated])
+        return inflated[matches[built.number]] if built.number in matches else None
 
     def _find_rendered(
         self, queries: list[LocationQuery]

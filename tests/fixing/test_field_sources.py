@@ -114,6 +114,13 @@ class TestInflatedCharts:
         }
         assert place(files) == ("app/kustomization.yaml", f"helmCharts[0].valuesInline.web.{KEY}")
 
+    @pytest.mark.parametrize(("name", "index"), [("db-a", 0), ("db-db", 1)])
+    def test_prefix_is_not_the_name_of_another_release(self, place, name, index):
+        entries = "[{name: web, releaseName: a}, {name: web, releaseName: db}]"
+        files = {f"app/charts/{file}": text for file, text in chart().items()}
+        files["app/kustomization.yaml"] = f"namePrefix: db-\nhelmCharts: {entries}\n"
+        assert place(files, name)[1] == f"helmCharts[{index}].valuesInline.{KEY}"
+
     def test_same_name_in_another_chart_is_another_workload(self, place):
         entries = "[{name: web, releaseName: a}, {name: db, releaseName: a}]"
         files = {"app/kustomization.yaml": f"helmCharts: {entries}\n"}

@@ -49,7 +49,7 @@ from qoslint.render.kustomize.kustomization import GENERATED_KINDS, InputRole, i
 from qoslint.render.kustomize.origins import (
     SourceObject,
     iter_source_objects,
-    match_objects,
+    match_identities,
     match_origins,
 )
 from qoslint.render.kustomize.patching.markers import (
@@ -507,12 +507,13 @@ def _match_chart_objects(
     objects: list[_ChartObject] = []
     for template in inflated:
         objects += [_ChartObject(template, item) for item in iter_source_objects(template.text)]
-    # Document numbers repeat in each template, so the candidates are numbered again.
-    candidates = [obj.source._replace(number=number) for number, obj in enumerate(objects)]
-    indexes = [index for index, item in enumerate(documents) if item.generator == HELM_GENERATOR]
-    built = [kustomize_documents.scan_built_id(documents[index].text) for index in indexes]
-    matches = zip(indexes, match_objects(built, candidates), strict=True)
-    return {index: objects[match.number] for index, match in matches if match}
+    built = {
+        index: kustomize_documents.scan_built_id(document.text)
+        for index, document in enumerate(documents)
+        if document.generator == HELM_GENERATOR
+    }
+    matches = match_identities(built, [obj.source.identity for obj in objects])
+    return {index: objects[match] for index, match in matches.items()}
 
 
 def _resolve_origin_file(

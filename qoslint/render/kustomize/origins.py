@@ -80,7 +80,7 @@ def match_origins(
     origins: dict[int, DocumentOrigin] = {}
     for file, indexes in by_file.items():
         objects = [built[index] for index in indexes]
-        matches = match_objects(objects, objects_by_file.get(file, ()))
+        matches = _match_objects(objects, objects_by_file.get(file, ()))
         for index, match in zip(indexes, matches, strict=True):
             if match is None:
                 origins[index] = DocumentOrigin(file)
@@ -89,7 +89,16 @@ def match_origins(
     return tuple(origins[index] for index in range(len(files)))
 
 
-def match_objects(
+def match_identities(
+    built: Mapping[int, ResourceId], sources: Sequence[ResourceId]
+) -> dict[int, int]:
+    """Map the key of each built object to the index of its source, if the object has one."""
+    candidates = [SourceObject(identity, index, ()) for index, identity in enumerate(sources)]
+    matches = _match_objects(list(built.values()), candidates)
+    return {key: match.number for key, match in zip(built, matches, strict=True) if match}
+
+
+def _match_objects(
     built: Sequence[ResourceId], candidates: Sequence[SourceObject]
 ) -> list[SourceObject | None]:
     """Return, for each built object, the candidate that it comes from, or None."""

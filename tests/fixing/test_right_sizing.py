@@ -934,3 +934,12 @@ class TestOwnCopies:
         changed, output = resize(files, {"shop/web": PEAK}, "--downsize", cluster="dev")
         assert not changed
         assert "a copy of ApplicationSet web in set.yaml that takes over only App" in output
+
+    def test_prefix_does_not_hide_that_others_share_the_template(self, resize):
+        files = self.build_files("", set_file="set.yaml")
+        del files["apps/kustomization.yaml"]
+        generator = application_set("dev", "prod")
+        generator["spec"]["template"]["spec"]["source"]["kustomize"] = {"namePrefix": "{{env}}-"}
+        files["set.yaml"] = json.dumps(generator)
+        _, output = resize(files, {"shop/dev-web": PEAK}, "--downsize", cluster="dev")
+        assert "a copy of ApplicationSet web in set.yaml that takes over only App" in output

@@ -8,14 +8,15 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, get_field, get_str
+from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import Location
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.resizing.bounds import ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
+from qoslint.fixing.resizing.selectors import Selector, find_selector
 from qoslint.fixing.resizing.verification import NO_EFFECT
-from qoslint.render.kustomize.kustomization import strip_affixes
+from qoslint.render.kustomize.kustomization import merge_additions
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
@@ -94,7 +95,9 @@ def _build_snippet(
                 values = {location.values_key[:-2]: block}
             return _build_values_snippet(values, location.file, target, files, project)
         if target.deployer == "HelmRelease":
-            patch = _format_patch(block_query, block, get_resource_id(first.data).name)
+            identity = get_resource_id(first.data)
+            selector = {"kind": identity.kind, "name": identity.name}
+            patch = _format_patch(block_query, block, selector)
             lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in patch))
             return Snippet(f"`spec` of {target.name} in {target.declared_at.file}", lines)
 
@@ -144,28 +147,39 @@ def _build_overlay_patch(
     files: SourceFiles,
     project: ProjectSizes,
 ) -> Snippet:
-    name = get_resource_id(query.data).name
-    for base_name in KUSTOMIZATION_FILE_NAMES:
-        file = join_path(target.directory, base_name)
-        if _is_own_file(file, target, files, project):
-            name = strip_affixes(name, files.get_value(files.find_document(file)))
-            return Snippet(file, _format_patch(query, block, name))
-    if target.deployer in ("Application", "ApplicationSet"):
-        place = _describe_argo_source(query, target, project)
+    assert isinstance(query.document, Document), "only a valid document has fields"
+    assert isinstance(target.spec, Overlay), "only an overlay gets a patch"
+    identity = get_resource_id(query.data)
+    paths = [join_path(target.directory, name) for name in KUSTOMIZATION_FILE_NAMES]
+    file = next(filter(files.read_text, paths), paths[0])
+    content = as_mapping(files.get_value(files.find_document(file)))
+    kustomization = merge_additions(content, target.spec.additions)
+    selector = find_selector(query.document, project.documents.values(), kustomization)
+    if selector is None:
+        place = (
+            f"`{format_field_path(query.path[:-1])}` in {target.name}, with a patch that selects "
+            f"only this {identity.kind} (its name may not be enough, so use a label)"
+        )
+        return Snippet(place, tuple(format_block({str(query.path[-1]): block}, 0, 2)))
+    if _is_own_file(file, target, files, project):
+        place = file
+    elif target.deployer in ("Application", "ApplicationSet"):
+        place = _describe_argo_source(selector, target, project)
     elif target.deployer:
         place = f"`spec` of {target.name} in {target.declared_at.file}"
     else:
         place = f"a new overlay that builds on {target.directory or '.'}"
-    return Snippet(place, _format_patch(query, block, name))
+        selector |= {"name": identity.name}  # The new overlay sees the prefix and suffix.
+    return Snippet(place, _format_patch(query, block, selector))
 
 
-def _describe_argo_source(query: LocationQuery, target: RenderTarget, project: ProjectSizes) -> str:
+def _describe_argo_source(selector: Selector, target: RenderTarget, project: ProjectSizes) -> str:
     """Name the `kustomize` field of an Application, or of the template that generates it."""
     root, owner = "spec", f"{target.name} in {target.declared_at.file}"
     if target.deployer == "ApplicationSet":
         root = "spec.template.spec"
         owner = f"ApplicationSet {target.deployer_name} in {target.declared_at.file}"
-        if _has_namesake_in_sibling(query, target, project):
+        if _has_namesake_in_sibling(selector, target, project):
             owner = f"a copy of {owner} that takes over only {target.name}"
     declaration = project.documents.get(target.declared_by) if target.declared_by else None
     source = "source"
@@ -177,13 +191,13 @@ def _describe_argo_source(query: LocationQuery, target: RenderTarget, project: P
 
 
 def _has_namesake_in_sibling(
-    query: LocationQuery, target: RenderTarget, project: ProjectSizes
+    selector: Selector, target: RenderTarget, project: ProjectSizes
 ) -> bool:
-    """Return whether a patch would also select an object in another Application of the same set."""
-    own = get_resource_id(query.data)
+    """Return whether a patch may also select an object in another Application of the same set."""
     for document in project.documents.values():
         other = get_resource_id(document.data) if isinstance(document, Document) else None
-        if other and (other.kind, other.name) == (own.kind, own.name):
+        # The sibling may add a prefix or suffix after the patch has selected the object.
+        if other and other.kind == selector["kind"] and selector["name"] in other.name:
             sibling = get_document_target(document)
             if sibling and sibling.declared_by == target.declared_by and sibling.id != target.id:
                 return True
@@ -199,15 +213,14 @@ def _is_own_file(
     return is_editable and not project.is_shared(file, target)
 
 
-def _format_patch(query: LocationQuery, block: Json, name: str) -> tuple[str, ...]:
+def _format_patch(query: LocationQuery, block: Json, selector: Selector) -> tuple[str, ...]:
     """Format a JSON patch, which unlike a strategic merge patch works for every kind."""
     path, value = query.path, block
     while get_at_path(query.data, path[:-1]) is None:
         path, value = path[:-1], {path[-1]: value}
-    target = {"kind": get_str(query.data, "kind"), "name": name}
     return (
         "patches:",
-        f"  - target: {format_flow(target)}",
+        f"  - target: {format_flow(selector)}",
         "    patch: |-",
         "      - op: add",
         f"        path: {format_pointer(path)}",

@@ -131,8 +131,8 @@ class FieldSources:
         """Find a release's values in the app-of-apps chart that declares the release.
 
         For the release `web`, the chart has a mapping such as `apps.web.values`, whose entries
-        are all in the rendered values. If `web` has none yet, the last key is taken from a
-        sibling.
+        are all in the rendered values. If `web` has none yet, a sibling's entry shows where the
+        values belong.
         """
         depth = next((n for n, step in enumerate(query.path, 1) if step in _VALUES_KEYS), 0)
         if not depth or not isinstance(target.spec, ChartSpec):
@@ -181,8 +181,14 @@ class FieldSources:
             document = self._documents.get((built.source.id, number))
             if document and file.startswith(directories):
                 built_ids[number] = get_resource_id(document.data)
-        matches = match_identities(built_ids, [get_resource_id(item.data) for item in inflated])
-        return inflated[matches[built.number]] if built.number in matches else None
+        inflated_ids = [get_resource_id(item.data) for item in inflated]
+        index = match_identities(built_ids, inflated_ids).get(built.number)
+        if index is None:
+            return None
+        # A match by kind or by order alone could send an edit to another release.
+        own = inflated_ids[index]
+        is_certain = own.name in built_ids[built.number].name and inflated_ids.count(own) == 1
+        return inflated[index] if is_certain else None
 
     def _find_rendered(
         self, queries: list[LocationQuery]
@@ -336,7 +342,8 @@ class FieldSources:
     def _layer_readers(self) -> Counter[ValuesLayer]:
         """The number of releases that use each layer."""
         charts = {}
-        for target in map(get_document_target, self._documents.values()):
+        inflated = iter_chart_releases(self._file_readers, self._files.read_text)
+        for target in chain(map(get_document_target, self._documents.values()), inflated):
             if target and isinstance(target.spec, ChartSpec):
                 charts[target.id] = target.spec
         return Counter(layer for chart in charts.values() for layer in self._list_layers(chart))
@@ -408,7 +415,7 @@ def _find_copy(values: object, release: object, values_path: FieldPath) -> Field
 def _infer_copy(
     values: object, entry: FieldPath, siblings: Iterable[Document], values_path: FieldPath
 ) -> FieldPath:
-    """Return the path in `entry` at which a sibling's entry has its values, or ()."""
+    """Return where the values belong in `entry`, judging by a sibling's entry, or ()."""
     for sibling in siblings:
         if copy := _find_copy(values, sibling.data, values_path):
             is_whole_entry = copy[-1] == get_resource_id(sibling.data).name

@@ -121,6 +121,44 @@ class TestInflatedCharts:
         files["app/kustomization.yaml"] = f"namePrefix: db-\nhelmCharts: {entries}\n"
         assert place(files, name)[1] == f"helmCharts[{index}].valuesInline.{KEY}"
 
+    def test_own_values_file_is_preferred_to_a_shared_one(self, place):
+        files = {f"app/charts/{file}": text for file, text in chart().items()}
+        files["app/all.yaml"] = f"app: {{resources: {memory(100)}}}"
+        files["app/a.yaml"] = "tier: gold"
+        files["app/kustomization.yaml"] = """
+            helmCharts:
+              - {name: web, releaseName: a, valuesFile: all.yaml, additionalValuesFiles: [a.yaml]}
+              - {name: web, releaseName: b, valuesFile: all.yaml}
+        """
+        assert place(files) == ("app/a.yaml", KEY)
+
+    def test_indistinguishable_releases_get_no_values(self, place):
+        files = {f"app/charts/{file}": text for file, text in chart().items()}
+        files["app/kustomization.yaml"] = "resources: [z, x]"
+        for name in "xz":
+            files[f"app/{name}/kustomization.yaml"] = f"""
+                namePrefix: {name}-
+                helmGlobals: {{chartHome: ../charts}}
+                helmCharts: [{{name: web, releaseName: a, valuesFile: values.yaml}}]
+            """
+            files[f"app/{name}/values.yaml"] = "app: {resources: {}}"
+        assert place(files, "x-a") is None
+
+    def test_release_from_a_generator_does_not_get_the_values_of_another(self, place):
+        files = {f"app/charts/{file}": text for file, text in chart().items()}
+        files["app/kustomization.yaml"] = """
+            helmCharts: [{name: web, releaseName: a}]
+            generators: [b.yaml]
+        """
+        files["app/b.yaml"] = """
+            apiVersion: builtin
+            kind: HelmChartInflationGenerator
+            metadata: {name: b}
+            name: web
+            releaseName: b
+        """
+        assert place(files, "b") is None
+
     def test_same_name_in_another_chart_is_another_workload(self, place):
         entries = "[{name: web, releaseName: a}, {name: db, releaseName: a}]"
         files = {"app/kustomization.yaml": f"helmCharts: {entries}\n"}

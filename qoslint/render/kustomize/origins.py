@@ -111,11 +111,14 @@ def _match_objects(
     ranked_affixes = _rank_affixes(built, candidates)
     for built_id in built:
         best = _match_by_name(built_id, ranked_affixes, by_name, match_counts)
-        if best is None:
-            best = _match_by_kind(built_id, candidates, match_counts)
         if best is not None:
             match_counts[best] += 1
         matches.append(best)
+    # Only now is it known which candidates are left for the objects that a patch has renamed.
+    for index, built_id in enumerate(built):
+        if matches[index] is None and (best := _match_by_kind(built_id, candidates, match_counts)):
+            match_counts[best] += 1
+            matches[index] = best
     return matches
 
 

@@ -192,6 +192,26 @@ def test_origins_survive_name_prefix_and_suffix(repository, kubectl, prefix, nam
     } == {f"{prefix}{name}{suffix}": number for number, name in enumerate(names)}
 
 
+def test_renamed_object_is_the_one_that_no_name_matches(repository, kubectl):
+    repository.write(
+        {
+            "app/kustomization.yaml": """
+                resources: [all.yaml]
+                patches:
+                - target: {name: web-db}
+                  patch: '[{"op": "replace", "path": "/metadata/name", "value": "db"}]'
+            """,
+            "app/all.yaml": """
+                {apiVersion: v1, kind: Pod, metadata: {name: web}}
+                ---
+                {apiVersion: v1, kind: Pod, metadata: {name: web-db}}
+            """,
+        }
+    )
+    built = build_overlay(repository.root, Overlay("app"), kubectl)
+    assert [origin.number for origin in built.origins] == [1, 0]
+
+
 def test_renamed_object_is_matched_by_kind(repository, kubectl):
     repository.write(
         {

@@ -23,7 +23,9 @@ from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import SkipReason
 
-OUTPUT_HELP = "Fix the template or its values; `helm template --debug` prints the invalid output."
+INVALID_OUTPUT_HELP = (
+    "Fix the template or its values; `helm template --debug` prints the invalid output."
+)
 MISSING_VERSION_HELP = "Use a version that exists, or publish it first."
 
 

@@ -212,7 +212,7 @@ class RemoteDependency(NamedTuple):
     """The source to fetch; None if it cannot be fetched."""
     undefined_source: str = ""
     """The title of the Flux source that would have the URL, if that source is not in Git."""
-    remedy: str = ""
+    alternative: str = ""
     """A clause that says how to supply the input without fetching, if `remotes` cannot."""
 
 

@@ -16,7 +16,7 @@ from qoslint.render.errors import RendererDownloadError, RenderError, RendererUn
 from qoslint.render.helm.error_keys import find_named_key
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
-from qoslint.render.parsing import OUTPUT_HELP, KindFilter, UnreadReason
+from qoslint.render.parsing import INVALID_OUTPUT_HELP, KindFilter, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import (
     MissingPath,
@@ -186,7 +186,9 @@ class RenderContext(NamedTuple):
             elif source_id and error.cause and not caveat:
                 advice = "Adapt your values to this version of the chart, or use another version."
             elif error.cause and error.cause.is_invalid_output:
-                advice = f"{OUTPUT_HELP} A line number in the message refers to that output."
+                advice = (
+                    f"{INVALID_OUTPUT_HELP} A line number in the message refers to that output."
+                )
             yield replace(
                 invalid,
                 help=advice,

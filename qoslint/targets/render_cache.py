@@ -223,8 +223,9 @@ def _encode_error(error: RenderError) -> object:
 def _decode_error(data: CachedJson) -> RenderError:
     message, file, line, remote, cause, depends_on_lookup = data
     if remote:
-        url, is_chart, source, *advice = remote
-        remote = RemoteDependency(url, is_chart, source and RemoteSource(*source), *advice)
+        url, is_chart, source, undefined_source, alternative = remote
+        source = source and RemoteSource(*source)
+        remote = RemoteDependency(url, is_chart, source, undefined_source, alternative)
     return RenderError(
         message,
         file,

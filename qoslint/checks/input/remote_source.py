@@ -28,7 +28,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
     elif remote.source is None:
-        remedy = remote.remedy or "map it to a local copy with `remotes`"
+        remedy = remote.alternative or "map it to a local copy with `remotes`"
         advice = f"qoslint cannot fetch it, so {remedy}."
     elif not is_fetchable(remote.source):
         advice = (

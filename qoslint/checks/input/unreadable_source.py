@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
 from qoslint.core.span import FILE_START
 from qoslint.render.parsing import (
+    INVALID_OUTPUT_HELP,
     MISSING_VERSION_HELP,
-    OUTPUT_HELP,
     UnreadReason,
     format_revision_advice,
 )
@@ -37,7 +37,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     is_template = document.source.rendered and "/templates/" in f"/{document.source.name}"
     subject = "the output of this template" if is_template else "this document"
-    syntax_help = OUTPUT_HELP if is_template else _SYNTAX_HELP
+    syntax_help = INVALID_OUTPUT_HELP if is_template else _SYNTAX_HELP
     if document.reason in _SEVERITY:
         period = "" if document.message.endswith(("!", "?")) else "."
         severity = _SEVERITY[document.reason]

@@ -391,11 +391,11 @@ class _ValueFileResolver:
             remote = build_file_source(expanded) if expanded.startswith("http") else None
             if fetched := self._context.repository.find_fetched(remote):
                 return fetched
-            remedy = "copy it into the repository and refer to it by path"
+            advice = "copy it into the repository and refer to it by path"
             self._source.reject(
-                f"file '{redact_url(name)}' is remote; {format_remedy(remote, remedy)}",
+                f"file '{redact_url(name)}' is remote; {format_remedy(remote, advice)}",
                 *field_path,
-                remote=RemoteDependency(redact_url(expanded), source=remote, remedy=remedy),
+                remote=RemoteDependency(redact_url(expanded), source=remote, alternative=advice),
             )
         return self._join_within_root(self._directory, expanded, self._root, name, field_path)
 

@@ -88,7 +88,7 @@ def _resolve_artifact_path(
         owner.reject(
             f"no ArtifactGenerator in the repository produces {source_ref.title}; {PIPE_ADVICE}",
             *field_path,
-            remote=RemoteDependency(source_ref.title, remedy=PIPE_ADVICE),
+            remote=RemoteDependency(source_ref.title, alternative=PIPE_ADVICE),
         )
     generator, artifact = definition
     copies = list(_iter_copy_operations(generator, artifact))

@@ -296,9 +296,9 @@ class _InputCollector:
         remote = RemoteDependency(
             _get_remote_base(redact_url(url)),
             source=source if can_edit else None,
-            remedy="copy it into the repository",
+            alternative="copy it into the repository",
         )
-        remedy = format_remedy(remote.source, remote.remedy)
+        remedy = format_remedy(remote.source, remote.alternative)
         message = f"remote {role} {redact_url(url)} is not available; {remedy}"
         # Unlike a base, a component or patch can change the local objects.
         self._add_remote(

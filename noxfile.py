@@ -184,6 +184,22 @@ def slow(session: nox.Session) -> None:
 
 
 @nox.session(default=False)
+def environment(session: nox.Session) -> None:
+    """Create .nox/environment, in which CI runs the other sessions.
+
+    The slow tests spend most of their time in Python. The build from conda-forge has profile-guided
+    optimization, which the system's Python may lack.
+    """
+    python = _install_conda(session, "oldest-python", OLDEST_PYTHON) / "python"
+    venv = ".nox/environment"
+    session.run("uv", "venv", "--quiet", "--clear", "--seed", f"--python={python}", venv)
+    session.run(
+        *("uv", "pip", "install", "--quiet", "--compile-bytecode", f"--python={venv}"),
+        *("--editable=.[embedded]", "--group=ci"),
+    )
+
+
+@nox.session(default=False)
 def tools(session: nox.Session) -> None:
     """Install the programs that the slow tests use, without running the tests."""
     _install_tools(session)

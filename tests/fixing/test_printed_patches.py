@@ -1,12 +1,14 @@
 """A patch that `--fix` prints, once pasted, changes the measured workload and no other."""
 
+import json
+
 import pytest
 
 from qoslint.core.span import get_at_path
 from qoslint.project.api import Project
 from qoslint.render.parsing import get_resource_id
-from tests.fixing.test_right_sizing import PROD, REMOTES, URL, read_snippet
-from tests.remote.download.manifests import application
+from tests.fixing.test_right_sizing import PROD, REMOTES, URL, application_set, chart, read_snippet
+from tests.remote.download.manifests import application, chart_spec, flux_source, release
 from tests.usage.snapshot.manifests import PEAK, deployment, memory
 
 pytestmark = pytest.mark.slow
@@ -73,3 +75,47 @@ def test_patch_of_a_deployer_uses_the_name_without_its_prefix(resize):
         files[f"{name}.yaml"] = application(URL, "HEAD", "path: base", options, name=name)
     _, output = resize(files, {"shop/a-web": PEAK})
     assert "target: {kind: Deployment, name: web}" in output
+
+
+RENAME = '[{"op": "replace", "path": "/metadata/name", "value": "api"}]'
+
+
+@pytest.mark.parametrize(
+    ("sibling", "needs_copy"),
+    [
+        (f"resources: [../base]\npatches: [{{target: {{name: web}}, patch: '{RENAME}'}}]", True),
+        ("resources: ['https://git.example/a/b//web?ref=v1']", True),
+        ("resources: [api.yaml]", False),
+    ],
+)
+def test_template_is_patched_only_if_no_sibling_may_have_the_object(resize, sibling, needs_copy):
+    generator = application_set("dev", "prod")
+    generator["spec"]["template"]["spec"]["source"]["path"] = "{{env}}"
+    files = REMOTES | BASE | {"set.yaml": json.dumps(generator)}
+    files["dev/kustomization.yaml"] = "# DO NOT EDIT\nresources: [../base]"
+    files["prod/kustomization.yaml"] = sibling
+    files["prod/api.yaml"] = deployment("api", memory(100))
+    _, output = resize(files, {"shop/web": PEAK}, cluster="dev")
+    assert "ApplicationSet web in set.yaml" in output
+    assert ("a copy of ApplicationSet" in output) == needs_copy
+
+
+def test_post_renderer_selects_one_namespace(repository, resize):
+    files = REMOTES | chart() | {"web/templates/app.yaml": NAMESAKES["base/web.yaml"]}
+    files["source.yaml"] = flux_source("GitRepository", URL)
+    files["a.yaml"] = release(*chart_spec("*", "GitRepository"))
+    _, output = resize(files, {"shop/web": PEAK})
+    lines = read_snippet(output, "a.yaml").splitlines()
+    repository.write({"a.yaml": release(*chart_spec("*", "GitRepository"), *lines)})
+    assert list_resized(repository) == ["shop/web"]
+
+
+@pytest.mark.parametrize(("other", "has_patch"), [("api", True), ("p-web", False)])
+def test_new_overlay_does_not_select_the_original_name_of_another(resize, other, has_patch):
+    files = {
+        "base/web.yaml": BASE["base/web.yaml"] + deployment(other, memory(100)),
+        "base/kustomization.yaml": "# DO NOT EDIT\nresources: [web.yaml]\nnamePrefix: p-",
+    }
+    _, output = resize(files, {"shop/p-web": PEAK})
+    assert "a new overlay" in output
+    assert ("target: {kind: Deployment, name: p-web}" in output) == has_patch

@@ -19,6 +19,7 @@ from qoslint.core.findings import OBJECT, FieldRef
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.targets import TargetStatus
 from qoslint.fixing.source_fixes import VALUE_CARRIERS
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod import Resources
@@ -62,6 +63,13 @@ class ProjectSizes(ClusterSizes):
             for parent, deployed in product(standalone, filter(_get_deployer, namesakes)):
                 if _is_copy_in_parent(parent, deployed, graph):
                     yield parent.workload.object.document, deployed.workload.object.document
+
+    def iter_siblings(self, target: RenderTarget) -> Iterator[TargetStatus]:
+        """Yield the other targets that the same GitOps object declares, even those that failed."""
+        for other in self._targets:
+            is_same = other.definition is not None and other.definition.id == target.id
+            if other.declared_by == target.declared_by and not is_same:
+                yield other
 
     def is_shared(self, file: str, target: RenderTarget) -> bool:
         """Return whether another target of the same kind reads a file, even one that failed."""

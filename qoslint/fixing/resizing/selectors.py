@@ -27,8 +27,9 @@ _MARKER_PREFIX = "qoslint-selector-"
 def find_selector(
     built: Document, documents: Iterable[Document | InvalidDocument], kustomization: Fields
 ) -> Selector | None:
-    """Return the shortest selector that reaches `built` and no other object, or None.
+    """Return the shortest selector that reaches `built` and no other object.
 
+    The result is None if there is no such selector, or if the build with the markers fails.
     `documents` includes the rest of the build. The patch is meant for the top `kustomization`.
     """
     kind = get_kind(built.data)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -16,8 +16,8 @@ from qoslint.fixing.resizing.bounds import ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.selectors import Selector, find_selector
 from qoslint.fixing.resizing.verification import NO_EFFECT
-from qoslint.render.kustomize.kustomization import merge_additions
-from qoslint.render.parsing import get_resource_id
+from qoslint.render.kustomize.kustomization import merge_additions, strip_affixes
+from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, LocationQuery
@@ -97,6 +97,9 @@ def _build_snippet(
         if target.deployer == "HelmRelease":
             identity = get_resource_id(first.data)
             selector = {"kind": identity.kind, "name": identity.name}
+            others = _iter_same_kind(first, {target.id}, project)
+            if any(other.name == identity.name for other in others):
+                selector["namespace"] = identity.namespace or "default"
             patch = _format_patch(block_query, block, selector)
             lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in patch))
             return Snippet(f"`spec` of {target.name} in {target.declared_at.file}", lines)
@@ -155,31 +158,38 @@ def _build_overlay_patch(
     content = as_mapping(files.get_value(files.find_document(file)))
     kustomization = merge_additions(content, target.spec.additions)
     selector = find_selector(query.document, project.documents.values(), kustomization)
-    if selector is None:
-        place = (
-            f"`{format_field_path(query.path[:-1])}` in {target.name}, with a patch that selects "
-            f"only this {identity.kind} (its name may not be enough, so use a label)"
-        )
-        return Snippet(place, tuple(format_block({str(query.path[-1]): block}, 0, 2)))
     if _is_own_file(file, target, files, project):
         place = file
     elif target.deployer in ("Application", "ApplicationSet"):
-        place = _describe_argo_source(selector, target, project)
+        name = strip_affixes(identity.name, kustomization)
+        place = _describe_argo_source(query, name, target, project)
     elif target.deployer:
         place = f"`spec` of {target.name} in {target.declared_at.file}"
     else:
         place = f"a new overlay that builds on {target.directory or '.'}"
-        selector |= {"name": identity.name}  # The new overlay sees the prefix and suffix.
+        # A new overlay sees the prefix and suffix, but that name may be another object's original.
+        if selector and selector["name"] != identity.name:
+            others = _iter_same_kind(query, {target.id}, project)
+            is_unique = not any(identity.name in other.name for other in others)
+            selector = selector | {"name": identity.name} if is_unique else None
+    if selector is None:
+        place += (
+            f", as a patch of `{format_field_path(query.path[:-1])}` that selects only this "
+            f"{identity.kind} (by a label that no other has, since its name may not be enough)"
+        )
+        return Snippet(place, tuple(format_block({str(query.path[-1]): block}, 0, 2)))
     return Snippet(place, _format_patch(query, block, selector))
 
 
-def _describe_argo_source(selector: Selector, target: RenderTarget, project: ProjectSizes) -> str:
+def _describe_argo_source(
+    query: LocationQuery, name: str, target: RenderTarget, project: ProjectSizes
+) -> str:
     """Name the `kustomize` field of an Application, or of the template that generates it."""
     root, owner = "spec", f"{target.name} in {target.declared_at.file}"
     if target.deployer == "ApplicationSet":
         root = "spec.template.spec"
         owner = f"ApplicationSet {target.deployer_name} in {target.declared_at.file}"
-        if _has_namesake_in_sibling(selector, target, project):
+        if _may_reach_sibling(query, name, target, project):
             owner = f"a copy of {owner} that takes over only {target.name}"
     declaration = project.documents.get(target.declared_by) if target.declared_by else None
     source = "source"
@@ -190,18 +200,32 @@ def _describe_argo_source(selector: Selector, target: RenderTarget, project: Pro
     return f"`{root}.{source}.kustomize` of {owner}"
 
 
-def _has_namesake_in_sibling(
-    selector: Selector, target: RenderTarget, project: ProjectSizes
+def _may_reach_sibling(
+    query: LocationQuery, name: str, target: RenderTarget, project: ProjectSizes
 ) -> bool:
-    """Return whether a patch may also select an object in another Application of the same set."""
+    """Return whether a patch for `name` may select an object in another Application of the set."""
+    rendered = query.document.source.rendered
+    manifest = rendered.origins[query.document.number] if rendered and rendered.origins else ""
+    sibling_ids = set()
+    for sibling in project.iter_siblings(target):
+        # An unrendered sibling may have any object, and one with the same manifest may rename it.
+        if sibling.reason or sibling.definition is None or manifest in sibling.inputs:
+            return True
+        sibling_ids.add(sibling.definition.id)
+    # A sibling may add a prefix or suffix after the patch has selected the object.
+    return any(name in other.name for other in _iter_same_kind(query, sibling_ids, project))
+
+
+def _iter_same_kind(
+    query: LocationQuery, target_ids: Container[str], project: ProjectSizes
+) -> Iterator[ResourceId]:
+    """Yield the other objects of the queried kind in some targets."""
+    kind = get_resource_id(query.data).kind
     for document in project.documents.values():
-        other = get_resource_id(document.data) if isinstance(document, Document) else None
-        # The sibling may add a prefix or suffix after the patch has selected the object.
-        if other and other.kind == selector["kind"] and selector["name"] in other.name:
-            sibling = get_document_target(document)
-            if sibling and sibling.declared_by == target.declared_by and sibling.id != target.id:
-                return True
-    return False
+        if isinstance(document, Document) and document is not query.document:
+            identity, target = get_resource_id(document.data), get_document_target(document)
+            if identity.kind == kind and target and target.id in target_ids:
+                yield identity
 
 
 def _is_own_file(

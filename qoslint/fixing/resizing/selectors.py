@@ -14,9 +14,9 @@ from typing import TypeAlias
 
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.render.kustomize.kustomization import merge_additions, strip_affixes
-from qoslint.render.parsing import ResourceId, get_kind, get_resource_id
+from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import Overlay
-from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.document import Document
 from qoslint.targets.location_cache import CachedSourceMap
 
 Selector: TypeAlias = dict[str, str]
@@ -25,29 +25,25 @@ _MARKER_PREFIX = "qoslint-selector-"
 
 
 def find_selector(
-    built: Document, documents: Iterable[Document | InvalidDocument], kustomization: Fields
+    built: Document, others: Iterable[ResourceId], kustomization: Fields
 ) -> Selector | None:
     """Return the shortest selector that reaches `built` and no other object.
 
     The result is None if there is no such selector, or if the build with the markers fails.
-    `documents` includes the rest of the build. The patch is meant for the top `kustomization`.
+    `others` are the build's other objects of that kind. The patch is for the top `kustomization`.
     """
-    kind = get_kind(built.data)
-    siblings = (item for item in documents if item.source.id == built.source.id)
-    same_kind = [
-        item for item in siblings if isinstance(item, Document) and get_kind(item.data) == kind
-    ]
-    # With the selectors of all objects, one cached build answers every later call.
+    own = get_resource_id(built.data)
+    # With the selectors of all objects in a fixed order, one cached build answers every later call.
+    same_kind = sorted([own, *others], key=repr)
     selectors = list(chain(*(_iter_candidates(item, kustomization) for item in same_kind)))
     selections = _build_selections(built, selectors)
-    for selector in _iter_candidates(built, kustomization):
-        if selections[selectors.index(selector)] == [get_resource_id(built.data)]:
+    for selector in _iter_candidates(own, kustomization):
+        if selections[selectors.index(selector)] == [own]:
             return selector
     return None
 
 
-def _iter_candidates(built: Document, kustomization: Fields) -> Iterator[Selector]:
-    identity = get_resource_id(built.data)
+def _iter_candidates(identity: ResourceId, kustomization: Fields) -> Iterator[Selector]:
     selector = {"kind": identity.kind, "name": strip_affixes(identity.name, kustomization)}
     yield selector
     if identity.namespace:

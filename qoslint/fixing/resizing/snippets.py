@@ -157,7 +157,8 @@ def _build_overlay_patch(
     file = next(filter(files.read_text, paths), paths[0])
     content = as_mapping(files.get_value(files.find_document(file)))
     kustomization = merge_additions(content, target.spec.additions)
-    selector = find_selector(query.document, project.documents.values(), kustomization)
+    others = list(_iter_same_kind(query, {target.id}, project))
+    selector = find_selector(query.document, others, kustomization)
     if _is_own_file(file, target, files, project):
         place = file
     elif target.deployer in ("Application", "ApplicationSet"):
@@ -169,7 +170,6 @@ def _build_overlay_patch(
         place = f"a new overlay that builds on {target.directory or '.'}"
         # A new overlay sees the prefix and suffix, but that name may be another object's original.
         if selector and selector["name"] != identity.name:
-            others = _iter_same_kind(query, {target.id}, project)
             is_unique = not any(identity.name in other.name for other in others)
             selector = selector | {"name": identity.name} if is_unique else None
     if selector is None:

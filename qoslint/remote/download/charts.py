@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import cache
 from urllib.parse import urljoin
 
-from qoslint.core.fields import Fields, get_field, get_str, iter_mappings, iter_strings
+from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings, iter_strings
 from qoslint.remote.download.archives import extract_tgz, verify_digest
 from qoslint.remote.download.errors import FetchError, MissingVersionError
 from qoslint.remote.download.http import require_success
@@ -59,7 +59,10 @@ def resolve_chart(job: Job) -> Download:
 def _parse_entries(index: str, name: str) -> list[Fields]:
     for text in (_extract_section(index, name), index):  # A section can use an anchor outside it.
         with suppress(YamlError):
-            return list(iter_mappings(get_field(load_yaml(text), "entries", name)))
+            data = load_yaml(text)
+            if "entries" not in as_mapping(data):  # A sign-in page can be valid YAML.
+                raise FetchError("the response for index.yaml is not a Helm repository's index")
+            return list(iter_mappings(get_field(data, "entries", name)))
     raise FetchError("the repository's index.yaml is not valid YAML")
 
 
@@ -70,6 +73,6 @@ def _extract_section(index: str, name: str) -> str:
         return index
     start = re.search(rf"""\n{layout[1]}["']?{re.escape(name)}["']?:""", index)
     if start is None:
-        return "{}"
+        return "entries: {}"
     end = re.compile(rf"""\n(?:{layout[1]})?[\w"']""").search(index, start.end())
     return "entries:" + index[start.start() : end.start() if end else None]

@@ -78,18 +78,22 @@ def find_registry_login(registry: str, root: Path) -> str:
         config = _read_config(file)
         for key in keys:
             entry = get_field(config, "auths", key)
-            store = "" if entry is None else get_str(config, "credsStore")
+            # With a credential store, `helm registry login` leaves no entry in `auths`.
+            store = get_str(config, "credsStore")
             if helper := get_str(config, "credHelpers", key) or store:
                 command = [f"docker-credential-{helper}", "get"]
                 # A missing or failing helper must not prevent anonymous access.
                 with suppress(FetchError, ValueError):
                     result = run_as_user(command, root, ProcessLimits(), key.encode())
                     login = json.loads(result.stdout)
-                    return _encode_login(get_str(login, "Username"), get_str(login, "Secret"))
+                    if secret := get_str(login, "Secret"):
+                        return _encode_login(get_str(login, "Username"), secret)
             if token := get_str(entry, "identitytoken"):
                 return _encode_login("<token>", token)
             if encoded := get_str(entry, "auth"):
                 return f"Basic {encoded}"
+            if user := get_str(entry, "username"):
+                return _encode_login(user, get_str(entry, "password"))
     return ""
 
 

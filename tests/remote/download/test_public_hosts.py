@@ -88,6 +88,7 @@ def test_spellings_of_a_tag(project, server, version):
         pytest.param(
             {"identitytoken": "x"}, "", b"00000000-0000-0000-0000-000000000000:x", id="acr"
         ),
+        pytest.param({"username": "me", "password": "x"}, "", b"me:x", id="password"),
     ],
 )
 def test_logins(project, server, home, entry, store, accepted):
@@ -95,6 +96,20 @@ def test_logins(project, server, home, entry, store, accepted):
     serve_registry(server, server, login=login, token_key="access_token")
     config = {"auths": {server.host: entry}, "credsStore": store}
     home.write({".docker/config.json": json.dumps(config)})
+    project.write({"a.yaml": application(server.host, "*", "chart: web")})
+
+    assert project.fetch() == ["v1.2.0+up3"]
+
+
+def test_a_login_that_is_only_in_the_credential_store(
+    project, server, home, tmp_path_factory, monkeypatch
+):
+    serve_registry(server, server, login=f"Basic {base64.b64encode(b'me:x').decode()}")
+    helper = tmp_path_factory.mktemp("bin") / "docker-credential-keychain"
+    helper.write_text("""#!/bin/sh\necho '{"Username": "me", "Secret": "x"}'\n""")
+    helper.chmod(0o755)
+    monkeypatch.setenv("PATH", str(helper.parent), prepend=":")
+    home.write({".docker/config.json": json.dumps({"auths": {}, "credsStore": "keychain"})})
     project.write({"a.yaml": application(server.host, "*", "chart: web")})
 
     assert project.fetch() == ["v1.2.0+up3"]

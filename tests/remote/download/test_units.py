@@ -161,3 +161,9 @@ def test_the_total_size_of_new_entries_is_limited(tmp_path, monkeypatch):
 
     with pytest.raises(OSError, match="already fetched"):
         store.add_tree("next", lambda _: None)
+
+
+@pytest.mark.parametrize("response", ["<html>Sign in</html>", '{"error": "denied"}'])
+def test_a_response_without_entries_is_not_an_index(response):
+    with pytest.raises(FetchError, match="not a Helm repository's index"):
+        charts._parse_entries(response, "web")

@@ -28,6 +28,7 @@ nav:
       - guides/check.md
       - guides/command-line.md
       - guides/explain.md
+      - guides/protect.md
       - guides/right-sizing.md
       - guides/report.md
       - guides/configuration.md

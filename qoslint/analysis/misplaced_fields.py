@@ -113,6 +113,9 @@ def _check_pod_template(workload: Workload) -> Iterator[MisplacedField]:
             yield from _check_block(get_at_path(data, path), path, spec)
         elif UNKNOWN_KIND not in workload.tags or path[len(spec)] in CONTAINER_LISTS:
             yield _describe_move(path, name, _find_home(workload, path, name))
+    if "qosClass" in workload.pod_spec and UNKNOWN_KIND not in workload.tags:
+        remedy = "Remove it. The QoS class cannot be set: it follows from the requests and limits."
+        yield MisplacedField((*spec, "qosClass"), remedy)
     yield from _check_string_maps(workload)
 
 

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import get_default_priority
+from qoslint.core.fields import as_mapping
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem
 from qoslint.k8s.api.qos import QOSClass
 
@@ -152,9 +153,20 @@ class Importance(NamedTuple):
 
 
 def is_stateful(evaluated: EvaluatedWorkload) -> bool:
-    """Return whether a workload is a StatefulSet, or a stateful role of an operator's model."""
-    workload = evaluated.workload
-    return workload.built.is_stateful if workload.built else workload.object.kind == "StatefulSet"
+    """Return whether a workload is a StatefulSet, has a stateful role, or claims a volume.
+
+    A job that mounts a claim, such as a backup, does not own the data.
+    """
+    obj, built = evaluated.workload.object, evaluated.workload.built
+    if obj.kind in _BATCH_KINDS:
+        return False
+    if obj.kind == "StatefulSet" or (built and built.is_stateful):
+        return True
+    # Operators of databases keep their volume claims out of the pod template.
+    if "storage" in as_mapping(obj.data.get("spec")):
+        return True
+    volumes = evaluated.effective.pod.volumes if evaluated.effective else ()
+    return any(volume.source == "persistentVolumeClaim" for volume in volumes)
 
 
 def has_raised_priority(effective: EffectivePod) -> bool:

@@ -9,16 +9,16 @@ Two things can be changed, in the order in which the kubelet compares them:
     request 256Mi, limit 1Gi             request 1Gi             cannot exceed its request
     the same, but the quota is full      limit 256Mi             cannot exceed its request
     the same, measured at 400Mi          request 460Mi           within its request, as measured
-    request 1Gi, limit 1Gi, priority 0   the next PriorityClass  evicted after more pods
+    request 1Gi, limit 1Gi, priority 0   a higher priority       evicted after more pods
 
-Each change is tried by admitting the edited pod and checking the quotas and nodes again. If no
+Each resize is tried by admitting the edited pod and checking the quotas and nodes again. If no
 attempt works, the first one is returned with its obstacle.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
 
@@ -27,7 +27,9 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import evaluate_pod
 from qoslint.cluster.admission.pod_names import build_pod_owner
+from qoslint.cluster.admission.vertical_scaling import list_exposing_requests
 from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
+from qoslint.cluster.manifests.autoscalers import ScaledAmounts
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.config.loader import DEFAULT_HEADROOM
 from qoslint.core.measurements import UsageResource
@@ -46,7 +48,7 @@ from qoslint.eviction.population import (
 from qoslint.eviction.usage import CandidateSet, EvictionCandidate
 from qoslint.eviction.workload_rank import replace_workload
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ContainerType, Resources
-from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY, PriorityClass
+from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
 from qoslint.k8s.api.quantity import ZERO, Quantity, format_bytes, parse_quantity
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
 from qoslint.usage.measurements import ClusterMeasurements
@@ -79,17 +81,6 @@ class ResizeAttempt(NamedTuple):
     """A clause on why the edits fail or are not enough; None if they work."""
 
 
-class PriorityAdvice(NamedTuple):
-    """The priorities that would make a pod outlast others."""
-
-    next_class: PriorityClass | None
-    """The lowest usable PriorityClass with which the pod passes or catches up with another."""
-    highest_rival: int
-    """The highest priority among the other pods of the last group that the pod can reach."""
-    last_class: PriorityClass | None
-    """The lowest usable PriorityClass above `highest_rival`."""
-
-
 class Protection(NamedTuple):
     """The eviction group of a workload, and how to be evicted later."""
 
@@ -102,8 +93,10 @@ class Protection(NamedTuple):
     """None unless the pod is exposed, and has resources that its manifest can set."""
     fixed_containers: tuple[str, ...]
     """Containers that can exceed their request, and are sized by an injector or operator."""
-    priority: PriorityAdvice | None
-    """None if no user-defined priority would help."""
+    highest_rival: int | None
+    """The priority to exceed to be last in its group; None if no user-defined one would help."""
+    autoscaled: tuple[ScaledAmounts, ...]
+    """The requests that an autoscaler overwrites, so that its `minAllowed` must be raised."""
 
 
 class _ResourceBlock(NamedTuple):
@@ -144,7 +137,13 @@ def find_protection(
     group = classify_candidate(subject.candidate, signal)
 
     resize, fixed, reachable_group = None, [], group
-    if group is EvictionGroup.EXPOSED and subject.resource:
+    has_request = subject.candidate.request.nanos > 0
+    autoscaled = []
+    if group is EvictionGroup.EXPOSED and subject.resource == MEMORY:
+        autoscaled = list_exposing_requests(evaluated.scaled)
+    if autoscaled:
+        reachable_group = _classify_with_raised_minimums(subject, subject.member)
+    if reachable_group is EvictionGroup.EXPOSED and subject.resource:
         blocks = list(_iter_blocks(subject, subject.resource))
         fixed = [block.name or "the pod" for block in blocks if _is_fixed(block)]
         resize = _choose_resize(subject, blocks, subject.resource, fixed)
@@ -153,11 +152,31 @@ def find_protection(
 
     priority = None
     if group is not EvictionGroup.NEVER_EVICTED:
-        priority = _advise_priority(subject, group, reachable_group)
-    has_request = subject.candidate.request.nanos > 0
+        priority = _find_highest_rival(subject, group, reachable_group)
     return Protection(
-        group, subject.resource, has_request, subject.is_measured, resize, tuple(fixed), priority
+        group,
+        subject.resource,
+        has_request,
+        subject.is_measured,
+        resize,
+        tuple(fixed),
+        priority,
+        tuple(autoscaled),
     )
+
+
+def _raise_minimums(member: NodePod) -> NodePod:
+    """Return the pod as it is once its autoscaler's `minAllowed` is raised as advised."""
+    scaled = tuple(
+        item._replace(request=item.old_limit) if item.old_limit.nanos else item
+        for item in member.evaluated.scaled
+    )
+    return member._replace(evaluated=replace(member.evaluated, scaled=scaled))
+
+
+def _classify_with_raised_minimums(subject: _Subject, member: NodePod) -> EvictionGroup:
+    (candidate,) = subject.build_candidates([_raise_minimums(member)]).candidates
+    return classify_candidate(candidate, subject.signal)
 
 
 @dataclass(frozen=True, eq=False)
@@ -223,7 +242,7 @@ def _choose_kubelet(member: NodePod, cluster: EvaluatedCluster) -> Kubelet:
 def _iter_blocks(subject: _Subject, resource: str) -> Iterator[_ResourceBlock]:
     """Yield the blocks whose request and limit bound the usage of the running pod."""
     evaluated, evaluation = subject.member.evaluated, subject.member.evaluation
-    pod, authored = evaluation.effective.pod, evaluation.effective.authored
+    pod, authored = _raise_minimums(subject.member).worst_case_pod, evaluation.effective.authored
 
     def build(name: str | None, path: FieldPath | None, resources: Resources) -> _ResourceBlock:
         if path is not None and not evaluated.workload.is_settable((*path, "limits", resource)):
@@ -253,7 +272,8 @@ def _choose_resize(
         _equalize(editable, resource, keep_limits=True),
         _equalize(editable, resource, keep_limits=False),
     ]
-    if subject.is_measured:
+    is_overwritten = resource == MEMORY and list_exposing_requests(subject.member.evaluated.scaled)
+    if subject.is_measured and not is_overwritten:
         # A lower limit would only turn the eviction into an OOM kill.
         attempts = [_cover_peak(subject, editable, resource)]
     tested = []
@@ -331,7 +351,7 @@ def _explain_exposure(
     member = _build_member(after)
     if member is None:
         return "its pods would be unknown"
-    (candidate,) = subject.build_candidates([member]).candidates
+    (candidate,) = subject.build_candidates([_raise_minimums(member)]).candidates
     if classify_candidate(candidate, subject.signal) is not EvictionGroup.EXPOSED:
         return None
     if fixed:
@@ -342,21 +362,17 @@ def _explain_exposure(
     return f"the kubelet would count a request of only {candidate.request.canonical()}"
 
 
-def _advise_priority(
+def _find_highest_rival(
     subject: _Subject, group: EvictionGroup, reachable_group: EvictionGroup
-) -> PriorityAdvice | None:
+) -> int | None:
     if not subject.member.evaluated.workload.is_settable(PRIORITY_CLASS_PATH):
         return None
     rivals = _collect_rival_priorities(subject)
     passable = rivals[group] | rivals[reachable_group]
     if not passable:
         return None
-    own = subject.candidate.priority
-    next_class = _find_usable_class(subject, max(own + 1, min(passable)))
     highest = max(rivals[reachable_group] or passable)
-    if next_class is None and highest >= HIGHEST_USER_DEFINABLE_PRIORITY:
-        return None
-    return PriorityAdvice(next_class, highest, _find_usable_class(subject, highest + 1))
+    return highest if highest < HIGHEST_USER_DEFINABLE_PRIORITY else None
 
 
 def _collect_rival_priorities(subject: _Subject) -> dict[EvictionGroup, set[int]]:
@@ -368,14 +384,3 @@ def _collect_rival_priorities(subject: _Subject) -> dict[EvictionGroup, set[int]
         if candidate.priority >= subject.candidate.priority:
             priorities[classify_candidate(candidate, subject.signal)].add(candidate.priority)
     return priorities
-
-
-def _find_usable_class(subject: _Subject, minimum: int) -> PriorityClass | None:
-    """Return the lowest user-defined class of at least `minimum` that the pod may use."""
-    scope = subject.member.evaluation.effective.namespace_scope.scope
-    for priority_class in sorted(scope.priority_classes, key=lambda item: (item.value, item.name)):
-        if minimum <= priority_class.value <= HIGHEST_USER_DEFINABLE_PRIORITY:
-            after = subject.admit([TemplateEdit(PRIORITY_CLASS_PATH, priority_class.name)])
-            if _find_harm(subject, after) is None:
-                return priority_class
-    return None

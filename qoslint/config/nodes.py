@@ -49,8 +49,11 @@ _SUPPORTED_FORMATS_HINT = (
 )
 
 
-def _read_kubelet_file(path: Path, name: str) -> list[KubeletSource]:
-    """Read the file's only kubelet configuration, followed by the flags that override it."""
+def _read_kubelet_file(path: Path, name: str, profile: str) -> list[KubeletSource]:
+    """Read a kubelet configuration, followed by the flags that override it.
+
+    Of several node groups or KubeletConfigs, the one named `profile` is read.
+    """
     documents = list(read_config_documents(path, name))
     sources = [source for document in documents for source in find_kubelet_sources(document)]
     if not sources:
@@ -58,16 +61,20 @@ def _read_kubelet_file(path: Path, name: str) -> list[KubeletSource]:
             f"{name}:{_find_kind_line(documents)}: {_describe_missing_kubelet(documents)}; "
             f"{_SUPPORTED_FORMATS_HINT}"
         )
+    if profile and any(source.node_group == profile for source in sources):
+        sources = [source for source in sources if source.node_group in ("", profile)]
     for from_flags in (False, True):
         matching = [
             source for source in sources if source.fields and source.from_flags is from_flags
         ]
         if len(matching) > 1:
             first, second, *_ = matching
+            remedy = "use a file that contains only one"
+            if first.node_group and second.node_group:
+                remedy = f"name the profile after one of them, as in `name: {first.node_group}`"
             raise ConfigError(
                 f"{name}:{_find_ref_line(second.ref, documents)}: found a second kubelet "
-                f"configuration, {second.name} after {first.name}; use a file that contains only "
-                "one"
+                f"configuration, {second.name} after {first.name}; {remedy}"
             )
     return sorted(sources, key=lambda source: source.from_flags)
 
@@ -108,7 +115,8 @@ def build_node_reader(file: ConfigFile, presets: Presets) -> NodeListReader:
 
     @cache
     def read_nodes(path: FieldPath, version: KubernetesVersion) -> tuple[NodeProfile, ...]:
-        return tuple(require_unique_names(file, path, "node profile", parse_entries(path, version)))
+        nodes = list(require_unique_names(file, path, "node profile", parse_entries(path, version)))
+        return tuple(replace(node, has_other_profiles=len(nodes) > 1) for node in nodes)
 
     def parse_entries(path: FieldPath, version: KubernetesVersion) -> Iterator[NodeProfile]:
         for index, entry in enumerate(file.get_value(path)):
@@ -130,7 +138,8 @@ def _resolve_preset(file: ConfigFile, field: FieldPath, presets: Presets) -> str
     name = file.get_value(field)
     if resolved := presets.resolve(name):
         return resolved
-    hint = presets.suggest(name) or "; see `qoslint nodes --presets`, or set `capacity`"
+    hint = presets.suggest(name) or "; see `qoslint nodes --presets`."
+    hint += f" Or write its size: `{{name: {name}, capacity: {{cpu: CORES, memory: SIZE}}}}`"
     raise file.field_error(field, f"refers to unknown node profile {name!r}{hint}")
 
 
@@ -152,24 +161,29 @@ def _parse_profile(
     sources: list[KubeletSource] = []
     if "kubeletConfig" in data:
         path = file.resolve_path((*field, "kubeletConfig"))
-        sources = _read_kubelet_file(file.root / path, path)
-    images = {item.image for item in sources if item.defaults is DefaultsProvider.IMAGE}
+        sources = _read_kubelet_file(file.root / path, path, data.get("name", ""))
+    images = {item.image for item in sources if item.defaults is not DefaultsProvider.KUBELET}
     # A NodePool does not identify its provider, so an AKSNodeClass in the same file decides.
-    provider = "aks" if "aks" in images else next(iter(images), None)
+    provider = "aks" if "aks" in images else min(images, default=None)
     defaults: Mapping[str, Json] = {}
     if "extends" in data:
         name = _resolve_preset(file, (*field, "extends"), presets)
         provider, defaults = presets.find_provider(name), presets[name].get("kubelet", {})
         data = _extend_preset(presets[name], data)
+    for source in sources:
+        if source.defaults is DefaultsProvider.TOOL:
+            provider = source.image  # Talos on an EC2 instance does not run the image of EKS.
     fields = {key: value for source in sources for key, value in source.fields.items()}
     # A flag replaces a whole mapping.
-    flags = {key for source in sources if source.from_flags for key in source.fields}
+    replaced = {key for source in sources if source.from_flags for key in source.fields}
     try:
         profile = parse_node_profile(data, version, file.field_ref(field), fields)
+        if provider == "talos":  # Talos supplies a default only for a field that is unset.
+            replaced.update(profile.kubelet)
         if provider:
             defaults = build_image_defaults(provider, profile)
         profile = profile.with_kubelet_defaults(
-            {key: value for key, value in defaults.items() if key not in flags}
+            {key: value for key, value in defaults.items() if key not in replaced}
         )
         build_kubelet(profile, resolve_features(profile.version))
     except ProfileError as error:
@@ -247,13 +261,12 @@ def override_nodes(
         file = _read_node_argument(name, presets, root, origin)
         if file is None:
             names = "".join(f"{name}, " for name in sorted(configured)[:5])
-            hint = (
-                format_suggestion(argument, configured)
-                or presets.suggest(argument)
-                or (
-                    f"; use {names}a preset from `qoslint nodes --presets`, a file, "
-                    "or cpu=8,memory=32Gi"
-                )
+            hint = format_suggestion(argument, configured)
+            if not hint and (similar := presets.suggest(argument)):
+                hint = f"{similar} Or pass its size, as in cpu=8,memory=32Gi"
+            hint = hint or (
+                f"; use {names}a preset from `qoslint nodes --presets`, a file, "
+                "or cpu=8,memory=32Gi"
             )
             raise UsageError(f"unknown node profile {argument!r}{hint}")
         file.validate("node-profile")

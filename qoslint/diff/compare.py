@@ -7,23 +7,26 @@ from dataclasses import replace
 from typing import Literal
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload, Fact
+from qoslint.cluster.admission.vertical_scaling import apply_least_requests
 from qoslint.cluster.admission.wording import describe_container
 from qoslint.cluster.manifests.objects import CONTAINER_LISTS
 from qoslint.core.fields import Fields, as_list, as_mapping
 from qoslint.core.text import join_with_and
 from qoslint.diff.causes import MatchedWorkload, create_scope_differ, find_change_causes
 from qoslint.diff.matching import ClusterPair, WorkloadPair, pair_clusters, pair_workloads
-from qoslint.diff.nodes import diff_nodes, diff_ranks
+from qoslint.diff.nodes import diff_nodes
 from qoslint.diff.properties import ADMITTED, PodProperties, diff_properties, get_pod_properties
 from qoslint.diff.records import (
     Comparison,
+    ExposureChange,
     NodeChange,
     PropertyChange,
     ResizeAssessment,
     WorkloadChange,
     WorkloadChangeType,
 )
+from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.k8s.admission.resize import (
     find_lowered_memory_limits,
     find_restarted_containers,
@@ -109,17 +112,32 @@ def compare_clusters(
     unchanged = 0
     for clusters in pair_clusters(base, head):
         workload_pairs = list(pair_workloads(clusters))
-        ranks = diff_ranks(clusters, workload_pairs)
         paired_changes = zip(workload_pairs, _compare_pairs(clusters, workload_pairs), strict=True)
-        for index, (pair, change) in enumerate(paired_changes):
-            pair_ranks = ranks.get(index, ())
-            if change is None and not pair_ranks:
+        for pair, change in paired_changes:
+            exposure = _compare_exposure(pair)
+            if change is None and exposure is None:
                 unchanged += 1
                 continue
             workload_change = change or WorkloadChange(pair.change_type, pair.before, pair.after)
-            changes.append(replace(workload_change, ranks=pair_ranks))
+            changes.append(replace(workload_change, exposure=exposure))
         nodes.extend(diff_nodes(clusters))
     return Comparison(tuple(sorted(changes, key=_get_sort_key)), tuple(nodes), unchanged)
+
+
+def _compare_exposure(pair: WorkloadPair) -> ExposureChange | None:
+    match _find_eviction_group(pair.before), _find_eviction_group(pair.after):
+        case EvictionGroup.WITHIN_REQUEST, EvictionGroup.EXPOSED:
+            return ExposureChange.EXPOSED
+        case EvictionGroup.EXPOSED, EvictionGroup.WITHIN_REQUEST:
+            return ExposureChange.PROTECTED
+    return None
+
+
+def _find_eviction_group(evaluated: EvaluatedWorkload | None) -> EvictionGroup | None:
+    if evaluated is None or evaluated.effective is None or not evaluated.is_known(Fact.AMOUNTS):
+        return None
+    pod = apply_least_requests(evaluated.effective.pod, evaluated.scaled)
+    return compute_eviction_group(pod, evaluated.effective.features)
 
 
 def _get_sort_key(change: WorkloadChange) -> tuple[str, str, str, str, str]:

@@ -11,6 +11,7 @@ from qoslint.diff.properties import CONTAINER, find_changed_container
 from qoslint.diff.records import (
     CauseKind,
     ChangeCause,
+    ExposureChange,
     FieldChange,
     InputChangeType,
     PropertyKey,
@@ -22,6 +23,10 @@ from qoslint.diff.records import (
 _MAX_LISTED = 3
 _PRESENT = "present"
 ADMISSION_LABELS: Mapping[object, str] = {True: "admitted", False: "rejected", None: "unknown"}
+EXPOSURE_CLAUSES: Mapping[str, str] = {
+    ExposureChange.EXPOSED: "can now exceed its memory request, and is then evicted first",
+    ExposureChange.PROTECTED: "can no longer exceed its memory request",
+}
 NO_MEMORY_EVICTION = (
     "The hard memory eviction threshold is removed, so pods can be OOM-killed instead."
 )

@@ -1,12 +1,8 @@
-"""Changes to node profiles and to the eviction ranks of their pods."""
+"""Changes to node profiles."""
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
-from typing import NamedTuple
+from collections.abc import Iterator
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -15,7 +11,7 @@ from qoslint.core.findings import FieldRef
 from qoslint.core.schema import thaw_json
 from qoslint.core.span import format_field_path
 from qoslint.diff.fields import diff_json
-from qoslint.diff.matching import ClusterPair, WorkloadPair
+from qoslint.diff.matching import ClusterPair
 from qoslint.diff.records import (
     FieldChange,
     InputChangeType,
@@ -23,18 +19,10 @@ from qoslint.diff.records import (
     PropertyChange,
     PropertyKey,
     PropertyValue,
-    RankChange,
-    RankRange,
     RevisionRef,
     RevisionSide,
 )
-from qoslint.eviction.bounds import build_key_curves
-from qoslint.eviction.node_ranking import build_candidate_set
-from qoslint.eviction.population import build_population, get_exclusion_reason
-from qoslint.eviction.usage import EvictionCandidate
-from qoslint.k8s.eviction.ranking import RankKey
-from qoslint.k8s.kubelet.thresholds import Signal
-from qoslint.usage.measurements import NO_MEASUREMENTS
+from qoslint.eviction.population import get_exclusion_reason
 
 
 def diff_nodes(clusters: ClusterPair) -> Iterator[NodeChange]:
@@ -145,110 +133,3 @@ def _iter_node_edits(old: Kubelet, new: Kubelet) -> Iterator[FieldChange]:
         path = (*new.node.ref.path, "version")
         ref = RevisionRef(RevisionSide.HEAD, FieldRef(new.node.ref.object, path))
         yield FieldChange("version", str(old.node.version), str(new.node.version), ref)
-
-
-_MAX_LISTED = 5
-_MAX_EXPLAINED = 200
-
-
-def diff_ranks(
-    clusters: ClusterPair, pairs: Sequence[WorkloadPair]
-) -> Mapping[int, tuple[RankChange, ...]]:
-    """Return the changes in memory eviction rank by index into `pairs`.
-
-    Only pods on the node in both revisions are ranked, because an added or removed pod shifts many
-    ranks without changing their relative order.
-    """
-    if clusters.before is None or clusters.after is None:
-        return {}
-    by_pair: defaultdict[int, list[RankChange]] = defaultdict(list)
-    earlier = {base_kubelet.node.name: base_kubelet for base_kubelet in clusters.before.kubelets}
-    for kubelet in clusters.after.kubelets:
-        old = earlier.get(kubelet.node.name)
-        if old is not None:
-            for index, change in _diff_node_ranks(
-                clusters.before, old, clusters.after, kubelet, pairs
-            ):
-                by_pair[index].append(change)
-    return {index: tuple(changes) for index, changes in by_pair.items()}
-
-
-def _diff_node_ranks(
-    before: EvaluatedCluster,
-    old: Kubelet,
-    after: EvaluatedCluster,
-    new: Kubelet,
-    pairs: Sequence[WorkloadPair],
-) -> Iterator[tuple[int, RankChange]]:
-    old_candidates, new_candidates = _map_candidates(before, old), _map_candidates(after, new)
-    common = [
-        (index, pair.before, pair.after)
-        for index, pair in enumerate(pairs)
-        if pair.before
-        and pair.after
-        and pair.before in old_candidates
-        and pair.after in new_candidates
-    ]
-    old_order = _build_rank_index([old_candidates[key] for _, key, _ in common])
-    new_order = _build_rank_index([new_candidates[key] for _, _, key in common])
-    explained = 0
-    for position, (index, _, _) in enumerate(common):
-        old_ranks, new_ranks = (
-            old_order.get_rank_range(position),
-            new_order.get_rank_range(position),
-        )
-        if old_ranks == new_ranks:
-            continue
-        names: tuple[str, ...] = ()
-        if new_ranks.earliest < old_ranks.earliest and explained < _MAX_EXPLAINED:
-            explained += 1
-            overtaken = islice(_iter_overtaken(position, old_order, new_order), _MAX_LISTED)
-            names = tuple(_get_label(pairs[common[other][0]]) for other in overtaken)
-        yield index, RankChange(new.node.name, len(common), old_ranks, new_ranks, names)
-
-
-def _get_label(pair: WorkloadPair) -> str:
-    assert pair.after is not None
-    return pair.after.label
-
-
-def _map_candidates(
-    cluster: EvaluatedCluster, kubelet: Kubelet
-) -> Mapping[EvaluatedWorkload, EvictionCandidate]:
-    """Return one candidate per workload on the node."""
-    population = build_population(cluster, kubelet)
-    candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, NO_MEASUREMENTS, ())
-    members = (member.evaluated for member in population.members)
-    return dict(zip(members, candidate_set.candidates, strict=True))
-
-
-class _RankIndex(NamedTuple):
-    """Sort keys of pods at their maximum and minimum usage."""
-
-    keys_at_max: Sequence[RankKey]
-    keys_at_min: Sequence[RankKey]
-    sorted_at_max: Sequence[RankKey]
-    sorted_at_min: Sequence[RankKey]
-    order_at_min: Sequence[int]
-
-    def get_rank_range(self, index: int) -> RankRange:
-        """Return the bounds of a pod's rank over all usages."""
-        earliest = bisect_left(self.sorted_at_min, self.keys_at_max[index]) + 1
-        return RankRange(earliest, bisect_right(self.sorted_at_max, self.keys_at_min[index]))
-
-
-def _build_rank_index(candidates: Sequence[EvictionCandidate]) -> _RankIndex:
-    curves = build_key_curves(candidates, Signal.MEMORY)
-    first = [curve.key_at(curve.hi) for curve in curves]
-    last = [curve.key_at(curve.lo) for curve in curves]
-    by_last = sorted(range(len(curves)), key=last.__getitem__)
-    return _RankIndex(first, last, sorted(first), sorted(last), by_last)
-
-
-def _iter_overtaken(position: int, old_order: _RankIndex, new_order: _RankIndex) -> Iterator[int]:
-    """Yield the pods that are no longer certain to precede the pod at `position`."""
-    for other in old_order.order_at_min:
-        if old_order.keys_at_min[other] >= old_order.keys_at_max[position]:
-            return
-        if new_order.keys_at_min[other] >= new_order.keys_at_max[position]:
-            yield other

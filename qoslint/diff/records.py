@@ -126,23 +126,11 @@ class ResizeAssessment(NamedTuple):
     """Conditions under which the kubelet applies the resize."""
 
 
-class RankRange(NamedTuple):
-    """The earliest and latest rank of a pod among the pods common to both revisions."""
+class ExposureChange(StrEnum):
+    """A move between the pods that can exceed their memory request and those that cannot."""
 
-    earliest: int
-    latest: int
-
-
-class RankChange(NamedTuple):
-    """A change to a pod's memory eviction rank on a node."""
-
-    node: str
-    pods: int
-    """The number of ranked pods."""
-    before: RankRange
-    after: RankRange
-    overtaken: tuple[str, ...]
-    """The first few workloads that are no longer certain to be evicted before it."""
+    EXPOSED = "exposed"
+    PROTECTED = "protected"
 
 
 class VersionChange(NamedTuple):
@@ -164,7 +152,8 @@ class WorkloadChange:
     causes: tuple[ChangeCause, ...] = ()
     resize: ResizeAssessment | None = None
     """None unless both revisions have the pod and its resources differ."""
-    ranks: tuple[RankChange, ...] = ()
+    exposure: ExposureChange | None = None
+    """None unless the change decides whether the pod can exceed its memory request."""
     locations: Mapping[RevisionRef, Location] = field(default_factory=dict)
     """Source locations of the causes' fields."""
     base: str = ""

@@ -19,7 +19,6 @@ from qoslint.analysis.priorities import is_stateful
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.config.rule_pages import RulePage
-from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Severity
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.source.path_roles import is_vendored
@@ -59,7 +58,7 @@ def get_list_order(
         return (0,)
     is_third_party = _is_third_party(location) or is_mounted(evaluated.workload.object.file)
     stage = _rank_environment(evaluated.cluster)
-    return 1, stage, not _has_storage(evaluated), is_third_party
+    return 1, stage, not is_stateful(evaluated), is_third_party
 
 
 def _rank_environment(name: str) -> int:
@@ -73,15 +72,6 @@ def _rank_environment(name: str) -> int:
 
 def _is_third_party(location: Location) -> bool:
     return bool(location.remote_file or is_vendored(location.file))
-
-
-def _has_storage(evaluated: EvaluatedWorkload) -> bool:
-    obj = evaluated.workload.object
-    # Operators of databases keep their volume claims out of the pod template.
-    if is_stateful(evaluated) or "storage" in as_mapping(obj.data.get("spec")):
-        return True
-    volumes = evaluated.effective.pod.volumes if evaluated.effective else ()
-    return any(volume.source == "persistentVolumeClaim" for volume in volumes)
 
 
 def is_left_to_chart_users(page: RulePage, evaluated: EvaluatedWorkload | None) -> bool:

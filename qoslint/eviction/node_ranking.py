@@ -159,13 +159,15 @@ def build_candidate_set(
             if is_partial:
                 measurement = measurement._replace(lo=0)
             usage = UsageRange(*measurement.clamp(*allowed))
-        candidate = build_candidate(member.pod, usage, signal, kubelet.features)
+        candidate = build_candidate(member.worst_case_pod, usage, signal, kubelet.features)
 
         if measurement and not is_partial:
             measured_pods.add(index)
             baselines.append(usage.hi)
         else:
-            baselines += get_usages_at_requests([candidate], signal)
+            # An autoscaler's minimum says nothing about usage, but the written request does.
+            written = build_candidate(member.pod, usage, signal, kubelet.features)
+            baselines += get_usages_at_requests([written], signal)
         if index in leaking:
             usage = UsageRange(usage.lo, allowed.hi)
         candidates.append(candidate._replace(usage=usage, has_stats=is_running))

@@ -5,7 +5,7 @@ Deployments `web`, with three replicas, and `db`, with one:
 
     profile               kind       pods
     pods: [{name: db}]    listed     db
-    count: 1              all        web, web, web, db, if they fit
+    count: 1              all        web, web, web, db, if they fit and there is no other profile
     neither               possible   web, db
 
 Only the last is an assumption. A workload whose pod cannot run on the node is excluded in any case.
@@ -14,7 +14,7 @@ Only the last is an assumption. A workload whose pod cannot run on the node is e
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from itertools import chain, repeat
@@ -23,12 +23,14 @@ from typing import NamedTuple
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
+from qoslint.cluster.admission.vertical_scaling import apply_least_requests
 from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
 from qoslint.cluster.nodes.fit import (
     RequestExcess,
     Requests,
     compute_requests,
     find_excesses,
+    select_fitting,
     sum_requests,
 )
 from qoslint.cluster.nodes.kubelet import Kubelet
@@ -68,6 +70,11 @@ class NodePod(NamedTuple):
         pod, obj = self.evaluation.effective.pod, self.evaluated.workload.object
         is_renamed = obj.kind == "Pod" and self.name not in ("", obj.name)
         return pod._replace(static=True) if is_renamed else pod
+
+    @property
+    def worst_case_pod(self) -> Pod:
+        """The pod with the smallest memory requests that its vertical autoscaler may set."""
+        return apply_least_requests(self.pod, self.evaluated.scaled)
 
     @property
     def requests(self) -> Requests:
@@ -118,9 +125,33 @@ def build_population(cluster: EvaluatedCluster, kubelet: Kubelet) -> Population:
             members.append(NodePod(evaluated, evaluation))
     if kubelet.node.pods:
         return create_population(PopulationKind.LISTED, members, excluded, kubelet)
-    if kubelet.node.count == 1 and (replicas := _expand_replicas(members, kubelet)) is not None:
+    is_only_node = kubelet.node.count == 1 and not kubelet.node.has_other_profiles
+    if is_only_node and (replicas := _expand_replicas(members, kubelet)) is not None:
         return create_population(PopulationKind.ALL, replicas, excluded, kubelet)
     return create_population(PopulationKind.POSSIBLE, members, excluded, kubelet)
+
+
+def select_fitting_members(
+    population: Population, kubelet: Kubelet, required: Collection[int] = ()
+) -> set[int]:
+    """Return the indexes of the pods known to share the node, or else of a set that fits on it.
+
+    DaemonSets and the `required` pods are always selected. Jobs get the room that is left last.
+    """
+    members = population.members
+    if population.known:
+        return set(range(len(members)))
+    kept = set(required)
+    for index, member in enumerate(members):
+        if member.evaluated.workload.object.kind == DAEMON_SET:
+            kept.add(index)
+
+    def get_precedence(index: int) -> tuple[bool, bool]:
+        return index not in kept, members[index].pod.restart_policy in ("Never", "OnFailure")
+
+    order = sorted(range(len(members)), key=get_precedence)
+    requests = (members[index].requests for index in order)
+    return kept | {order[place] for place in select_fitting(requests, get_allocatable(kubelet))}
 
 
 def _explain_unevaluated(evaluated: EvaluatedWorkload) -> str:

@@ -35,7 +35,14 @@ from qoslint.eviction.node_ranking import (
     iter_member_names,
 )
 from qoslint.eviction.observed_pods import find_node_sample, observe_population
-from qoslint.eviction.population import NodePod, Population
+from qoslint.eviction.population import (
+    ExcludedWorkload,
+    NodePod,
+    Population,
+    create_population,
+    get_allocatable,
+    select_fitting_members,
+)
 from qoslint.eviction.timing import Alternative, explore_timings
 from qoslint.eviction.usage import CandidateSet, compute_max_memory
 from qoslint.k8s.api.pod import MEMORY, ContainerType
@@ -57,11 +64,14 @@ from qoslint.k8s.kubelet.cgroups import get_container_limit
 from qoslint.k8s.kubelet.config import KubeletConfiguration
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.usage.measurements import ClusterMeasurements, NodeSample
+from qoslint.usage.sizing import MEBIBYTE
 
 _RANGE, _RATE, _PER_SECOND, _INCREASE = "..", "@", "/s", "+"
 _MAX_DEFAULT_SECONDS = 3600
 _TRAILING_SECONDS = 60
 _LEAK_PREFIX = "leak:"
+_UNREQUESTED_USAGE = 64 * MEBIBYTE
+"""The bytes that an unmeasured pod without a memory request is assumed to use."""
 
 
 class MemoryGrowth(NamedTuple):
@@ -275,6 +285,10 @@ class Simulation:
     cluster: str
     kubelet: Kubelet
     population: Population
+    eligible: int
+    """The number of pods from which the population was selected."""
+    unrequested_usage: int
+    """The bytes assumed for each unmeasured pod without a request; 0 if there is no such pod."""
     names: tuple[str, ...]
     """Display names of the pods, with replicas numbered."""
     scenario: str
@@ -332,11 +346,23 @@ def run_simulation(
     if not population.members:
         raise UsageError(f"no pods run on node {node.name}{_explain_empty_population(population)}")
 
+    eligible = len(population.members)
+    population = _select_population(population, cluster, kubelet, plan)
     leaking = _find_leaking_pod(plan.scenario, cluster, population)
     candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, measured, leaking)
     scenario = build_named_scenario(plan.scenario, Signal.MEMORY, candidate_set, leaking)
-    usages = scenario.resolve_usages(candidate_set.candidates)
+    usages = list(scenario.resolve_usages(candidate_set.candidates))
     growths = _assign_growths(plan.growths, cluster, population)
+    unrequested = []
+    for index, member in enumerate(population.members):
+        is_given = plan.scenario == "peak" or index in leaking or index in candidate_set.measured
+        if member.has_stats and not is_given:
+            usages[index] = candidate_set.baseline[index]
+            if not member.requests.get(MEMORY) and growths[index] is None:
+                unrequested.append(index)
+    unrequested_usage = _share_free_memory(kubelet, sum(usages), len(unrequested))
+    for index in unrequested:
+        usages[index] = unrequested_usage
     pods: list[SimulatedPod] = []
     for index, member in enumerate(population.members):
         if index in leaking:
@@ -356,6 +382,8 @@ def run_simulation(
         cluster=cluster.cluster.name,
         kubelet=kubelet,
         population=population,
+        eligible=eligible,
+        unrequested_usage=unrequested_usage,
         names=tuple(iter_member_names(population)),
         scenario=scenario.name,
         measured=candidate_set.measured,
@@ -370,6 +398,32 @@ def run_simulation(
         run=run,
         alternatives=alternatives,
     )
+
+
+def _select_population(
+    eligible: Population, cluster: EvaluatedCluster, kubelet: Kubelet, plan: SimulationPlan
+) -> Population:
+    """Leave out the pods for which the node has no room, except those that the plan names."""
+    required = _find_leaking_pod(plan.scenario, cluster, eligible)
+    for growth in plan.growths:
+        required += _find_member_indexes(growth.workload, cluster, eligible)
+    selected = select_fitting_members(eligible, kubelet, required)
+    members, excluded = [], list(eligible.excluded)
+    for index, member in enumerate(eligible.members):
+        if index in selected:
+            members.append(member)
+        else:
+            excluded.append(ExcludedWorkload(member.evaluated, "the node has no room left for it"))
+    return create_population(eligible.kind, members, excluded, kubelet)
+
+
+def _share_free_memory(kubelet: Kubelet, used: int, count: int) -> int:
+    """Return the bytes for each of `count` pods without a request, without overfilling the node."""
+    if count == 0:
+        return 0
+    free = get_allocatable(kubelet).get(MEMORY, ZERO).value() - used
+    whole_mebibytes = free // count // MEBIBYTE * MEBIBYTE
+    return max(1, min(_UNREQUESTED_USAGE, whole_mebibytes))
 
 
 def _find_leaking_pod(

@@ -215,6 +215,12 @@ class ParsedFile(NamedTuple):
 # Lists and OpenShift templates contain other objects.
 _WRAPPER_KIND_SUFFIXES = ("List", "Template")
 _TOP_LEVEL_KIND = re.compile(r"^kind:", re.MULTILINE)
+_KUBELET_SETTINGS = (
+    ("machine", "kubelet", "extraConfig"),
+    ("machine", "kubelet", "extraArgs"),
+    ("kubelet-arg",),
+    ("kubelet-arg+",),
+)
 _OBJECT_FIELDS = frozenset({"apiVersion", "metadata", "spec", "items"})
 
 # An invalid file without `apiVersion` or a top-level `kind` is not a manifest, but a values file, a
@@ -244,12 +250,12 @@ def parse_source(
 ) -> ParsedFile:
     """Parse a text, dropping the documents that cannot be Kubernetes objects."""
     text = source.text
-    if "kind" not in text:
+    if "kind" not in text and "kubelet" not in text:
         return ParsedFile(reason=UnreadReason.NO_KIND if text.strip() else UnreadReason.EMPTY)
     items = [
         _skip_if_irrelevant(item, kind_filter) for item in parse_documents(source, alias_budget)
     ]
-    parsed = tuple(item for item in items if isinstance(item, Document) and _is_object(item.data))
+    parsed = tuple(item for item in items if isinstance(item, Document) and _is_checked(item))
     unparsed = tuple(item for item in items if isinstance(item, SkippedDocument))
     invalid = tuple(item for item in items if isinstance(item, InvalidDocument))
     if not items:
@@ -269,6 +275,14 @@ def parse_source(
         reason = next(filter(None, map(_find_separator_mistake, items)), None)
         return ParsedFile(parsed, unparsed=unparsed, reason=reason)
     return ParsedFile(reason=UnreadReason.NO_KIND)
+
+
+def _is_checked(document: Document) -> bool:
+    """Return whether a document is an object, or has the kubelet settings of Talos or k3s."""
+    if _is_object(document.data):
+        return True
+    has_settings = any(get_field(document.data, *path) for path in _KUBELET_SETTINGS)
+    return has_settings and not document.source.rendered and not is_sops_encrypted(document.text)
 
 
 def _find_separator_mistake(item: AnyDocument) -> UnreadReason | None:

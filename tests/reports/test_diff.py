@@ -38,7 +38,7 @@ def make_workload(name, causes=(0,), differences=None, change_type="retained", f
         "differences": [make_difference("qosClass")] if differences is None else differences,
         "causes": list(causes),
         "resize": None,
-        "ranks": [],
+        "exposure": None,
     }
 
 

@@ -347,9 +347,7 @@ def find_node_counterexample(
     subject, other = _find_first_replica(population, member), _find_first_replica(population, rival)
     if subject is None or other is None:
         return None
-    candidates = [
-        node_pressure.to_candidate(pod.evaluation.effective.pod) for pod in population.members
-    ]
+    candidates = [node_pressure.to_candidate(pod.worst_case_pod) for pod in population.members]
     query, declared = OrderQuery(candidates, subject, other), node_pressure.pressure.daemons
     if declared is None:
         daemons, pressure_range = _infer_daemon_usage(node_pressure, query)

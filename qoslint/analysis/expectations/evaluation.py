@@ -38,7 +38,15 @@ class Undetermined(NamedTuple):
     help: str = ""
 
 
-ExpectationOutcome: TypeAlias = Violated | Undetermined | None
+class Caveat(NamedTuple):
+    """A way in which another workload can defeat an expectation that is otherwise met."""
+
+    reason: str
+    """A sentence with `OBJECT` in place of the workload."""
+    help: str
+
+
+ExpectationOutcome: TypeAlias = Violated | Caveat | Undetermined | None
 """None if the expectation is proven true."""
 
 
@@ -60,12 +68,15 @@ def has_expectations(cluster: EvaluatedCluster, *kinds: type[ExpectedCondition])
 
 
 def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Problem]:
-    """Yield a problem for each violated expectation and a note for each undetermined one."""
+    """Yield a problem for each violated expectation and a note for each uncertain one."""
     for evaluated, expectation, outcome in results:
         match outcome:
             case Violated(reason, fix, related):
                 problem = build_expectation_problem(evaluated, expectation, reason)
                 yield replace(problem, help=fix, related=related)
+            case Caveat(reason, fix):
+                problem = build_expectation_problem(evaluated, expectation, reason)
+                yield replace(problem, severity=Severity.NOTE, help=fix)
             case Undetermined(reason, fix):
                 expected = describe_expectation(expectation.condition)
                 message = f"Cannot verify that {OBJECT} {expected}: {reason}."

@@ -158,7 +158,7 @@ class _OrderChecker:
         node_pressure = self._context.pressure_on(index, signal)
         pressure_range = node_pressure.pressure.pressure_range
         population = self._context.population_on(index)
-        candidate = node_pressure.to_candidate(member.evaluation.effective.pod)
+        candidate = node_pressure.to_candidate(member.worst_case_pod)
         for rival in self._list_rivals(condition, index, signal):
             if rival.member is member:
                 continue
@@ -180,7 +180,7 @@ class _OrderChecker:
         rivals = []
         for member in self._context.select(condition.pods).members:
             if member.evaluated in self._context.pods_on(index):
-                candidate = node_pressure.to_candidate(member.evaluation.effective.pod)
+                candidate = node_pressure.to_candidate(member.worst_case_pod)
                 rivals.append(EvictionRival(member, candidate))
 
         def get_latest_key(rival: EvictionRival) -> tuple[bool, RankKey]:

@@ -7,7 +7,8 @@ before all pods within their requests (`pkg/kubelet/eviction/helpers.go rankMemo
 same applies to the minimum reclaim as long as it fits in the remaining memory. So a pod that cannot
 exceed its request is never the victim.
 
-Each premise that fails gives one kind of violation:
+Each premise that fails gives one kind of finding. The second is only a note, because it is not
+the fault of the workload or its node:
 
     the pod has request 1Gi and limit 2Gi                    it can exceed its own request
     a critical pod has no limit                              it grows, and this pod pays
@@ -34,6 +35,7 @@ from qoslint.analysis.expectations.counterexamples import (
     round_up_to_mib,
 )
 from qoslint.analysis.expectations.evaluation import (
+    Caveat,
     ExpectationOutcome,
     ExpectationResult,
     Undetermined,
@@ -41,10 +43,14 @@ from qoslint.analysis.expectations.evaluation import (
 )
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import explain_unknown_rank
+from qoslint.cluster.admission.vertical_scaling import (
+    describe_needed_minimum,
+    list_exposing_requests,
+)
 from qoslint.cluster.assembly.expectations import ExpectProtected
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import OBJECT
-from qoslint.core.text import join_truncated
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.eviction.population import NodePod, get_allocatable
 from qoslint.eviction.usage import EvictionCandidate, PressureRange
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
@@ -127,7 +133,7 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
         """Return the critical pods on a profile that can exceed their requests."""
         node_pressure = context.pressure_on(index, _SIGNAL)
         critical = (
-            (member, node_pressure.to_candidate(member.evaluation.effective.pod))
+            (member, node_pressure.to_candidate(member.worst_case_pod))
             for member in context.pods_on(index).values()
             if is_critical_pod(member.evaluation.effective.pod)
         )
@@ -143,29 +149,39 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
 
     def find_violation(member: NodePod, index: int) -> Violated | None:
         node_pressure = context.pressure_on(index, _SIGNAL)
-        subject = node_pressure.to_candidate(member.evaluation.effective.pod)
-        known = context.population_on(index).known
-        if can_exceed_request(subject) and (reason := _describe_own_excess(subject, node_pressure)):
+        subject = node_pressure.to_candidate(member.worst_case_pod)
+        if can_exceed_request(subject) and (
+            reason := _describe_own_excess(member, subject, node_pressure)
+        ):
             return reason
+        return find_excessive_reclaim(node_pressure.kubelet)
+
+    def find_caveat(member: NodePod, index: int) -> Caveat | None:
+        node_pressure = context.pressure_on(index, _SIGNAL)
+        subject = node_pressure.to_candidate(member.worst_case_pod)
+        known = context.population_on(index).known
         for other, candidate in list_bursting_critical(index):
             if context.can_share(index, member, other) and (
                 reason := _describe_critical_excess(subject, other, candidate, node_pressure, known)
             ):
                 return reason
-        return find_excessive_reclaim(node_pressure.kubelet)
+        return None
 
     def evaluate(member: NodePod, _: ExpectProtected) -> ExpectationOutcome:
         if is_critical_pod(member.evaluation.effective.pod):  # It is never evicted.
             return None
         if not cluster.kubelets:
             return NO_NODES
-        is_evictable = False
+        is_evictable, caveat = False, None
         for index in range(len(cluster.kubelets)):
             evicts = context.pressure_on(index, _SIGNAL).pressure.thresholds
             if evicts and member.evaluated in context.pods_on(index):
                 if violation := find_violation(member, index):
                     return violation
                 is_evictable = True
+                caveat = caveat or find_caveat(member, index)
+        if caveat:
+            return caveat
         if is_evictable and (others := list_unknown()):
             return Undetermined(f"some other pods are unknown ({join_truncated(others)})")
         return None
@@ -179,16 +195,20 @@ def can_exceed_request(candidate: EvictionCandidate) -> bool:
 
 
 def _describe_own_excess(
-    subject: EvictionCandidate, node_pressure: NodePressure
+    member: NodePod, subject: EvictionCandidate, node_pressure: NodePressure
 ) -> Violated | None:
     """Describe how the pod can exceed its request, or return None if that is infeasible."""
     usages = find_excess_usages(subject, 0, node_pressure.pressure.pressure_range)
     if usages is None:
         return None
+    verb, remedy = "requests", "its memory requests equal to its limits"
+    if scaled := list_exposing_requests(member.evaluated.scaled):
+        verb = "its autoscaler may request only"
+        remedy = join_with_and(map(describe_needed_minimum, scaled))
     return Violated(
         f"{OBJECT} is not protected from eviction on node {node_pressure.kubelet.node.name}: it "
-        f"can use {_format_memory(usages.first)} but requests {subject.request.canonical()}.",
-        f"Set its memory requests equal to its limits.{_describe_other_pods(usages)}",
+        f"can use {_format_memory(usages.first)} but {verb} {subject.request.canonical()}.",
+        f"Set {remedy}.{_describe_other_pods(usages)}",
     )
 
 
@@ -198,14 +218,14 @@ def _describe_critical_excess(
     exceeding: EvictionCandidate,
     node_pressure: NodePressure,
     known_to_share: bool,
-) -> Violated | None:
+) -> Caveat | None:
     """Describe how a critical pod can get `subject` evicted, or return None if infeasible."""
     requested = get_usage_at_request(subject, _SIGNAL)
     usages = find_excess_usages(exceeding, requested, node_pressure.pressure.pressure_range)
     if usages is None:
         return None
     place = "on" if known_to_share else "if they share"
-    return Violated(
+    return Caveat(
         f"Critical {other.evaluated.label} can use {_format_memory(usages.first)} (request "
         f"{exceeding.request.canonical()}) and get {OBJECT} evicted at "
         f"{_format_memory(requested)} {place} node {node_pressure.kubelet.node.name}.",

@@ -4,36 +4,55 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.config.rule_pages import RuleOptions
-from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
-from qoslint.core.text import join_truncated
-from qoslint.diff.messages import describe_change_causes
-from qoslint.diff.records import RankChange, WorkloadChange
+from qoslint.cluster.admission.vertical_scaling import (
+    describe_needed_minimum,
+    list_exposing_requests,
+)
+from qoslint.core.findings import OBJECT, FieldRef, Problem
+from qoslint.diff.messages import EXPOSURE_CLAUSES, describe_change_causes
+from qoslint.diff.records import CauseKind, ExposureChange, WorkloadChange
+from qoslint.k8s.api.pod import MEMORY
 
 
-def check_change(change: WorkloadChange, options: RuleOptions) -> Iterator[Problem]:
-    """Report the node profile on which the workload's eviction rank worsens the most."""
-    worst = max(change.ranks, key=_count_lost_ranks, default=None)
-    if worst is None or change.after is None or _count_lost_ranks(worst) < options["places"]:
+def check_change(change: WorkloadChange) -> Iterator[Problem]:
+    """Report a pod that can newly exceed its memory request, or else one whose priority falls."""
+    if change.after is None or change.after.evictable is None:
         return
-    overtaken = (
-        join_truncated(worst.overtaken, _count_lost_ranks(worst))
-        if worst.overtaken
-        else "other pods"
-    )
-    reason = (
-        describe_change_causes(change)
-        if change.causes
-        else "their requests, limits or priorities changed"
-    )
-    yield Problem(
-        change.primary_ref if change.causes else change.after.workload.field_ref((), FieldPart.KEY),
-        f"{OBJECT} can now be evicted before {overtaken} on node {worst.node} (earliest rank "
-        f"{worst.before.earliest} → {worst.after.earliest} of {worst.pods}): {reason}.",
-        # Ranks are relative: adding a missing request to one pod moves the other pods up.
-        severity=None if change.causes else Severity.NOTE,
-    )
+    if change.exposure is ExposureChange.EXPOSED:
+        yield _describe_exposure(change)
+        return
+    priority = change.find_difference("priority")
+    if priority is None:
+        return
+    before, after = priority.before, priority.after
+    if isinstance(before, int) and isinstance(after, int) and after < before:
+        yield Problem(
+            _locate_edit(change, "priorityClassName"),
+            f"The priority of {OBJECT} falls from {before} to {after}, so it can be evicted "
+            f"earlier: {describe_change_causes(change)}.",
+            help=f"Use a PriorityClass with a value of at least {before}.",
+        )
 
 
-def _count_lost_ranks(ranks: RankChange) -> int:
-    return ranks.before.earliest - ranks.after.earliest
+def _describe_exposure(change: WorkloadChange) -> Problem:
+    claim = f"{OBJECT} {EXPOSURE_CLAUSES[ExposureChange.EXPOSED]}"
+    ref = _locate_edit(change, MEMORY)
+    for scaled in list_exposing_requests(change.subject.scaled):
+        if scaled.old_limit.nanos:
+            return Problem(
+                ref if MEMORY in ref.path else scaled.ref,
+                f"{claim}: its autoscaler may request only {scaled.request} of the limit "
+                f"{scaled.old_limit}.",
+                help=f"Set {describe_needed_minimum(scaled)}.",
+            )
+    cause = describe_change_causes(change) if change.causes else "its autoscaler changed"
+    return Problem(ref, f"{claim}: {cause}.")
+
+
+def _locate_edit(change: WorkloadChange, key: str) -> FieldRef:
+    """Return the template's first edited field named `key`, or else its first edit of any kind."""
+    for cause in change.causes:
+        for edit in cause.edits:
+            if cause.kind is CauseKind.TEMPLATE and edit.head_ref and key in edit.head_ref.path:
+                return edit.head_ref
+    return change.primary_ref

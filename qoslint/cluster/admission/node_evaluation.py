@@ -25,6 +25,7 @@ from qoslint.cluster.nodes.kubelet_sources import (
     KUBELET_SOURCE_READERS,
     DefaultsProvider,
     KubeletSource,
+    read_kindless_sources,
     read_kubelet_sources,
 )
 from qoslint.cluster.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, NodeProfile
@@ -71,6 +72,11 @@ def evaluate_node_configurations(
             if is_checked and obj.id not in used_by_profiles:
                 for source in read_kubelet_sources(obj):
                     yield from _evaluate_source(source, obj.file, specs)
+    for document in inventory.kindless:
+        is_checked = (document.source.id, document.number) in checked_documents
+        for source in read_kindless_sources(document):
+            if is_checked and source.ref.object not in used_by_profiles:
+                yield from _evaluate_source(source, document.source.path, specs)
 
 
 def _evaluate_profile(

@@ -20,6 +20,7 @@ from qoslint.cluster.admission.effective_pod import EffectivePod
 from qoslint.cluster.manifests.autoscalers import ContainerPolicy, ScaledAmounts, VerticalAutoscaler
 from qoslint.core.measurements import UsageResource
 from qoslint.k8s.admission.limit_ranges import LIMIT_TYPE_CONTAINER
+from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList
 from qoslint.k8s.api.quantity import ZERO, Quantity, quantity_from_nanos
 
 _BY_SIZE = attrgetter("nanos")
@@ -65,3 +66,53 @@ def _find_least_request(resource: str, policy: ContainerPolicy, pod: EffectivePo
                 minimums.append(item.min.get(resource, ZERO))
     least, maximum = max(minimums, key=_BY_SIZE), dict(policy.max_allowed).get(resource, ZERO)
     return min(least, maximum, key=_BY_SIZE) if maximum.nanos > 0 else least
+
+
+def list_unpaired_requests(scaled: Sequence[ScaledAmounts]) -> list[ScaledAmounts]:
+    """Return the memory requests that an autoscaler rewrites without their limits."""
+    return [
+        item
+        for item in scaled
+        if item.resource == MEMORY and item.autoscaler.get_policy(item.container).requests_only
+    ]
+
+
+def apply_least_requests(pod: Pod, scaled: Sequence[ScaledAmounts]) -> Pod:
+    """Return the pod with the smallest memory requests that a `RequestsOnly` policy may set.
+
+    Other policies scale the limit too, which does not change whether a pod can exceed its request.
+    """
+    least = {item.container: item.request for item in list_unpaired_requests(scaled)}
+    if not least:
+        return pod
+    containers = []
+    for container in pod.containers:
+        resources = container.resources
+        if container.name in least:
+            requests = ResourceList({**resources.requests, MEMORY: least[container.name]})
+            resources = resources._replace(requests=requests)
+        containers.append(container._replace(resources=resources))
+    return pod._replace(containers=tuple(containers))
+
+
+def list_exposing_requests(scaled: Sequence[ScaledAmounts]) -> list[ScaledAmounts]:
+    """Return the memory requests that an autoscaler may set below what the container can use."""
+    return [
+        item
+        for item in list_unpaired_requests(scaled)
+        if not item.old_limit.nanos or item.request.nanos < item.old_limit.nanos
+    ]
+
+
+def describe_needed_minimum(scaled: ScaledAmounts) -> str:
+    """Describe the policy that keeps a memory request at its limit, as the object of "set"."""
+    autoscaler, limit = scaled.autoscaler, scaled.old_limit
+    maximum = dict(autoscaler.get_policy(scaled.container).max_allowed).get(MEMORY)
+    fields = "minAllowed.memory"
+    if maximum is not None and maximum.nanos < limit.nanos:
+        fields += " and maxAllowed.memory"
+    amount = str(limit) if limit.nanos else "the memory limit"
+    return (
+        f"{fields} to {amount} for container {scaled.container!r} in "
+        f"{autoscaler.object.kind} {autoscaler.object.name}"
+    )

@@ -14,7 +14,7 @@ from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
-from qoslint.core.fields import as_str
+from qoslint.core.fields import as_str, get_str
 from qoslint.core.grouping import group_by
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
 from qoslint.discovery.layout import RepositoryLayout
@@ -146,6 +146,8 @@ class Inventory:
         objects = chain((item.object for item in all_items), *map(iter_objects, discovery.releases))
         by_kind = group_by(objects, lambda obj: (obj.group, obj.kind))
         self.by_kind = {key: tuple(group) for key, group in by_kind.items()}
+        self.kindless = tuple(item for item in ordered if not get_str(item.data, "kind"))
+        """The documents that are not objects, such as Talos patches."""
         self.layout = plan.layout
         self.skipped_routes = {
             part.route

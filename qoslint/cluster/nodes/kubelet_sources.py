@@ -62,7 +62,7 @@ class KubeletSource(NamedTuple):
     node_group: str = ""
     """The node group's name, which is matched against profile names."""
     image: str = "eks"
-    """The preset provider that describes the machine image, if `defaults` is `IMAGE`."""
+    """The preset provider that has the defaults, unless `defaults` is `KUBELET`."""
 
 
 KubeletSourceReader: TypeAlias = Callable[[KubeObject], Iterator[KubeletSource]]
@@ -76,6 +76,11 @@ def find_kubelet_sources(document: Document) -> Iterator[KubeletSource]:
     """Yield the kubelet configurations in a document, in order."""
     for obj in iter_objects(document):
         yield from read_kubelet_sources(obj)
+    yield from read_kindless_sources(document)
+
+
+def read_kindless_sources(document: Document) -> Iterator[KubeletSource]:
+    """Yield the kubelet configurations of a document without a kind, such as a Talos patch."""
     fields = as_mapping(document.data)
     if "kind" not in fields:
         readers = [reader for key, reader in KINDLESS_READERS.items() if key in fields]
@@ -117,6 +122,12 @@ def _read_embedded(
     yield KubeletSource(
         _format_name(obj), obj.field_ref(), _read_fields(obj, path), defaults=defaults
     )
+
+
+def _read_openshift(obj: KubeObject) -> Iterator[KubeletSource]:
+    """Read a KubeletConfig of the Machine Config Operator."""
+    (source,) = _read_embedded(("spec", "kubeletConfig"), DefaultsProvider.TOOL, obj)
+    yield source._replace(image="openshift", node_group=obj.name)
 
 
 def _read_aks_node_class(obj: KubeObject) -> Iterator[KubeletSource]:
@@ -216,7 +227,9 @@ def _read_talos(obj: KubeObject) -> Iterator[KubeletSource]:
         return
     name = "Talos machine configuration"
     fields = _read_fields(obj, (*path, "extraConfig"))
-    yield KubeletSource(name, obj.field_ref(path), fields, defaults=DefaultsProvider.TOOL)
+    yield KubeletSource(
+        name, obj.field_ref(path), fields, defaults=DefaultsProvider.TOOL, image="talos"
+    )
     args_path: FieldPath = (*path, "extraArgs")
     raw_flags: list[_RawFlag] = []
     for flag, values in as_mapping(get_at_path(obj.data, args_path)).items():
@@ -274,9 +287,7 @@ KUBELET_SOURCE_READERS: Mapping[tuple[str, str], KubeletSourceReader] = MappingP
         ("node.eks.aws", "NodeConfig"): _read_eks_node_config,
         ("kubeadm.k8s.io", "InitConfiguration"): partial(_read_kubeadm, ((),)),
         ("kubeadm.k8s.io", "JoinConfiguration"): partial(_read_kubeadm, ((),)),
-        ("machineconfiguration.openshift.io", "KubeletConfig"): partial(
-            _read_embedded, ("spec", "kubeletConfig"), DefaultsProvider.TOOL
-        ),
+        ("machineconfiguration.openshift.io", "KubeletConfig"): _read_openshift,
         ("bootstrap.cluster.x-k8s.io", "KubeadmConfig"): _build_kubeadm_reader("spec"),
         ("bootstrap.cluster.x-k8s.io", "KubeadmConfigTemplate"): _build_kubeadm_reader(
             "spec", "template", "spec"

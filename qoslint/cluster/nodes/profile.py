@@ -150,6 +150,8 @@ class NodeProfile:
     """The number of such nodes. None if unspecified."""
     has_all_labels: bool = True
     """False if the node may have any other label, as when --node names only an instance type."""
+    has_other_profiles: bool = False
+    """Whether its cluster declares further profiles, even if `--node` selects only this one."""
     is_generic: bool = False
     """Whether the node is only assumed, because its cluster has no profile."""
 

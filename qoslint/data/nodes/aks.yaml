@@ -21,7 +21,7 @@ memoryOverhead: {mebibytes: 130, perMille: 20}
 pods: 250
 kubelet:
   evictionHard: {memory.available: 100Mi, nodefs.available: 10%, nodefs.inodesFree: 5%, pid.available: "2000"}
-# A size replaces the * in each name: [vCPUs, GiB].
+# A size replaces the * in each name: [vCPUs, GiB, maxPods, NVIDIA GPUs].
 families:
   - names: [Standard_A*_v2]
     sizes: {"2": [2, 4], "4": [4, 8], "8": [8, 16]}
@@ -205,3 +205,8 @@ families:
     sizes: {"64": [64, 1024], "128": [128, 2048], "208": [208, 2850], "416": [416, 5700]}
   - names: [Standard_M*ts]
     sizes: {"32": [32, 192]}
+  # https://learn.microsoft.com/azure/virtual-machines/sizes/gpu-accelerated/nc-family
+  - names: [Standard_NC*ads_A100_v4]
+    sizes: {"24": [24, 220, 250, 1], "48": [48, 440, 250, 2], "96": [96, 880, 250, 4]}
+  - names: [Standard_NC*as_T4_v3]
+    sizes: {"4": [4, 28, 250, 1], "8": [8, 56, 250, 1], "16": [16, 110, 250, 1], "64": [64, 440, 250, 4]}

@@ -369,3 +369,8 @@ families:
   - names: [z1d.*]
     sizes: {large: [2, 16, 29], xlarge: [4, 32, 58], 2xlarge: [8, 64, 58], 3xlarge: [12, 96, 234],
       6xlarge: [24, 192, 234], 12xlarge: [48, 384, 737], metal: [48, 384, 737]}
+  # https://docs.aws.amazon.com/ec2/latest/instancetypes/ac.html
+  - names: [p3.*]
+    sizes: {2xlarge: [8, 61, 58, 1], 8xlarge: [32, 244, 234, 4], 16xlarge: [64, 488, 234, 8]}
+  - names: [p4d.*, p4de.*]
+    sizes: {24xlarge: [96, 1152, 737, 8]}

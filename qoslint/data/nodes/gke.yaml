@@ -6,6 +6,7 @@ sources:
   - https://cloud.google.com/kubernetes-engine/docs/concepts/plan-node-sizes
   # Sizes
   - https://github.com/Cyclenerd/google-cloud-pricing-cost-calculator/blob/dac3128/build/gcp.yml
+  - https://cloud.google.com/compute/docs/accelerator-optimized-machines
   # Measurements that memoryOverhead is fitted to
   - https://github.com/2i2c-org/infrastructure/blob/08d7ced1/deployer/src/deployer/dev/commands/generate/resource_allocation/instance_capacities.yaml
 reservation: gke
@@ -17,7 +18,7 @@ memoryOverhead: {mebibytes: 130, perMille: 20}
 pods: 110
 kubelet:
   evictionHard: {memory.available: 100Mi, nodefs.available: 10%, nodefs.inodesFree: 5%, pid.available: 10%}
-# A size replaces the * in each name: [vCPUs, GiB].
+# A size replaces the * in each name: [vCPUs, GiB, maxPods, NVIDIA GPUs].
 families:
   - names: [c2-standard-*]
     sizes: {"4": [4, 16], "8": [8, 32], "16": [16, 64], "30": [30, 120], "60": [60, 240]}
@@ -225,3 +226,12 @@ families:
   - names: [t2d-standard-*]
     sizes: {"1": [1, 4], "2": [2, 8], "4": [4, 16], "8": [8, 32], "16": [16, 64], "32": [32, 128], "48": [48, 192],
       "60": [60, 240]}
+  - names: [a2-highgpu-*]
+    sizes: {1g: [12, 85, 110, 1], 2g: [24, 170, 110, 2], 4g: [48, 340, 110, 4], 8g: [96, 680, 110, 8]}
+  - names: [a2-ultragpu-*]
+    sizes: {1g: [12, 170, 110, 1], 2g: [24, 340, 110, 2], 4g: [48, 680, 110, 4], 8g: [96, 1360, 110, 8]}
+  - names: [a3-highgpu-*]
+    sizes: {1g: [26, 234, 110, 1], 2g: [52, 468, 110, 2], 4g: [104, 936, 110, 4], 8g: [208, 1872, 110, 8]}
+  - names: [g2-standard-*]
+    sizes: {"4": [4, 16, 110, 1], "8": [8, 32, 110, 1], "12": [12, 48, 110, 1], "16": [16, 64, 110, 1],
+      "24": [24, 96, 110, 2], "32": [32, 128, 110, 1], "48": [48, 192, 110, 4], "96": [96, 384, 110, 8]}

@@ -89,7 +89,7 @@ class CriticalPreemption:
 class Disruption(StrEnum):
     """What a pod's status says about its end, if it has no eviction message.
 
-    All but the last two are reasons of the condition DisruptionTarget.
+    The first five are reasons of the condition DisruptionTarget. Autoscalers are known by events.
     """
 
     PREEMPTION = "PreemptionByScheduler"
@@ -97,6 +97,9 @@ class Disruption(StrEnum):
     TAINT = "DeletionByTaintManager"
     NODE_GONE = "DeletionByPodGC"
     KUBELET = "TerminationByKubelet"
+    KARPENTER = "Karpenter"
+    CLUSTER_AUTOSCALER = "ClusterAutoscaler"
+    VERTICAL_AUTOSCALER = "VerticalPodAutoscaler"
     UNSPECIFIED = "Unspecified"
     """The pod is marked as disrupted or evicted, but the text omits the reason."""
     COMPLETED = "Completed"
@@ -105,8 +108,12 @@ class Disruption(StrEnum):
 
 _DISRUPTION_PATTERNS = {
     Disruption.PREEMPTION: re.compile(r"PreemptionByScheduler|Preempted by .{1,400}? on node"),
+    # These three use the eviction API, so their events are more specific than its condition.
+    Disruption.KARPENTER: re.compile(r"\bEvicted pod(?![/\w])"),  # Not `Evicted pod/NAME`.
+    Disruption.CLUSTER_AUTOSCALER: re.compile("deleting pod for node scale down"),
+    Disruption.VERTICAL_AUTOSCALER: re.compile("EvictedByVPA|evicted by VPA Updater"),
     Disruption.EVICTION_API: re.compile("EvictionByEvictionAPI"),
-    Disruption.TAINT: re.compile("DeletionByTaintManager"),
+    Disruption.TAINT: re.compile("DeletionByTaintManager|Marking for deletion Pod"),
     Disruption.NODE_GONE: re.compile("DeletionByPodGC"),
     Disruption.KUBELET: re.compile("TerminationByKubelet"),
     Disruption.UNSPECIFIED: re.compile(r"DisruptionTarget True|\bEvicted\b"),

@@ -69,6 +69,11 @@ def _iter_accounted_workloads(
         if not cause.group_key:  # Otherwise the finding is about a shared object.
             yield cause.affected.evaluated
         return
+    # A rule about a whole cluster, such as an expectation, names the workload only by its label.
+    named = cause.affected.label, cause.affected.cluster
+    for change in compared.comparison.workloads:
+        if change.after and (change.after.label, change.after.cluster) == named:
+            yield change.after
     for upgrade in compared.upgrades:
         for change in upgrade.changes:
             has_fewer_amounts = any(item.after is None for item in change.differences)

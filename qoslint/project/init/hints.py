@@ -64,7 +64,8 @@ def find_hints(tree: WorkTree, discovery: Discovery, inventory: Inventory) -> It
             for source in read_kubelet_sources(obj):
                 for preset in filter(None, map(find_instance_preset, source.instance_types)):
                     yield Hint("nodes", preset, route, obj.name)
-    for file in discovery.skipped.get(UnreadReason.NO_KIND, ()):
+    kindless = {document.source.path for document in inventory.kindless}
+    for file in sorted(kindless.union(discovery.skipped.get(UnreadReason.NO_KIND, ()))):
         with contextlib.suppress(UnreadableFileError, NotTextError, YamlError):
             yield from _find_file_hints(file, decode_text(tree.read(file)))
     for file, items in groupby(inventory.items, key=lambda item: item.object.file):

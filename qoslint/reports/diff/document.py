@@ -13,13 +13,12 @@ from qoslint.diff.properties import find_changed_container
 from qoslint.diff.records import (
     CauseKind,
     Comparison,
+    ExposureChange,
     FieldChange,
     InputChangeType,
     NodeChange,
     PropertyChange,
     PropertyValue,
-    RankChange,
-    RankRange,
     ResizeAssessment,
     RevisionRef,
     RevisionSide,
@@ -126,25 +125,6 @@ class ResizeJson(TypedDict):
     notes: list[str]
 
 
-class RankRangeJson(TypedDict):
-    """The bounds of an eviction rank over all usage."""
-
-    earliest: int
-    latest: int
-
-
-class RankChangeJson(TypedDict):
-    """A changed memory eviction rank among `pods` pods."""
-
-    node: str
-    pods: int
-    """The number of ranked pods: one for each workload that is eligible in both revisions."""
-    before: RankRangeJson
-    after: RankRangeJson
-    overtaken: list[str]
-    """Up to five workloads that are no longer certain to be evicted first."""
-
-
 class WorkloadChangeJson(TypedDict):
     """A changed workload. `causes` are indexes into the document's causes."""
 
@@ -162,7 +142,8 @@ class WorkloadChangeJson(TypedDict):
     causes: list[int]
     """Indexes in the list of causes."""
     resize: ResizeJson | None
-    ranks: list[RankChangeJson]
+    exposure: Annotated[str, Choices(*ExposureChange)] | None
+    """Whether the pod can now, or can no longer, exceed its memory request. None if as before."""
 
 
 class NodeChangeJson(TypedDict):
@@ -342,7 +323,7 @@ def _serialize_workload(
         "differences": [_serialize_difference(entry, change) for entry in change.differences],
         "causes": list(causes),
         "resize": change.resize and _serialize_resize(change.resize),
-        "ranks": list(map(_serialize_rank_change, change.ranks)),
+        "exposure": str(change.exposure) if change.exposure else None,
     }
 
 
@@ -378,20 +359,6 @@ def _serialize_resize(resize: ResizeAssessment) -> ResizeJson:
         "restarted": list(resize.restarted),
         "notes": list(resize.remarks),
     }
-
-
-def _serialize_rank_change(change: RankChange) -> RankChangeJson:
-    return {
-        "node": change.node,
-        "pods": change.pods,
-        "before": _serialize_ranks(change.before),
-        "after": _serialize_ranks(change.after),
-        "overtaken": list(change.overtaken),
-    }
-
-
-def _serialize_ranks(ranks: RankRange) -> RankRangeJson:
-    return {"earliest": ranks.earliest, "latest": ranks.latest}
 
 
 def _serialize_node(

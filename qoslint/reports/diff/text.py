@@ -12,7 +12,12 @@ from qoslint.core.findings import Finding
 from qoslint.core.grouping import group_by
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.diff.messages import ADMISSION_LABELS, NO_MEMORY_EVICTION, format_transition
+from qoslint.diff.messages import (
+    ADMISSION_LABELS,
+    EXPOSURE_CLAUSES,
+    NO_MEMORY_EVICTION,
+    format_transition,
+)
 from qoslint.diff.records import MEMORY_THRESHOLD
 from qoslint.output.console import Cell, render, styled
 from qoslint.output.markdown_blocks import escape_cell
@@ -32,7 +37,6 @@ from qoslint.reports.diff.document import (
     ValueChangeJson,
     WorkloadChangeJson,
 )
-from qoslint.reports.rank.prose import format_rank_range
 
 _MAJOR_FIELDS = {"admitted": "admission", "qosClass": "QoS class", "priority": "priority"}
 """Labels of the properties that are reported first, most important first."""
@@ -172,7 +176,7 @@ def _omit_upgraded(document: DiffDocument) -> list[WorkloadChangeJson]:
     for item in document["workloads"]:
         name = item["cluster"], f"{item['namespace']}/{item['kind']}/{item['name']}"
         has_context = any(document["causes"][n]["kind"] != "template" for n in item["causes"])
-        if name not in upgraded or has_context or item["ranks"] or _is_newly_rejected(item):
+        if name not in upgraded or has_context or _is_newly_rejected(item):
             workloads.append(item)
     return workloads
 
@@ -411,16 +415,10 @@ def _describe_workload(workload: WorkloadChangeJson, verbose: bool) -> Iterator[
     yield from map(_format_difference, differences)
     if summary and _is_newly_rejected(workload):
         yield from (f"{item['by']}: {item['message']}" for item in summary["rejections"])
+    if exposure := workload["exposure"]:
+        yield f"eviction: {EXPOSURE_CLAUSES[exposure]}"
     if resize := workload["resize"]:
         yield from _describe_resize(resize, verbose)
-    for change in workload["ranks"]:
-        before, after = (
-            format_rank_range(ranks["earliest"], ranks["latest"])
-            for ranks in (change["before"], change["after"])
-        )
-        line = f"eviction rank on {change['node']}: {before} → {after} of {change['pods']}"
-        overtaken = join_with_and(change["overtaken"])
-        yield f"{line}, can now be evicted before {overtaken}" if overtaken else line
 
 
 def _format_difference(difference: DifferenceJson) -> str:

@@ -28,6 +28,7 @@ from qoslint.cluster.manifests.autoscalers import VPA_KIND, ScaledAmounts
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.cluster.nodes.placement import explain_node_mismatch
 from qoslint.core.errors import find_closest_match
 from qoslint.core.findings import FieldPart
 from qoslint.core.grouping import group_by
@@ -371,7 +372,7 @@ class PodExplanation(TypedDict):
     eviction: ProtectionJson | None
     """The eviction group and how to be evicted later; None if the pod is rejected or unknown."""
     rank: WorkloadRankJson | None
-    """Eviction ranks; None unless the cluster has one node profile, or --node selects one."""
+    """Eviction ranks; None unless the pod can run on one node profile, or --node selects one."""
     whatIf: WhatIfJson | None
     """The result of --what-if; None without that option."""
 
@@ -457,7 +458,9 @@ def _serialize_pod(
         "usage": serialize_usage(evaluated, measurements),
         "totalRequests": _serialize_total_requests(workload, created) if created else None,
         "qos": _serialize_qos(effective) if effective else None,
-        "nodes": list(_serialize_nodes(created, cluster.kubelets)) if created else [],
+        "nodes": list(_serialize_nodes(created, _list_hosts(evaluated, cluster)))
+        if created
+        else [],
         "guaranteed": guaranteed,
         "eviction": serialize_protection(protection, evaluated) if protection else None,
         "rank": _serialize_rank(evaluated, cluster, query),
@@ -480,9 +483,19 @@ def _serialize_scaled(scaled: ScaledAmounts) -> ScaledJson:
 def _serialize_rank(
     evaluated: EvaluatedWorkload, cluster: EvaluatedCluster, query: RankingQuery
 ) -> WorkloadRankJson | None:
-    if len(cluster.kubelets) != 1:
+    hosts = _list_hosts(evaluated, cluster)
+    if len(hosts) != 1:
         return None
-    return serialize_workload_rank(evaluated, cluster, cluster.kubelets[0], query)
+    return serialize_workload_rank(evaluated, cluster, hosts[0], query)
+
+
+def _list_hosts(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> Sequence[Kubelet]:
+    """Return the profiles that the pod's selectors and tolerations allow, or all if none is."""
+    if evaluated.effective is None:
+        return cluster.kubelets
+    pod, kind = evaluated.effective.pod, evaluated.workload.object.kind
+    hosts = [item for item in cluster.kubelets if not explain_node_mismatch(item.node, pod, kind)]
+    return hosts or cluster.kubelets
 
 
 def _serialize_nodes(

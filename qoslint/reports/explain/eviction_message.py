@@ -219,8 +219,8 @@ class DisruptedDocument(TypedDict):
     schemaVersion: Literal[1]
     kind: Literal["disrupted"]
     reason: Annotated[str, Choices(*Disruption)]
-    """The reason of the DisruptionTarget condition. Unspecified if the text omits it, and Completed
-    if the pod only shows as Succeeded.
+    """The reason of the DisruptionTarget condition, or the autoscaler that an event names.
+    Unspecified if the text omits it, and Completed if the pod only shows as Succeeded.
     """
 
 

@@ -4,15 +4,15 @@ from typing import Annotated, TypedDict
 
 from qoslint.analysis.protection import (
     PRIORITY_CLASS_PATH,
-    PriorityAdvice,
     Protection,
     ResizeAttempt,
 )
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.vertical_scaling import describe_needed_minimum
 from qoslint.cluster.admission.what_if import TemplateEdit
+from qoslint.cluster.manifests.autoscalers import ScaledAmounts
 from qoslint.eviction.groups import EvictionGroup
-from qoslint.k8s.api.priority import PriorityClass
-from qoslint.output.documents import Choices
+from qoslint.output.documents import Choices, LocationJson, defer_location
 from qoslint.reports.explain.edits import (
     CostJson,
     EditJson,
@@ -31,24 +31,24 @@ class ResizeJson(EditSetJson):
     cost: CostJson | None
 
 
-class PriorityClassJson(TypedDict):
-    """A PriorityClass of the cluster."""
+class MinimumJson(TypedDict):
+    """A change to a VerticalPodAutoscaler that keeps a memory request at its limit."""
 
-    name: str
-    value: int
+    container: str
+    leastRequest: str
+    """The smallest request that the autoscaler may set now."""
+    setting: str
+    """What to set, in words."""
+    at: LocationJson
 
 
 class PriorityAdviceJson(TypedDict):
-    """The classes that make the pod later and last in its group; None if there is none."""
+    """The priority that makes the pod last in its group."""
 
     change: EditJson
-    """The edit that selects the class `next`."""
-    next: PriorityClassJson | None
-    """The lowest class with which the pod passes or catches up with another."""
+    """Where to name a PriorityClass."""
     highestRival: int
     """The highest priority among the other pods of its group, after the resize."""
-    last: PriorityClassJson | None
-    """The lowest class above `highestRival`."""
 
 
 class ProtectionJson(TypedDict):
@@ -62,6 +62,8 @@ class ProtectionJson(TypedDict):
     """Whether the group follows from the measured peak instead of the limits."""
     resize: ResizeJson | None
     """Edits that keep an exposed pod within its request."""
+    minimums: list[MinimumJson]
+    """Changes to an autoscaler that overwrites requests but not limits."""
     fixedContainers: list[str]
     """Containers that can exceed their request, and that only an injector or operator can resize.
     """
@@ -71,15 +73,16 @@ class ProtectionJson(TypedDict):
 
 def serialize_protection(protection: Protection, evaluated: EvaluatedWorkload) -> ProtectionJson:
     """Serialize the result of `find_protection` for a workload."""
-    resize, priority = protection.resize, protection.priority
+    resize, priority = protection.resize, protection.highest_rival
     return {
         "group": str(protection.group),
         "resource": protection.resource,
         "hasRequest": protection.has_request,
         "measured": protection.is_measured,
         "resize": _serialize_resize(resize, evaluated) if resize else None,
+        "minimums": [_serialize_minimum(item) for item in protection.autoscaled],
         "fixedContainers": list(protection.fixed_containers),
-        "priority": _serialize_priority(priority, evaluated) if priority else None,
+        "priority": _serialize_priority(priority, evaluated) if priority is not None else None,
     }
 
 
@@ -96,17 +99,17 @@ def _serialize_resize(attempt: ResizeAttempt, evaluated: EvaluatedWorkload) -> R
     }
 
 
-def _serialize_priority(advice: PriorityAdvice, evaluated: EvaluatedWorkload) -> PriorityAdviceJson:
-    name = advice.next_class.name if advice.next_class else None
+def _serialize_priority(highest_rival: int, evaluated: EvaluatedWorkload) -> PriorityAdviceJson:
     return {
-        "change": serialize_edit(TemplateEdit(PRIORITY_CLASS_PATH, name), evaluated.workload),
-        "next": _serialize_class(advice.next_class),
-        "highestRival": advice.highest_rival,
-        "last": _serialize_class(advice.last_class),
+        "change": serialize_edit(TemplateEdit(PRIORITY_CLASS_PATH, None), evaluated.workload),
+        "highestRival": highest_rival,
     }
 
 
-def _serialize_class(priority_class: PriorityClass | None) -> PriorityClassJson | None:
-    if priority_class is None:
-        return None
-    return {"name": priority_class.name, "value": priority_class.value}
+def _serialize_minimum(scaled: ScaledAmounts) -> MinimumJson:
+    return {
+        "container": scaled.container,
+        "leastRequest": scaled.request.canonical(),
+        "setting": describe_needed_minimum(scaled),
+        "at": defer_location(scaled.ref),
+    }

@@ -12,9 +12,7 @@ from qoslint.cluster.admission.effective_pod import (
     EvaluatedWorkload,
     explain_unknown_rank,
 )
-from qoslint.cluster.nodes.fit import select_fitting
 from qoslint.cluster.nodes.kubelet import Kubelet
-from qoslint.cluster.nodes.placement import DAEMON_SET
 from qoslint.core.text import format_count
 from qoslint.eviction.generic_node import build_generic_kubelet
 from qoslint.eviction.groups import classify_candidate
@@ -26,6 +24,7 @@ from qoslint.eviction.population import (
     build_population,
     create_population,
     get_allocatable,
+    select_fitting_members,
 )
 from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.features import Features
@@ -282,7 +281,7 @@ def _serialize_node(
     if sample is not None and sample.daemons is not None:
         daemons = sample.daemons
     candidates = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
-    selected = set(_select_fitting_members(population, kubelet))
+    selected = select_fitting_members(population, kubelet)
     assumptions += _describe_assumptions(population, kubelet, len(candidates.measured))
     return {
         "name": kubelet.node.name,
@@ -304,24 +303,6 @@ def _serialize_node(
         ],
         "assumptions": assumptions,
     }
-
-
-def _select_fitting_members(population: Population, kubelet: Kubelet) -> Iterator[int]:
-    """Yield the indexes of the pods known to share the node, or else of a set that fits on it."""
-    members = population.members
-    if population.known:
-        yield from range(len(members))
-        return
-
-    def get_precedence(index: int) -> tuple[bool, bool]:
-        """Put DaemonSets first, because every node has them, and Jobs last."""
-        kind = members[index].evaluated.workload.object.kind
-        return kind != DAEMON_SET, members[index].pod.restart_policy in ("Never", "OnFailure")
-
-    order = sorted(range(len(members)), key=get_precedence)
-    requests = (members[index].requests for index in order)
-    for position in select_fitting(requests, get_allocatable(kubelet)):
-        yield order[position]
 
 
 def _serialize_thresholds(kubelet: Kubelet) -> Iterator[ExplorerThreshold]:

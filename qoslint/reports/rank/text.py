@@ -11,8 +11,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from qoslint.cluster.admission.wording import format_size
+from qoslint.core.grouping import group_by
 from qoslint.core.style import PLAIN_STYLE, Style
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
 from qoslint.output.console import Cell, Column, Role, Table, render, styled
@@ -93,10 +94,13 @@ def _describe_all(document: RankDocument, verbosity: int) -> Iterator[Cell | Tab
     rankings = _list_reported(document)
     if not rankings:
         yield "No pods found."
-    for index, ranking in enumerate(rankings):
+    # The derivation depends on the size of each node, so verbose output shares nothing.
+    groups = [[item] for item in rankings] if verbosity > 0 else _group_alike(rankings)
+    for index, (ranking, *alike) in enumerate(groups):
         if index:
             yield ""
         yield from _describe_ranking(ranking, document, verbosity, row_count=None)
+        yield from _name_alike(alike)
         yield from describe_witnesses(ranking)
         if verbosity > 0 and ranking["rows"]:
             yield from describe_details(ranking)
@@ -108,8 +112,11 @@ def _describe_all(document: RankDocument, verbosity: int) -> Iterator[Cell | Tab
 
 def _summarize(document: RankDocument, verbosity: int, row_count: int) -> Iterator[Cell | Table]:
     rankings = _list_reported(document)
-    largest, *others = sorted(rankings, key=lambda ranking: -len(ranking["rows"]))
+    by_size = sorted(rankings, key=lambda ranking: -len(ranking["rows"]))
+    (largest, *alike), *other_groups = _group_alike(by_size)
+    others = [ranking for group in other_groups for ranking in group]
     yield from _describe_ranking(largest, document, verbosity, row_count)
+    yield from _name_alike(alike)
     if others:
         yield _describe_others(others, largest)
     for ranking in rankings:
@@ -118,6 +125,36 @@ def _summarize(document: RankDocument, verbosity: int, row_count: int) -> Iterat
         yield ""
         for line in _describe_legend([largest], document["scenario"], verbose=False):
             yield styled(line, "faint")
+
+
+def _group_alike(rankings: Sequence[RankingJson]) -> list[list[RankingJson]]:
+    """Group the profiles of a cluster that would get the same table and the same remarks."""
+
+    def get_content(ranking: RankingJson) -> tuple[object, ...]:
+        rows = [
+            (
+                row["pod"],
+                row["position"],
+                row["group"],
+                row["request"],
+                _format_usage(row, ranking["signal"]),
+            )
+            for row in ranking["rows"]
+        ]
+        remarks = (
+            *_describe_caveats(ranking, verbose=False),
+            *_describe_excluded(ranking, verbose=False),
+            *describe_witnesses(ranking),
+        )
+        return ranking["cluster"], *rows, *map(str, remarks)
+
+    return list(group_by(rankings, get_content).values())
+
+
+def _name_alike(rankings: Sequence[RankingJson]) -> Iterator[str]:
+    if rankings:
+        names = join_with_and(item["node"]["name"] for item in rankings)
+        yield f"The order is the same on {names}."
 
 
 def _describe_ranking(

@@ -293,6 +293,10 @@ class SimulationDocument(TypedDict):
     cluster: str
     node: SimulatedNodeJson
     population: PopulationJson
+    eligible: int
+    """The number of pods that can run on the node, of which those that fit are simulated."""
+    unrequestedUsage: str
+    """The usage assumed for each unmeasured pod without a request; 0 if there is no such pod."""
     scenario: str
     """The usage of pods without a ramp: requests, peak, usage or leak:WORKLOAD."""
     assumptions: list[str]
@@ -342,7 +346,7 @@ def _describe_scenario(simulation: Simulation) -> str:
     steady = "unless --ramp applies" if any(simulation.growths) else "throughout"
     match simulation.scenario:
         case "requests":
-            return f"Pods use their memory requests (1 byte if unset) {steady}."
+            return f"Pods use their memory requests {steady}."
         case "peak":
             return f"Pods use the maximum that their limits and the node allow {steady}."
         case "usage":
@@ -396,7 +400,7 @@ def _describe_container_split(simulation: Simulation) -> Iterator[str]:
 
 def _describe_population(simulation: Simulation) -> Iterator[str]:
     population = simulation.population
-    if not population.known:
+    if not population.known and simulation.eligible == len(population.members):
         unfit = "" if population.fits else ", although their requests do not fit"
         yield f"One pod of each eligible workload shares the node{unfit}."
     for exclusion in population.excluded[:_MAX_LISTED]:
@@ -645,6 +649,8 @@ def build_simulation_document(simulation: Simulation) -> SimulationDocument:
         "schemaVersion": 1,
         "cluster": simulation.cluster,
         "node": _serialize_node(simulation),
+        "eligible": simulation.eligible,
+        "unrequestedUsage": format_bytes(simulation.unrequested_usage),
         "population": serialize_population(simulation.population),
         "scenario": simulation.scenario,
         "assumptions": list(describe_assumptions(simulation)),

@@ -63,6 +63,7 @@ def render_simulation_markdown(document: SimulationDocument, style: Style = PLAI
 
 def _build_blocks(document: SimulationDocument, verbosity: int) -> Iterator[Cell | Table]:
     names = shorten_pod_names([pod["pod"] for pod in document["pods"]])
+    yield from _describe_selection(document)
     yield from _describe_victims(document, names)
     if verbosity < 0:
         return
@@ -81,6 +82,22 @@ def _build_blocks(document: SimulationDocument, verbosity: int) -> Iterator[Cell
             yield from _describe_pass(step, names)
     yield from _build_list("Node", _describe_node(document))
     yield from _build_list("Assumptions", document["assumptions"])
+
+
+def _describe_selection(document: SimulationDocument) -> Iterator[Cell]:
+    """Say if the node has only some of the pods, or more than it could schedule."""
+    population, count = document["population"], len(document["pods"])
+    if count < document["eligible"]:
+        yield (
+            f"Selected {count} of {document['eligible']} eligible pods to fit the node. "
+            "To choose them, set `pods` in the node profile."
+        )
+    for excess in population["excess"]:
+        yield styled(
+            f"These pods do not fit the node: they request {excess['resource']} "
+            f"{excess['requested']}, but only {excess['allocatable']} is allocatable.",
+            "warning",
+        )
 
 
 def _build_list(title: str, items: Iterable[str]) -> list[Cell]:
@@ -277,6 +294,8 @@ def _describe_inputs(document: SimulationDocument, names: Sequence[str]) -> Iter
     if node["generic"]:
         yield "The result depends on the node: pass yours, as in --node m6i.2xlarge."
     yield f"System daemons: {_format_ramp(daemons)}"
+    if document["unrequestedUsage"] != "0":
+        yield f"Pods without a request: {format_size(document['unrequestedUsage'])} each (assumed)"
     yield from _describe_summary(document)
     if growing := list(_format_growing_containers(document, names)):
         yield f"Growing: {join_truncated(growing)}"
@@ -289,7 +308,7 @@ def _describe_inputs(document: SimulationDocument, names: Sequence[str]) -> Iter
         yield f"Without statistics, so assumed to be crash-looping: {join_truncated(stopped)}"
     if not node["thresholds"]:
         yield styled(describe_missing_threshold(Signal.MEMORY), "warning")
-    if population["kind"] == "possible":
+    if population["kind"] == "possible" and len(names) == document["eligible"]:
         yield describe_population(population, len(names))
     if excluded := [item["pod"] for item in population["excluded"]]:
         yield f"Not simulated: {join_truncated(excluded)}"

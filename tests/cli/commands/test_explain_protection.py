@@ -163,41 +163,16 @@ def test_with_usage_the_request_only_has_to_cover_the_peak(
 CLASSES = [make_class("low", 10), make_class("high", 1000), make_class("top", 5000)]
 
 
-@pytest.mark.parametrize(
-    ("classes", "rival", "lines"),
-    [
-        (CLASSES, "", ["To be last in its group, set:", "priorityClassName=low (priority 10; "]),
-        (
-            CLASSES,
-            "high",
-            ["priorityClassName=high", "it needs a priority above 1000, such as that of top."],
-        ),
-        (
-            [],
-            "",
-            ["create a PriorityClass above 0 and set:", "priorityClassName=<name> (all.yaml:1)"],
-        ),
-    ],
-)
-def test_the_lowest_class_that_helps_is_suggested(explain, classes, rival, lines):
+@pytest.mark.parametrize(("rival", "priority"), [("", 0), ("high", 1000)])
+def test_the_needed_priority_is_stated_without_a_class(explain, rival, priority):
     web = make_deployment("web", CAPPED, priorityClassName=rival)
-    text = explain([make_deployment("db", CAPPED), web, *classes])
-    assert "Eviction: within request." in text
-    for line in lines:
-        assert line in text
+    text = explain([make_deployment("db", CAPPED), web, *CLASSES])
+    assert f"it needs a priority above {priority}:\n  - priorityClassName=<name>" in text
 
 
 def test_no_class_is_suggested_for_the_last_pod(explain_json):
     objects = [make_deployment("db", CAPPED), make_deployment("web", BURSTING), *CLASSES]
     assert explain_json(objects)["eviction"]["priority"] is None
-
-
-def test_a_class_that_a_quota_forbids_is_skipped(explain_json):
-    selector = {"scopeName": "PriorityClass", "operator": "In", "values": ["low"]}
-    spec = {"hard": {"pods": "0"}, "scopeSelector": {"matchExpressions": [selector]}}
-    objects = [make_deployment(name, CAPPED) for name in ("db", "web")]
-    objects += [*CLASSES, make_object("ResourceQuota", "none", spec=spec)]
-    assert explain_json(objects)["eviction"]["priority"]["next"]["name"] == "high"
 
 
 CHART_WITH_PRESET = {

@@ -174,7 +174,8 @@ def test_rejects_profile_outside_root(repository):
 def test_rejects_unknown_profile_name(repository):
     assert repository.load_error("nodes:\n- hetzner/cx22\n") == (
         ".qoslint.yaml:2: nodes[0] refers to unknown node profile 'hetzner/cx22'; see "
-        "`qoslint nodes --presets`, or set `capacity`"
+        "`qoslint nodes --presets`. Or write its size: "
+        "`{name: hetzner/cx22, capacity: {cpu: CORES, memory: SIZE}}`"
     )
 
 

@@ -114,21 +114,7 @@ Compared HEAD~1 (99a6664e15af) with the working tree.
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("maximum", "overtaken"), [(1, "Deployment shop/batch"), (0, "other pods")]
-)
-def test_overtaken_pods_are_named_up_to_a_maximum(history, monkeypatch, maximum, overtaken):
-    monkeypatch.setattr("qoslint.diff.nodes._MAX_EXPLAINED", maximum)
-    api, batch = PLAIN.replace("NAME", "api"), PLAIN.replace("NAME", "batch")
-    limited = api + "              resources: {limits: {memory: 1Gi}}\n"
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": limited, "batch.yaml": batch})
-    history.commit({"api.yaml": api})
-    output = history.run("check", "--since", "HEAD~1", "--select=QOS002", "-o", "json").stdout
-    assert f"can now be evicted before {overtaken} on node n16" in output
-
-
-@pytest.mark.slow
-def test_priority_value_changes_eviction_order(history):
+def test_priority_value_changes_only_the_pods_of_its_class(history):
     priority_classes = """
         apiVersion: scheduling.k8s.io/v1
         kind: PriorityClass
@@ -155,17 +141,12 @@ def test_priority_value_changes_eviction_order(history):
     assert (
         output
         == """\
-2 workloads changed, 0 unchanged
+1 workload changed, 1 unchanged
 
 PriorityClass low changed (levels.yaml:9)
   value: 10 → 5000
   Deployment shop/batch (batch.yaml:3)
     priority: 10 → 5000
-    eviction rank on n16: 1 → 2 of 2
-
-Other workloads
-  Deployment shop/api (api.yaml:3)
-    eviction rank on n16: 2 → 1 of 2, can now be evicted before Deployment shop/batch
 
 Compared HEAD~1 (9e300c2f273a) with the working tree.
 """

@@ -130,6 +130,19 @@ _DISRUPTIONS: dict[str, _Finding] = {
         "Evicted through the API, not for node pressure: a drain, autoscaler or descheduler",
         "a PodDisruptionBudget limits such evictions",
     ),
+    Disruption.KARPENTER: _Finding(
+        "Evicted by Karpenter, not for node pressure: it was draining the node",
+        "a PodDisruptionBudget or the annotation karpenter.sh/do-not-disrupt limits consolidation",
+    ),
+    Disruption.CLUSTER_AUTOSCALER: _Finding(
+        "Evicted by the cluster autoscaler, not for node pressure: it was removing the node",
+        "add a PodDisruptionBudget, or the annotation "
+        'cluster-autoscaler.kubernetes.io/safe-to-evict: "false"',
+    ),
+    Disruption.VERTICAL_AUTOSCALER: _Finding(
+        "Evicted by a VerticalPodAutoscaler, not for node pressure: it was applying new requests",
+        "set its updateMode to Initial or InPlaceOrRecreate, or add a PodDisruptionBudget",
+    ),
     Disruption.TAINT: _Finding(
         "Deleted, not evicted for node pressure: the node got a NoExecute taint",
         "check why the node was not ready or unreachable, or who tainted it",

@@ -34,12 +34,13 @@ def describe_rank(rank: WorkloadRankJson, verbose: bool) -> Iterator[Block]:
         basis = f"{basis}, {ranking['measured']} measured"
     if ranking["measured"] == ranking["count"] and rank["scenario"] == "peak":
         basis = "measured usage"
+    position = f"{_format_position(row)} of {ranking['count']}"
+    earliest = row["earliest"]["bound"]
+    if row["evictable"] and earliest < row["position"]:
+        position = f"as early as {earliest} of {ranking['count']}"
+        basis = f"{_format_position(row)} at {basis}"
     yield join(
-        styled(
-            f"Eviction rank on {rank['node']}: {_format_position(row)} of {ranking['count']}",
-            "strong",
-        ),
-        f" ({signal}, {basis})",
+        styled(f"Eviction rank on {rank['node']}: {position}", "strong"), f" ({signal}, {basis})"
     )
     if not row["hasStats"]:
         yield "  It has no running container (a crash loop?), so its request is no protection."

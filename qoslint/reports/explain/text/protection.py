@@ -8,6 +8,7 @@ from qoslint.core.text import join_with_and
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.output.console import Block, Role, join, styled
+from qoslint.output.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.protection import PriorityAdviceJson, ProtectionJson, ResizeJson
 from qoslint.reports.explain.text.edits import (
@@ -43,6 +44,8 @@ def _explain_group(protection: ProtectionJson) -> str:
     if group == EvictionGroup.WITHIN_REQUEST:
         verb = "was measured within" if protection["measured"] else "cannot exceed"
         return f"It {verb} its {request}, so it goes late."
+    if protection["minimums"]:
+        return f"Its autoscaler may lower its {request}, and then it goes first."
     if not protection["hasRequest"]:
         return f"It has no {request}, so it is among the first to go."
     if protection["measured"]:
@@ -62,15 +65,19 @@ def describe_remedies(
         yield "To protect it, set:"
         yield from abridge(format_edit_set(pod, resize), verbose, _MAX_LISTED_EDITS)
         yield from _describe_consequences(pod, protection, resize, verbose)
+    if minimums := protection["minimums"]:
+        yield "Also set:" if resize else "To protect it, set:"
+        for minimum in minimums:
+            yield f"  - {minimum['setting']} ({format_file_line(minimum['at'])})"
     if not is_resolved and (fixed := join_with_and(protection["fixedContainers"])):
         owner = "injector" if pod["builtIn"] else "operator or injector"
         yield (
             f"To protect it, the {owner} must give {fixed} a {protection['resource']} request "
             "equal to its limit."
         )
-    # A new PriorityClass is too much to ask for as long as a simpler step is open.
-    if priority and (priority["next"] or not is_resolved):
-        yield from _describe_priority(priority, is_second_step=is_resolved)
+    # A priority is too much to ask for as long as a simpler step is open.
+    if priority and (verbose or not (is_resolved or minimums)):
+        yield from _describe_priority(priority)
 
 
 def _describe_consequences(
@@ -87,16 +94,7 @@ def _describe_consequences(
         yield f"  Beyond the limit it is {effect}. If it needs more, raise both values."
 
 
-def _describe_priority(advice: PriorityAdviceJson, *, is_second_step: bool) -> Iterator[str]:
-    change, chosen, highest = advice["change"], advice["next"], advice["highestRival"]
-    assignment = format_assignment(change, "<name>")
-    if chosen is None:
-        yield f"To be last in its group, create a PriorityClass above {highest} and set:"
-        yield f"  - {assignment} ({format_source(change)})"
-        return
-    is_last = chosen["value"] > highest
-    yield f"To be {'last' if is_last else 'later'} in its group, {'also ' * is_second_step}set:"
-    yield f"  - {assignment} (priority {chosen['value']}; {format_source(change)})"
-    if not is_last:
-        example = f", such as that of {advice['last']['name']}" if advice["last"] else ""
-        yield f"  To be last, it needs a priority above {highest}{example}."
+def _describe_priority(advice: PriorityAdviceJson) -> Iterator[str]:
+    change = advice["change"]
+    yield f"To be last in its group, it needs a priority above {advice['highestRival']}:"
+    yield f"  - {format_assignment(change, '<name>')} ({format_source(change)})"

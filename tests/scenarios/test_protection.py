@@ -1,0 +1,182 @@
+"""Whether a database is safe from eviction, as each command answers it."""
+
+import json
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+NODE = "nodes: [{name: a, capacity: {memory: 8Gi}}]\n"
+PROTECTED = NODE + "expect: [{pods: {name: db}, protected: true}]\n"
+TALOS = "machine:\n  kubelet:\n    extraConfig:\n      evictionHard: {memory.available: 750Mi}\n"
+
+
+def make_workload(name="db", request="2Gi", limit="2Gi", kind="Deployment", spec=""):
+    return f"""\
+apiVersion: apps/v1
+kind: {kind}
+metadata: {{name: {name}}}
+spec:
+  selector: {{matchLabels: {{app: {name}}}}}
+  template:
+    metadata: {{labels: {{app: {name}}}}}
+    spec:
+      {spec}
+      containers:
+        - name: app
+          image: i
+          resources:
+            requests: {{cpu: 10m, memory: {request}}}
+            limits: {{memory: {limit}}}
+"""
+
+
+def make_autoscaler(minimum):
+    return f"""\
+apiVersion: autoscaling.k8s.io/v1
+kind: VerticalPodAutoscaler
+metadata: {{name: db}}
+spec:
+  targetRef: {{apiVersion: apps/v1, kind: Deployment, name: db}}
+  resourcePolicy:
+    containerPolicies:
+      - {{containerName: "*", controlledValues: RequestsOnly, minAllowed: {{memory: {minimum}}}}}
+"""
+
+
+@pytest.fixture
+def qoslint(history):
+    return history.run
+
+
+def list_findings(result):
+    return [(item["rule"], item["severity"]) for item in json.loads(result.stdout)["findings"]]
+
+
+@pytest.mark.parametrize(
+    ("base", "head", "place"),
+    [
+        ({}, {"db.yaml": make_workload(request="1Gi")}, "db.yaml:14"),
+        ({}, {"db.yaml": make_workload(limit="3Gi").replace("10m", "20m")}, "db.yaml:15"),
+        ({"vpa.yaml": make_autoscaler("2Gi")}, {"vpa.yaml": make_autoscaler("1Gi")}, "vpa.yaml:8"),
+    ],
+)
+def test_exposing_change_warns_at_the_edit(history, base, head, place):
+    history.commit({"db.yaml": make_workload(), **base})
+    history.commit(head)
+    assert list_findings(history.run("check", "--since=HEAD~1", "-ojson")) == [
+        ("QOS002", "warning")
+    ]
+    assert f"{place}:" in history.run("check", "--since=HEAD~1").stdout
+    assert "eviction: can now exceed its memory request" in history.diff("HEAD~1")
+
+
+def test_falling_priority_warns(history):
+    history.commit({"db.yaml": make_workload(spec="priorityClassName: system-node-critical")})
+    history.commit({"db.yaml": make_workload()})
+    assert "falls from 2000001000 to 0" in history.run("check", "--since=HEAD~1").stdout
+
+
+@pytest.mark.parametrize(
+    ("config", "cpu", "rule"), [(PROTECTED, "", "QOS401"), (NODE, ", cpu: 10m", "QOS001")]
+)
+def test_exposure_gives_way_to_another_finding(history, config, cpu, rule):
+    history.commit({".qoslint.yaml": config, "db.yaml": make_workload(limit=f"2Gi{cpu}")})
+    history.commit({"db.yaml": make_workload(request="1Gi", limit=f"2Gi{cpu}")})
+    assert list(dict(list_findings(history.run("check", "--since=HEAD~1", "-ojson")))) == [rule]
+
+
+@pytest.mark.parametrize("written", ["512Mi", "2Gi"])
+def test_only_the_minimum_of_an_autoscaler_protects(qoslint, repository, written):
+    repository.write(
+        {
+            ".qoslint.yaml": PROTECTED,
+            "db.yaml": make_workload(request=written),
+            "vpa.yaml": make_autoscaler("1Gi"),
+        }
+    )
+    assert "To protect it, set:\n  - minAllowed.memory to 2Gi" in qoslint("explain", "db").stdout
+    assert "Can exceed the request" in qoslint("rank").stdout
+    assert ("QOS401", "error") in list_findings(qoslint("check", "-ojson"))
+    repository.write({"vpa.yaml": make_autoscaler("2Gi")})
+    assert "Cannot exceed the request" in qoslint("rank").stdout
+    assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == []
+
+
+def test_deployment_with_a_claim_is_stateful(qoslint, repository):
+    claim = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]"
+    repository.write(
+        {
+            "db.yaml": make_workload(request="1Gi", spec=claim),
+            "web.yaml": make_workload("web", "1Gi"),
+        }
+    )
+    (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
+    assert ranking["exposedStateful"]["pods"] == ["default/Deployment/db"]
+
+
+def test_two_single_nodes(qoslint, repository):
+    nodes = [
+        {"name": name, "count": 1, "capacity": {"memory": "8Gi"}, "labels": {"pool": name}}
+        for name in "ab"
+    ]
+    repository.write({".qoslint.yaml": json.dumps({"nodes": nodes}), "db.yaml": make_workload()})
+    assert "The order is the same on b." in qoslint("rank").stdout
+    (ranking,) = json.loads(qoslint("rank", "--node=a", "-ojson").stdout)["rankings"]
+    assert ranking["population"]["kind"] == "possible"
+    repository.write({"db.yaml": make_workload(spec="nodeSelector: {pool: b}")})
+    assert "Eviction rank on b:" in qoslint("explain", "db").stdout
+
+
+def test_simulation_selects_pods_unless_they_are_stated(qoslint, repository):
+    repository.write({f"{name}.yaml": make_workload(name) for name in "abcde"})
+    repository.write({".qoslint.yaml": NODE, "z.yaml": make_workload("z", kind="DaemonSet")})
+    document = json.loads(qoslint("simulate", "--ramp=e=1Gi", "-ojson").stdout)
+    assert {pod["pod"][-1] for pod in document["pods"]} == set("aez")
+    assert document["outcome"]["by"] is None
+    assert qoslint("simulate").stdout.startswith("Selected 3 of 6 eligible pods")
+    repository.write({".qoslint.yaml": NODE.replace("name: a", "name: a, pods: [{name: '*'}]")})
+    assert qoslint("simulate").stdout.startswith("These pods do not fit the node")
+
+
+@pytest.mark.parametrize(
+    "config", ["{}", NODE.replace("name: a", "name: a, kubeletConfig: talos.yaml")]
+)
+def test_talos_patch_is_reported_at_its_line(qoslint, repository, config):
+    repository.write({".qoslint.yaml": config, "talos.yaml": TALOS, "db.yaml": make_workload()})
+    assert list_findings(qoslint("check", "-ojson")) == [("QOS601", "error")]
+    assert "talos.yaml:4" in qoslint("check").stdout
+
+
+def test_profile_selects_its_kubelet_config_over_openshift_defaults(qoslint, repository):
+    configs = [
+        "apiVersion: machineconfiguration.openshift.io/v1\nkind: KubeletConfig\n"
+        f"metadata: {{name: {name}}}\nspec: {{kubeletConfig: {{maxPods: {pods}}}}}\n"
+        for name, pods in (("b", 100), ("a", 200))
+    ]
+    config = NODE.replace("name: a", "name: a, kubeletConfig: pools.yaml")
+    repository.write(
+        {".qoslint.yaml": config, "pools.yaml": "---\n".join(configs), "db.yaml": make_workload()}
+    )
+    (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
+    allocatable = ranking["node"]["allocatable"]
+    assert (allocatable["pods"], allocatable["memory"]) == ("200", "7068Mi")
+
+
+@pytest.mark.parametrize(
+    ("event", "headline"),
+    [
+        ("Evicted pod/a Evicted pod: Underutilized", "by Karpenter, not for node pressure"),
+        ("ScaleDown pod/a deleting pod for node scale down", "by the cluster autoscaler"),
+        ("EvictedByVPA pod/a Pod was evicted by VPA Updater", "by a VerticalPodAutoscaler"),
+        ("TaintManagerEviction pod/a Marking for deletion Pod shop/a", "NoExecute taint"),
+        ("Evicted pod/a", "omits the message"),
+    ],
+)
+def test_evictions_by_controllers(qoslint, event, headline):
+    assert headline in qoslint("explain", "--evicted", f"4m Normal {event}").stdout
+
+
+def test_qos_class_cannot_be_set(qoslint, repository):
+    repository.write({"db.yaml": make_workload(spec="qosClass: Guaranteed")})
+    assert "`qosClass` has no effect" in qoslint("check").stdout

@@ -96,6 +96,7 @@ def test_only_the_minimum_of_an_autoscaler_protects(qoslint, repository, written
         }
     )
     assert "To protect it, set:\n  - minAllowed.memory to 2Gi" in qoslint("explain", "db").stdout
+    assert "1Gi (VPA)" in qoslint("rank").stdout
     assert "Can exceed the request" in qoslint("rank").stdout
     assert ("QOS401", "error") in list_findings(qoslint("check", "-ojson"))
     repository.write({"vpa.yaml": make_autoscaler("2Gi")})

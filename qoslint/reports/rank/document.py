@@ -21,7 +21,7 @@ from qoslint.eviction.ranking import DecidingKey, RankBound, RankingRow
 from qoslint.eviction.usage import DefaultUsage, SignalPressure, compute_usage_limit
 from qoslint.k8s.api.quantity import quantity_from_nanos
 from qoslint.k8s.eviction.manager import GarbageKind, get_reclaimable_garbage
-from qoslint.k8s.eviction.ranking import usage_to_quantity
+from qoslint.k8s.eviction.ranking import get_signal_request, usage_to_quantity
 from qoslint.k8s.gocompat.duration import format_duration
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal, Threshold
 from qoslint.output.documents import Choices, QosClassJson, QuantitiesJson, serialize_quantities
@@ -170,6 +170,8 @@ class RankingRowJson(SortKeysJson, UsageRangeJson):
     qosClass: QosClassJson
     """The QoS class. It is not a sort key."""
     group: Annotated[str, Choices(*EvictionGroup)]
+    autoscaled: bool
+    """Whether `request` is the least that a vertical autoscaler may set, not the written one."""
     stateful: bool
     """Whether the pod is of a StatefulSet, or of a database that an operator runs."""
     limit: str | None
@@ -498,6 +500,7 @@ def serialize_row(
     member = node_ranking.population.members[row.pod]
     bystanders = node_ranking.bystanders
     overage = quantity_from_nanos(row.overage_nanos, usage_to_quantity(signal, 0).format)
+    written = get_signal_request(member.pod, signal, node_ranking.kubelet.features)
     limit = compute_usage_limit(member.evaluation.effective.pod, signal, node_ranking.kubelet)
     return {
         "position": row.position,
@@ -509,6 +512,7 @@ def serialize_row(
         "pod": node_ranking.names[row.pod],
         "qosClass": str(member.evaluation.qos),
         "group": str(node_ranking.ranking.get_group(row)),
+        "autoscaled": candidate.request.nanos != written.nanos,
         "stateful": is_stateful(member.evaluated),
         "limit": None if limit is None else usage_to_quantity(signal, limit).canonical(),
         "measured": row.pod in node_ranking.measured,

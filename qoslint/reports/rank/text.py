@@ -262,7 +262,7 @@ def _format_group_title(group: EvictionGroup | None, ranking: RankingJson, scena
 
 def _format_group_counts(rows: Sequence[RankingRowJson], shown: int, signal: str) -> str:
     text = format_count(len(rows), "pod")
-    without_request = sum(row["request"] == "0" for row in rows)
+    without_request = sum(row["request"] == "0" and not row["autoscaled"] for row in rows)
     is_exposed = rows[0]["group"] == EvictionGroup.EXPOSED
     if without_request and is_exposed and not is_count_signal(signal):
         text += f", {without_request} with no request"
@@ -271,7 +271,9 @@ def _format_group_counts(rows: Sequence[RankingRowJson], shown: int, signal: str
 
 def _build_cells(row: RankingRowJson, name: str, signal: str) -> Sequence[Cell]:
     request: Cell = format_size(row["request"])
-    if row["request"] == "0":
+    if row["autoscaled"]:
+        request = f"{request} (VPA)"
+    elif row["request"] == "0":
         request = "-" if is_count_signal(signal) else styled("none", "warning")
     # The ten digits of a system class would take the room of the name.
     is_system = row["priority"] > HIGHEST_USER_DEFINABLE_PRIORITY

@@ -193,6 +193,7 @@ def test_misspelled_preset_gets_suggestion(repository):
     assert repository.load_error("nodes:\n- eks/m5.larg\n") == (
         ".qoslint.yaml:2: nodes[0] refers to unknown node profile 'eks/m5.larg', did you mean "
         "'eks/m5.large'?"
+        " Or write its size: `{name: eks/m5.larg, capacity: {cpu: CORES, memory: SIZE}}`"
     )
 
 

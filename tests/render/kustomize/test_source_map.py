@@ -4,6 +4,7 @@ import json
 import shutil
 from collections import defaultdict
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -12,7 +13,7 @@ from qoslint.core.findings import FieldPart
 from qoslint.core.span import LineIndex, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.renderers import find_helm_renderer
-from qoslint.render.kustomize.build import build_overlay
+from qoslint.render.kustomize.build import build_overlay, run_build
 from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.kustomize.renderers import find_kustomize_renderer
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
@@ -363,3 +364,30 @@ def test_inflated_chart_maps_to_values_templates_and_patches(kubectl, tmp_path):
         ("prod/charts/web/templates/web.yaml: terminationGracePeriodSeconds: 15", True),
         ("prod/charts/web/templates/web.yaml: - name: web", False),
     ]
+
+
+@pytest.mark.parametrize("count", [2, 40])
+@pytest.mark.parametrize(
+    ("path", "file", "builds"),
+    [(("spec",), "db{}.json", 0), (("spec", "resources"), "patch.json", 1)],
+)
+def test_trial_builds_do_not_grow_with_findings(
+    kubectl, tmp_path, monkeypatch, count, path, file, builds
+):
+    spec = {"enablePDB": True, "resources": {"limits": {"memory": "1Gi"}}}
+    manifests = [f"db{number}.json" for number in range(count)]
+    for name in (*manifests, "patch.json"):
+        data = {"apiVersion": "example.com/v1", "kind": "Database", "metadata": {"name": name}}
+        (tmp_path / name).write_text(json.dumps(data | {"spec": spec}))
+    patches = [{"path": "patch.json", "target": {"kind": "Database"}}]
+    (tmp_path / "kustomization.yaml").write_text(
+        json.dumps({"resources": manifests, "patches": patches})
+    )
+    built = build_overlay(tmp_path, Overlay(""), kubectl)
+    trial = Mock(wraps=run_build)
+    monkeypatch.setattr("qoslint.render.kustomize.sourcemap.locations.run_build", trial)
+    queries = [LocationQuery(item, path) for item in parse_valid_documents("", built.text)]
+    locations = locate_overlay_fields(tmp_path, Overlay(""), built, queries, kubectl)
+    assert {item.file for item in locations} == set(map(file.format, range(count)))
+    assert all(item.exact for item in locations)
+    assert trial.call_count == builds

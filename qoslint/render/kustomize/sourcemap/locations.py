@@ -1,8 +1,9 @@
 """Source locations of the fields of a Kustomize build.
 
-A scalar is located by changing candidate inputs and rebuilding, and a collection through its
-scalars. A missing field maps to its nearest ancestor, in the object's source document or in the
-patch that added it.
+A scalar is located by changing candidate inputs and rebuilding, and a block of settings through its
+scalars. Any other collection, such as `spec`, is located in the object's manifest without a build,
+unless none of its content comes from there. A missing field maps to its nearest ancestor, in the
+manifest or in the patch that added it.
 
 Three methods are tried in order:
 
@@ -121,6 +122,26 @@ def _find_source_index(built: list[object], step: int, source: list[object]) -> 
 
 _MAX_LEAVES_PER_FIELD = 40
 _MAX_REMOVED_PATCHES = 20
+
+# Amounts, and collections that a patch replaces as a whole, often repeating some of their values.
+_SETTING_BLOCKS = frozenset(
+    {
+        "resources",
+        "requests",
+        "limits",
+        "hard",
+        "overhead",
+        "tolerations",
+        "affinity",
+        "args",
+        "command",
+        "resizePolicy",
+        "scopes",
+        "scopeSelector",
+        "metrics",
+        "resourcePolicy",
+    }
+)
 
 _GENERATORS = "configMapGenerator"
 _IDENTITY_FIELDS = frozenset({("metadata", "name"), ("kind",), ("apiVersion",)})
@@ -288,9 +309,27 @@ class _BuildSources:
         is_item = field.path != () and isinstance(field.path[-1], int)
         if value is None or (is_item and get_merge_key(value) is not None):
             return  # List items are located by merge key.
-        for path, leaf_value in islice(iter_leaf_values(field.path, value), _MAX_LEAVES_PER_FIELD):
-            if not _is_merge_key(built, path):
-                yield OutputLeaf(field.document.number, path), leaf_value
+        leaves = dict(islice(iter_leaf_values(field.path, value), _MAX_LEAVES_PER_FIELD))
+        is_setting = field.path in leaves or not _SETTING_BLOCKS.isdisjoint(field.path)
+        if not is_setting and self._has_manifest_leaf(field.document.number, leaves):
+            return
+        traceable = [path for path in leaves if not _is_merge_key(built, path)]
+        # Each boolean costs a build of its own, so one is traced only as a last resort.
+        batchable = [path for path in traceable if not isinstance(leaves[path], bool)]
+        for path in batchable or traceable[:1]:
+            yield OutputLeaf(field.document.number, path), leaves[path]
+
+    def _has_manifest_leaf(self, document: int, leaves: Mapping[FieldPath, object]) -> bool:
+        """Return whether an object's manifest has any of these built values in the same place."""
+        origin = self._get_origin_document(document)
+        if origin is None:
+            return False
+        authored = get_at_path(origin.document.data, self._built.origins[document].root)
+        for path, value in leaves.items():
+            translated = _translate_path(self.load_built(document), path, authored)
+            if len(translated) == len(path) and get_at_path(authored, translated) == value:
+                return True
+        return False
 
     def locate(self, field: LocationQuery, matches: Mapping[OutputLeaf, InputLeaf]) -> Location:
         """Return a field's location, preferring matches in the object's source document."""

@@ -19,6 +19,7 @@ from functools import cache
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.assembly.members import (
     ClusterMembers,
+    Placement,
     add_context,
     collect_members,
     list_configured_context,
@@ -81,6 +82,14 @@ class ClusterRouter:
         """Return the names under which the objects of a route are reported."""
         names = self.find_configured(route) | {*map(self.name_cluster, self.find_detected(route))}
         return names or frozenset([self.name_variant(self._graph.variants.find(route))])
+
+    def list_placements(self, route: Route) -> list[Placement]:
+        """Return the keys under which the objects of a route are indexed."""
+        if self.is_standalone(route):
+            words = split_variant(self._graph.variants.find(route))
+            return [Placement("standalone"), Placement("variant", words)]
+        configured = [Placement("configured", name) for name in self.find_configured(route)]
+        return configured + [Placement("detected", name) for name in self.find_detected(route)]
 
     def find_spec(self, name: str) -> ClusterSpec | None:
         """Return the settings of a cluster or variant, or None if it is not checked."""
@@ -180,13 +189,15 @@ class ClusterRouter:
 
 
 def assign_members(
-    specs: Sequence[ClusterSpec], inventory: Inventory, context_paths: Iterable[str] = ()
+    specs: Sequence[ClusterSpec],
+    inventory: Inventory,
+    router: ClusterRouter,
+    context_paths: Iterable[str] = (),
 ) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
     """Yield the spec and members of each cluster, and then of each variant.
 
     If every spec has `paths`, nothing else is assigned. `context_paths` come from --context.
     """
-    router = ClusterRouter(specs, inventory.graph, inventory.detected_variants)
     extra = _list_option_context(context_paths, inventory)
     exports = {item for item in extra if item.object.is_exported}
     items = [item for item in inventory.items if item not in exports]
@@ -247,6 +258,7 @@ def _collect_by_paths(
         return members._replace(
             evidence=ClusterEvidence(text, _CONFIGURATION),
             is_guessed=router.has_guessed_members(spec.name),
+            placements=(Placement("configured", spec.name),),
         )
 
     return ((spec, collect(spec)) for spec in specs if spec.declared and spec.paths)
@@ -327,11 +339,16 @@ def _collect_cluster(
     """Collect a cluster of the graph. Those of environments relate to the hub as variants do."""
     members = collect_members(
         spec, by_cluster.get(cluster, ()), lambda route: cluster in router.find_detected(route)
-    )._replace(evidence=graph.evidence[cluster], is_guessed=cluster in graph.guessed)
+    )._replace(
+        evidence=graph.evidence[cluster],
+        is_guessed=cluster in graph.guessed,
+        placements=(Placement("detected", cluster),),
+    )
     if cluster in graph.environments:
         visible = {cluster, graph.hub}
         return add_context(members, by_cluster.get(graph.hub, ()), spec.namespace)._replace(
-            is_shared=lambda obj: not visible.isdisjoint(router.find_detected(obj.route))
+            is_shared=lambda obj: not visible.isdisjoint(router.find_detected(obj.route)),
+            placements=tuple(Placement("detected", name) for name in visible),
         )
     if cluster == graph.hub:
         others = (item for name in sorted(graph.environments) for item in by_cluster.get(name, ()))

@@ -19,10 +19,11 @@ from itertools import chain, groupby
 from operator import attrgetter
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.assignment import assign_members
+from qoslint.cluster.assembly.assignment import ClusterRouter, assign_members
 from qoslint.cluster.assembly.expectations import ConfiguredExpectations
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, InventoryKey
 from qoslint.cluster.assembly.members import ClusterMembers, add_snapshot
+from qoslint.cluster.assembly.object_index import ObjectIndex
 from qoslint.cluster.assembly.ownership import Ownership, resolve_ownership
 from qoslint.cluster.assembly.policies import load_policies
 from qoslint.cluster.assembly.reach import Reach, ScopeIndex
@@ -377,12 +378,16 @@ def assemble_clusters(
     named = inventory.graph.drop_entry_directories(context_paths).paths - {"."}
     clusters = []
     base_keys = {cluster.name: cluster.git_keys for cluster in base}
-    groups = list(assign_members(specs, inventory, context_paths))
+    router = ClusterRouter(specs, inventory.graph, inventory.detected_variants)
+    index = ObjectIndex(inventory.by_kind, router.list_placements)
+    groups = list(assign_members(specs, inventory, router, context_paths))
     has_several = sum(spec.declared or members.variant is None for spec, members in groups) > 1
     for configured, assigned in groups:
         spec = configured.drop_unnamed_snapshot() if has_several else configured
         members = add_snapshot(assigned, spec, inventory, base_keys.get(assigned.name, ()))
-        finder = _ObjectFinder(inventory, members, PathSet.from_paths((*spec.context, *named)))
+        finder = _ObjectFinder(
+            inventory, index, members, PathSet.from_paths((*spec.context, *named))
+        )
         cluster = _build_cluster(spec, members, finder, loader, base_context)
         clusters.append(replace(cluster, is_one_of_several=has_several))
     return tuple(clusters)
@@ -404,6 +409,7 @@ class _ObjectFinder:
     """A lookup of the objects of any kind that are present in a cluster."""
 
     inventory: Inventory
+    index: ObjectIndex
     members: ClusterMembers
     context_paths: PathSet
     _present: dict[tuple[str, str], list[KubeObject]] = field(default_factory=dict)
@@ -422,7 +428,7 @@ class _ObjectFinder:
     def list_present(self, *kinds: tuple[str, str]) -> tuple[KubeObject, ...]:
         for kind in kinds:
             if kind not in self._present:
-                objects = self.inventory.by_kind.get(kind, ())
+                objects = self.index.select(kind, self.members.placements, self.context_paths)
                 self._present[kind] = list(filter(self.is_present, objects))
         return tuple(chain.from_iterable(self._present[kind] for kind in kinds))
 

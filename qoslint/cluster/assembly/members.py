@@ -15,7 +15,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, InventoryKey
 from qoslint.cluster.assembly.spec import ClusterSpec
@@ -26,6 +26,13 @@ from qoslint.source.document import Route
 from qoslint.source.worktree import STDIN
 
 _MAX_LISTED = 3
+
+
+class Placement(NamedTuple):
+    """Where a route ends: in a named cluster, in a variant with certain words, or in no cluster."""
+
+    kind: Literal["configured", "detected", "variant", "standalone"]
+    name: str | frozenset[str] = ""
 
 
 class ClusterMembers(NamedTuple):
@@ -59,6 +66,8 @@ class ClusterMembers(NamedTuple):
     contains: Callable[[Route], bool] = lambda _: False
     is_shared: Callable[[KubeObject], bool] = lambda _: False
     """Whether an object of any kind, such as a policy, can affect all the members."""
+    placements: tuple[Placement, ...] = ()
+    """Each object that `contains` or `is_shared` accepts must have one of these."""
 
 
 def collect_members(

@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable, Sequence
 from qoslint.cluster.assembly.inventory import InventoryItem
 from qoslint.cluster.assembly.members import (
     ClusterMembers,
+    Placement,
     deduplicate_items,
     drop_replaced_by_stdin,
     group_by_key,
@@ -78,6 +79,7 @@ class StandaloneTargets:
             other = split_variant(self._find_variant(item.object))
             if other and (other < words or words < other):
                 possible.append(item)
+        visible = Placement("variant", words), Placement("variant", split_variant(""))
         return ClusterMembers(
             spec.name,
             workloads=tuple(item for item in own if not item.is_supporting),
@@ -99,6 +101,7 @@ class StandaloneTargets:
                 self._is_standalone(route) and self._graph.variants.find(route) == variant
             ),
             is_shared=lambda obj: self._is_shared(obj, variant),
+            placements=visible if variant else (Placement("standalone"),),
         )
 
     def add_possible(self, members: ClusterMembers, cluster: str) -> ClusterMembers:

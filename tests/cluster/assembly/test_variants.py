@@ -1,9 +1,13 @@
 """Variants of standalone targets, and the context that reaches them."""
 
+from unittest.mock import create_autospec
+
 import pytest
 
+from qoslint.cluster.assembly.cluster import _ObjectFinder
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.source.document import Route
+from tests.usage.snapshot.manifests import deployment
 
 
 @pytest.mark.parametrize(
@@ -122,3 +126,14 @@ def test_only_a_literal_namespace_leaves_a_chart(
     repository.write("apps/w.yaml", deployment("web", namespace))
     assert find_reach("c/Chart.yaml") == "c/Chart.yaml"
     assert find_reach("apps/w.yaml") == expected
+
+
+def test_variant_does_not_scan_the_objects_of_the_others(repository, monkeypatch):
+    budget = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: web}\n"
+    for number in range(20):
+        repository.write(f"envs/site{number}/web.yaml", budget + deployment())
+    is_present = create_autospec(_ObjectFinder.is_present, side_effect=_ObjectFinder.is_present)
+    monkeypatch.setattr(_ObjectFinder, "is_present", is_present)
+    clusters, _ = repository.assemble()
+    assert [len(cluster.disruption_budgets) for cluster in clusters.values()] == [1] * 20
+    assert is_present.call_count == 20

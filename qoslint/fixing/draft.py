@@ -148,15 +148,15 @@ def _apply_safe_fixes(draft: _Draft) -> tuple[tuple[Finding, ...], Mapping[Findi
 def _resize_containers(draft: _Draft, *, downsize: bool) -> ResizeSummary:
     """Repeat if lowering: an edit can free a shared line, or raise it above a sharer's need."""
     passes = []
-    for _ in range(_MAX_PASSES if downsize else 1):
+    for remaining in reversed(range(_MAX_PASSES if downsize else 1)):
         state = draft.state
-        passes.append(_run_resize_pass(draft, downsize=downsize))
+        passes.append(_run_resize_pass(draft, remaining, downsize=downsize))
         if draft.state is state:
             break
     return summarize_resizes(passes, ProjectSizes(draft.state), downsize=downsize)
 
 
-def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
+def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) -> ResizePass:
     """Plan the edits that the findings suggest, try them, and keep those that work."""
     before, files = ProjectSizes(draft.state), SourceFiles(draft.read_text)
     requests, _ = load_measured_requests(draft.state.with_cluster(""))
@@ -179,7 +179,9 @@ def _run_resize_pass(draft: _Draft, *, downsize: bool) -> ResizePass:
     )
     trials = ResizeTrials(planner, files, lambda texts: ProjectSizes(draft.try_edits(texts)))
     texts = trials.verify(planner.plan(proposals, downsize=downsize))
-    snippets = build_snippets(proposals, planner, files)
+    # Snippets cost trial builds, and only those of the last pass are printed.
+    is_last = not texts or not remaining_passes
+    snippets = build_snippets(proposals, planner, files) if is_last else {}
     baselined = merge_suggestions(chain.from_iterable(draft.run.baseline_match.baselined), requests)
     silenced = {proposal.measured for proposal in (*suppressed, *baselined)}
     result = ResizePass(draft.state, proposals, silenced, planner, snippets)

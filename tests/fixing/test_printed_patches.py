@@ -1,10 +1,12 @@
 """A patch that `--fix` prints, once pasted, changes the measured workload and no other."""
 
 import json
+from unittest.mock import Mock
 
 import pytest
 
 from qoslint.core.span import get_at_path
+from qoslint.fixing.resizing import selectors
 from qoslint.project.api import Project
 from qoslint.render.parsing import get_resource_id
 from tests.fixing.test_right_sizing import PROD, REMOTES, URL, application_set, chart, read_snippet
@@ -119,3 +121,34 @@ def test_new_overlay_does_not_select_the_original_name_of_another(resize, other,
     _, output = resize(files, {"shop/p-web": PEAK})
     assert "a new overlay" in output
     assert ("target: {kind: Deployment, name: p-web}" in output) == has_patch
+
+
+def test_patch_of_a_flux_controller_avoids_the_generated_files(repository, resize):
+    sync = {
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
+        "metadata": {"name": "flux-system", "namespace": "flux-system"},
+        "spec": {"path": "./prod", "sourceRef": {"kind": "GitRepository", "name": "flux-system"}},
+    }
+    file = "prod/flux-system/kustomization.yaml"
+    files = {
+        file: "resources: [gotk-components.yaml, gotk-sync.yaml]\n",
+        "prod/flux-system/gotk-components.yaml": BASE["base/web.yaml"],
+        "prod/flux-system/gotk-sync.yaml": f"# DO NOT EDIT\n{json.dumps(sync)}\n",
+    }
+    _, output = resize(files, {"shop/web": PEAK})
+    repository.write({file: files[file] + read_snippet(output, file)})
+    assert list_resized(repository) == ["shop/web"]
+
+
+@pytest.mark.parametrize("count", [2, 40])
+def test_only_printed_patches_are_tried_and_together(resize, monkeypatch, count):
+    trial = Mock(wraps=selectors._build_selections)
+    monkeypatch.setattr(selectors, "_build_selections", trial)
+    names = {f"web{number}" for number in range(count)}
+    manifests = BASE["base/web.yaml"] + "".join(deployment(name, memory(100)) for name in names)
+    files = {**BASE, "base/web.yaml": manifests, PROD: "resources: [../../base]\n"}
+    resize(files, {f"shop/{name}": PEAK for name in names})
+    # Equal lists of selectors share one build.
+    (tried,) = {json.dumps(call.args[1]) for call in trial.call_args_list}
+    assert {selector["name"] for selector in json.loads(tried)} == names

@@ -17,6 +17,7 @@ from qoslint.render.kustomize.kustomization import merge_additions, strip_affixe
 from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import Overlay
 from qoslint.source.document import Document
+from qoslint.targets.field_sources import get_document_target
 from qoslint.targets.location_cache import CachedSourceMap
 
 Selector: TypeAlias = dict[str, str]
@@ -25,17 +26,19 @@ _MARKER_PREFIX = "qoslint-selector-"
 
 
 def find_selector(
-    built: Document, others: Iterable[ResourceId], kustomization: Fields
+    built: Document, patched: Iterable[Document], kustomization: Fields
 ) -> Selector | None:
     """Return the shortest selector that reaches `built` and no other object.
 
     The result is None if there is no such selector, or if the build with the markers fails.
-    `others` are the build's other objects of that kind. The patch is for the top `kustomization`.
+    `patched` are all objects that get a printed patch. The patch is for the top `kustomization`.
     """
     own = get_resource_id(built.data)
-    # With the selectors of all objects in a fixed order, one cached build answers every later call.
-    same_kind = sorted([own, *others], key=repr)
-    selectors = list(chain(*(_iter_candidates(item, kustomization) for item in same_kind)))
+    target = get_document_target(built)
+    peers = [get_resource_id(item.data) for item in patched if get_document_target(item) == target]
+    # With their selectors in a fixed order, one cached build answers every call for this target.
+    identities = sorted({own, *peers}, key=repr)
+    selectors = list(chain(*(_iter_candidates(item, kustomization) for item in identities)))
     selections = _build_selections(built, selectors)
     for selector in _iter_candidates(own, kustomization):
         if selections[selectors.index(selector)] == [own]:

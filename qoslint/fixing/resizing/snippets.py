@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Container, Iterator, Mapping, Sequence
+import posixpath
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -56,6 +57,7 @@ def build_snippets(
     locations = locate_queries(
         query for group in groups.values() for item in group for query in item.list_amounts()
     )
+    patched = _list_patched_documents(locations, planner.bounds.sizes)
     snippets = {}
     for group in groups.values():
         texts = {}
@@ -65,9 +67,53 @@ def build_snippets(
                 if planner.skipped.get(proposal) == NO_EFFECT:  # That value was already tried.
                     locations[query] = replace(locations[query], values_key=())
         with suppress(UnsafeEditError):  # A name with control characters cannot be printed.
-            snippet = _build_snippet(texts, locations, files, planner.bounds.sizes)
+            snippet = _build_snippet(texts, locations, files, planner.bounds.sizes, patched)
             snippets.update(dict.fromkeys(group, snippet))
     return snippets
+
+
+def _list_patched_documents(
+    queries: Iterable[LocationQuery], project: ProjectSizes
+) -> list[Document]:
+    """Return the objects that the snippets may patch: the workloads, or their HelmReleases."""
+    patched = []
+    for document in dict.fromkeys(query.document for query in queries):
+        target = get_document_target(document)
+        if target and target.deployer == "HelmRelease" and target.declared_by:
+            patched.append(project.documents.get(target.declared_by))
+        else:
+            patched.append(document)
+    return [document for document in patched if isinstance(document, Document)]
+
+
+def _describe_file(file: str, files: SourceFiles) -> str:
+    """Name the place to edit for a file, which a tool may overwrite."""
+    if is_generated(files.read_text(file)):
+        return f"the input of the tool that generates {file}"
+    return file
+
+
+def _find_kustomization_file(directory: str, files: SourceFiles) -> str:
+    paths = [join_path(directory, name) for name in KUSTOMIZATION_FILE_NAMES]
+    return next(filter(files.read_text, paths), paths[0])
+
+
+def _describe_flux_place(
+    built: Document, target: RenderTarget, files: SourceFiles, project: ProjectSizes
+) -> str:
+    """Name the place for a patch of a Flux Kustomization's output.
+
+    `flux bootstrap` generates the Kustomization and the controllers in one directory, and keeps the
+    user's patches in the kustomization file beside them.
+    """
+    declaration, rendered = target.declared_at.file, built.source.rendered
+    if is_generated(files.read_text(declaration)) and rendered and rendered.origins:
+        directory = posixpath.dirname(declaration)
+        file = _find_kustomization_file(directory, files)
+        is_beside = posixpath.dirname(rendered.origins[built.number]) == directory
+        if is_beside and _is_own_file(file, target, files, project):
+            return file
+    return f"`spec` of {target.name} in {_describe_file(declaration, files)}"
 
 
 def _build_snippet(
@@ -75,6 +121,7 @@ def _build_snippet(
     locations: Mapping[LocationQuery, Location],
     files: SourceFiles,
     project: ProjectSizes,
+    patched: Sequence[Document],
 ) -> Snippet:
     first = next(iter(texts))
     block_query, location = first._replace(path=first.path[:-2]), locations[first]
@@ -86,14 +133,14 @@ def _build_snippet(
 
     if target := get_document_target(first.document):
         if isinstance(target.spec, Overlay):
-            return _build_overlay_patch(block_query, block, target, files, project)
+            return _build_overlay_patch(block_query, block, target, files, project, patched)
         if all(locations[query].values_key for query in texts):
             values: dict[FieldPath, Json] = {
                 locations[query].values_key: text for query, text in texts.items()
             }
             if location.values_key[-2:] == first.path[-2:]:
                 values = {location.values_key[:-2]: block}
-            return _build_values_snippet(values, location.file, target, files, project)
+            return _build_values_snippet(values, location.file, target, files, project, patched)
         if target.deployer == "HelmRelease":
             identity = get_resource_id(first.data)
             selector = {"kind": identity.kind, "name": identity.name}
@@ -102,7 +149,8 @@ def _build_snippet(
                 selector["namespace"] = identity.namespace or "default"
             patch = _format_patch(block_query, block, selector)
             lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in patch))
-            return Snippet(f"`spec` of {target.name} in {target.declared_at.file}", lines)
+            declaration = _describe_file(target.declared_at.file, files)
+            return Snippet(f"`spec` of {target.name} in {declaration}", lines)
 
     place = f"{location.file}:{location.span.start.line}"
     if location.remote_file:
@@ -120,6 +168,7 @@ def _build_values_snippet(
     target: RenderTarget,
     files: SourceFiles,
     project: ProjectSizes,
+    patched: Sequence[Document],
 ) -> Snippet:
     """Choose a place that only this release reads. `source` is the file with the current value."""
     layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
@@ -135,7 +184,8 @@ def _build_values_snippet(
         overlay = get_document_target(release)
         if overlay and isinstance(overlay.spec, Overlay) and project.is_shared(file, overlay):
             query = LocationQuery(release, ("spec", "values", *key))
-            return _build_overlay_patch(query, value, overlay, files, project)
+            return _build_overlay_patch(query, value, overlay, files, project, patched)
+    file = _describe_file(file, files)
     place = f"the Helm values of {target.name} alone, which {file} declares"
     if target.deployer == "ApplicationSet":
         owner = f"ApplicationSet {target.deployer_name} in {file}"
@@ -149,23 +199,23 @@ def _build_overlay_patch(
     target: RenderTarget,
     files: SourceFiles,
     project: ProjectSizes,
+    patched: Sequence[Document],
 ) -> Snippet:
     assert isinstance(query.document, Document), "only a valid document has fields"
     assert isinstance(target.spec, Overlay), "only an overlay gets a patch"
     identity = get_resource_id(query.data)
-    paths = [join_path(target.directory, name) for name in KUSTOMIZATION_FILE_NAMES]
-    file = next(filter(files.read_text, paths), paths[0])
+    file = _find_kustomization_file(target.directory, files)
     content = as_mapping(files.get_value(files.find_document(file)))
     kustomization = merge_additions(content, target.spec.additions)
     others = list(_iter_same_kind(query, {target.id}, project))
-    selector = find_selector(query.document, others, kustomization)
+    selector = find_selector(query.document, patched, kustomization)
     if _is_own_file(file, target, files, project):
         place = file
     elif target.deployer in ("Application", "ApplicationSet"):
         name = strip_affixes(identity.name, kustomization)
-        place = _describe_argo_source(query, name, target, project)
+        place = _describe_argo_source(query, name, target, files, project)
     elif target.deployer:
-        place = f"`spec` of {target.name} in {target.declared_at.file}"
+        place = _describe_flux_place(query.document, target, files, project)
     else:
         place = f"a new overlay that builds on {target.directory or '.'}"
         # A new overlay sees the prefix and suffix, but that name may be another object's original.
@@ -182,13 +232,14 @@ def _build_overlay_patch(
 
 
 def _describe_argo_source(
-    query: LocationQuery, name: str, target: RenderTarget, project: ProjectSizes
+    query: LocationQuery, name: str, target: RenderTarget, files: SourceFiles, project: ProjectSizes
 ) -> str:
     """Name the `kustomize` field of an Application, or of the template that generates it."""
-    root, owner = "spec", f"{target.name} in {target.declared_at.file}"
+    file = _describe_file(target.declared_at.file, files)
+    root, owner = "spec", f"{target.name} in {file}"
     if target.deployer == "ApplicationSet":
         root = "spec.template.spec"
-        owner = f"ApplicationSet {target.deployer_name} in {target.declared_at.file}"
+        owner = f"ApplicationSet {target.deployer_name} in {file}"
         if _may_reach_sibling(query, name, target, project):
             owner = f"a copy of {owner} that takes over only {target.name}"
     declaration = project.documents.get(target.declared_by) if target.declared_by else None

@@ -258,6 +258,8 @@ def parse_source(
     parsed = tuple(item for item in items if isinstance(item, Document) and _is_checked(item))
     unparsed = tuple(item for item in items if isinstance(item, SkippedDocument))
     invalid = tuple(item for item in items if isinstance(item, InvalidDocument))
+    if "kind" not in text and not parsed:  # It only mentions the kubelet, so it need not parse.
+        return ParsedFile(reason=UnreadReason.NO_KIND)
     if not items:
         return ParsedFile(reason=UnreadReason.EMPTY)
     if is_sops_encrypted(text):

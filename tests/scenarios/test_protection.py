@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
+
 pytestmark = pytest.mark.slow
 
 NODE = "nodes: [{name: a, capacity: {memory: 8Gi}}]\n"
@@ -181,3 +183,9 @@ def test_evictions_by_controllers(qoslint, event, headline):
 def test_qos_class_cannot_be_set(qoslint, repository):
     repository.write({"db.yaml": make_workload(spec="qosClass: Guaranteed")})
     assert "`qosClass` has no effect" in qoslint("check").stdout
+
+
+def test_a_file_without_a_kind_that_mentions_the_kubelet_need_not_parse():
+    text = "kubelet: {enabled: true}\ningress:\n  apiVersion: v1\n  host: @HOST@\n"
+    parsed = parse_file_text("values.yaml", text, KindFilter(frozenset(), frozenset()))
+    assert parsed == ParsedFile(reason=UnreadReason.NO_KIND)

@@ -168,7 +168,9 @@ def test_explain_names_the_key_of_a_custom_resource_once(qoslint, repository):
     )
     output = qoslint("explain", "ceph:mgr").stdout
     assert "(init) and mgr: spec.resources.mgr: {limits: {cpu: <value>, memory: <value>}}" in output
-    assert "spec.priorityClassNames.mgr=high" in output
+    verbose = qoslint("explain", "ceph:mgr", "-v").stdout
+    assert "it needs a priority above 0" in verbose
+    assert "spec.priorityClassNames.mgr=<name>" in verbose
 
 
 @pytest.mark.slow

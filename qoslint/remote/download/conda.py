@@ -46,7 +46,7 @@ def _install(package: RendererPackage, options: FetchOptions) -> str:
     try:
         for path in (directory.parent, directory):
             path.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with ScratchDirectory(directory) as scratch, progress.waiting():
+        with progress.writing(), ScratchDirectory(directory) as scratch, progress.waiting():
             with start_process(
                 [*command, spec, str(scratch), str(math.ceil(seconds / 3)), *hosts],
                 cwd=scratch,

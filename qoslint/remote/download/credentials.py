@@ -49,14 +49,17 @@ def run_as_user(
     inherited = {
         key: value for key, value in os.environ.items() if key not in _REPOSITORY_VARIABLES
     }
-    with start_process(
-        [str(program), *arguments],
-        stdin=stdin,
-        cwd=Path("/"),
-        environment={**inherited, **_NO_PROMPTS, "LC_ALL": "C", **(variables or {})},
-        limits=limits._replace(is_isolated=False),
-        summary=summary,
-    ) as process:
+    with (
+        get_progress().writing(),
+        start_process(
+            [str(program), *arguments],
+            stdin=stdin,
+            cwd=Path("/"),
+            environment={**inherited, **_NO_PROMPTS, "LC_ALL": "C", **(variables or {})},
+            limits=limits._replace(is_isolated=False),
+            summary=summary,
+        ) as process,
+    ):
         return get_progress().wait_for_process(process, destination)
 
 

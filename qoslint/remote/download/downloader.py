@@ -86,6 +86,7 @@ class _Downloader:
     ) -> StoredSource | FetchFailure:
         try:
             with self._store.create_scratch() as scratch:
+                get_progress().scratch = scratch
                 return self._download(source, locked, scratch)
         except FetchError as error:
             return FetchFailure(

@@ -66,8 +66,9 @@ _FAILURES: tuple[tuple[str, type[FetchError], str], ...] = (
 def resolve_revision(job: Job) -> Download:
     """Fetch one commit, or raise FetchError."""
     _run_git(job, "init", "--bare", "--template=")
-    (job.scratch / "info").mkdir()
-    (job.scratch / "info/attributes").write_text(_ATTRIBUTES, "utf-8")
+    with get_progress().writing():
+        (job.scratch / "info").mkdir()
+        (job.scratch / "info/attributes").write_text(_ATTRIBUTES, "utf-8")
     try:
         version, commit = _fetch_with_retry(job)
     except _RedirectError:

@@ -2,11 +2,13 @@
 
 Libraries and Git time out some steps, but not a DNS lookup, a proxy's tunnel or headers that arrive
 byte by byte. So each download runs in a thread and reports its progress, and the calling thread
-decides when to stop waiting. An abandoned download kills its child process and stores nothing.
+decides when to stop waiting. The thread of an abandoned download may be stuck for good, so the
+calling thread waits only until it has no child process, and then removes its files.
 """
 
 from __future__ import annotations
 
+import shutil
 import threading
 import time
 from collections import deque
@@ -31,7 +33,6 @@ _LATENCY_SECONDS = 1
 """A shorter silence is normal, and costs nothing."""
 _PROGRESS_BYTES = 8192
 """Less than this does not end a silence, so a server that trickles counts as silent."""
-_CLEANUP_SECONDS = 5
 
 
 class Progress:
@@ -41,9 +42,25 @@ class Progress:
         """Start without waiting for anything."""
         self.silent_since: float | None = None
         """The monotonic time of the last progress. None unless it waits for a server."""
-        self.is_abandoned = False
-        self.has_child = False
+        self.scratch: Path | None = None
+        """The directory to remove if the download is abandoned. It is filled within `writing`."""
+        self._is_abandoned = False
+        self._writing = threading.Lock()
         self._received = 0
+
+    @contextmanager
+    def writing(self) -> Iterator[None]:
+        """Mark a block that runs a child or writes to `scratch`. Raise as `add_bytes`."""
+        with self._writing:
+            self.add_bytes(0)
+            yield
+
+    def abandon(self) -> None:
+        """Stop the download from another thread. Its child process and its files are then gone."""
+        self._is_abandoned = True
+        with self._writing:  # `wait_for_process` notices the flag, which ends the block.
+            if self.scratch:
+                shutil.rmtree(self.scratch, ignore_errors=True)
 
     @contextmanager
     def waiting(self) -> Iterator[None]:
@@ -57,7 +74,7 @@ class Progress:
 
     def add_bytes(self, count: int) -> None:
         """Count received bytes. Raise UnreachableError if the download is abandoned."""
-        if self.is_abandoned:
+        if self._is_abandoned:
             raise UnreachableError("the download was abandoned")
         self._received += count
         if self._received >= _PROGRESS_BYTES and self.silent_since is not None:
@@ -69,11 +86,10 @@ class Progress:
 
     def wait_for_process(self, process: RunningProcess, directory: Path | None) -> ProcessResult:
         """Wait for a child, whose progress is the growth of `directory`. Raise as `add_bytes`."""
-        self.has_child, size = True, 0
+        size = 0
         while not process.has_ended(_POLL_SECONDS):
             previous, size = size, max(size, _measure_directory(directory) if directory else 0)
             self.add_bytes(size - previous)
-        self.has_child = False
         return process.wait()
 
 
@@ -110,8 +126,7 @@ class Transfer(Generic[_Result]):
         """Run the download, and set `finished` afterward."""
         self.started = time.monotonic()
         # Unlike an executor's threads, this one does not delay the exit if it is stuck.
-        self._thread = threading.Thread(target=self._run, args=(finished,), daemon=True)
-        self._thread.start()
+        threading.Thread(target=self._run, args=(finished,), daemon=True).start()
 
     def _run(self, finished: threading.Event) -> None:
         _PROGRESS.set(self.progress)
@@ -120,12 +135,6 @@ class Transfer(Generic[_Result]):
         except BaseException as error:  # The supervisor raises it.
             self.outcome = error
         finished.set()
-
-    def abandon(self) -> None:
-        """Stop the download, and wait until its child process is gone."""
-        self.progress.is_abandoned = True
-        if self.progress.has_child:
-            self._thread.join(_CLEANUP_SECONDS)
 
 
 class Supervisor(Generic[_Result]):
@@ -155,7 +164,7 @@ class Supervisor(Generic[_Result]):
                         self._poll()
         finally:  # Ctrl-C
             for transfer in self._running:
-                transfer.abandon()
+                transfer.progress.abandon()
         return [self._results[transfer] for transfer in transfers]
 
     def _start_next(self, pending: deque[Transfer[_Result]], finished: threading.Event) -> None:
@@ -189,7 +198,7 @@ class Supervisor(Generic[_Result]):
             if transfer.outcome is not None:
                 self._results[transfer] = transfer.outcome
             elif transfer.url in timed_out:
-                transfer.abandon()
+                transfer.progress.abandon()
                 self._fail(transfer, f"the request to {transfer.host} timed out")
             else:
                 continue

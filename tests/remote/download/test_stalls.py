@@ -1,6 +1,8 @@
 """Servers that refuse, never answer, trickle or stop halfway, and the time that they may cost."""
 
 import os
+import re
+import signal
 import socket
 import threading
 from contextlib import suppress
@@ -10,6 +12,7 @@ import pytest
 
 from qoslint.project.loader import RevisionLoader
 from qoslint.remote import waiting
+from qoslint.remote.download import git
 from qoslint.remote.download.transfers import Supervisor, Transfer, get_progress
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.store import FetchFailure
@@ -65,11 +68,19 @@ def write_sources(project, host):
 
 def assert_nothing_is_left(project, host):
     sources = project.cache / "sources"
-    files = [path for path in sources.rglob("*") if path.is_file()]
+    # Unlike `rglob`, this tolerates that an abandoned thread removes its empty directories.
+    files = [Path(parent, name) for parent, _, names in os.walk(sources) for name in names]
     assert [path for path in files if not path.is_relative_to(sources / "refs")] == []
     for file in Path("/proc").glob("[0-9]*/cmdline"):
         with suppress(OSError):
-            assert host.encode() not in file.read_bytes()
+            assert host.encode() not in file.read_bytes() or is_killed(file.parent)
+
+
+def is_killed(process):
+    """On a busy machine, a child of Git can still be listed for a moment after its SIGKILL."""
+    status = (process / "status").read_text()
+    pending = int(re.search(r"ShdPnd:\s*(\w+)", status)[1], 16)
+    return pending & 1 << (signal.SIGKILL - 1) or not (process / "cmdline").read_bytes()
 
 
 def assert_unchecked(report, count):
@@ -103,6 +114,26 @@ def test_fetch_gives_up_too(project, server, fault):
 
     assert ["timed out" in error for error in project.fetch()] == [True] * 3
     assert_nothing_is_left(project, server.host)
+
+
+def test_a_git_transfer_that_is_stuck_between_two_commands_leaves_nothing(project, monkeypatch):
+    released, ended, fetch = threading.Event(), threading.Event(), git._fetch_commit
+
+    def fetch_late(job):
+        released.wait()
+        try:
+            return fetch(job)
+        finally:
+            ended.set()
+
+    monkeypatch.setattr(git, "_fetch_commit", fetch_late)
+    project.write({"git.yaml": write_sources(project, "stuck.example")["git.yaml"]})
+
+    assert "timed out" in project.fetch()[0]
+    assert_nothing_is_left(project, "stuck.example")
+    released.set()
+    assert ended.wait(60)
+    assert_nothing_is_left(project, "stuck.example")
 
 
 def test_half_of_a_git_pack_is_removed(project, server):

@@ -29,6 +29,7 @@ from qoslint.core.span import FileLine
 from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.result import Discovery
 from qoslint.project.cache import prune_cache, read_size_limit
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.lock import LOCK_FILE, format_lock, read_lock
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.packages import RendererPackage
@@ -129,7 +130,9 @@ class Fetcher:
         self._references |= {source: missing[source] for source in new}
         for source in new[limit:]:
             self._errors[source.id] = FetchFailure(
-                f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded"
+                FetchCause.TOO_LARGE,
+                source.host,
+                f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded",
             )
         self._fetch(new[:limit])
         return any(source.id in self._stored for source in new)
@@ -215,7 +218,7 @@ class Fetcher:
         pending = [source for source in sources if source.id not in self._stored]
         for source in pending:
             if problem := self._recall_outage(source.host) or self._recall_outage(source.title):
-                self._errors[source.id] = FetchFailure(problem, is_unreachable=True)
+                self._errors[source.id] = FetchFailure(FetchCause.UNREACHABLE, source.host, problem)
         pending = [source for source in pending if source.id not in self._errors]
         if not pending or not self._options.enabled:
             return

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from qoslint.core.cache import Cache, mark_used
 from qoslint.core.scratch import ScratchDirectory
+from qoslint.remote.causes import GENERAL_REMEDIES, FetchCause
 from qoslint.remote.lock import ResolvedSource
 from qoslint.remote.packages import RendererPackage
 from qoslint.source.worktree import WorkTree
@@ -136,12 +137,34 @@ class SourceStore:
 
 
 class FetchFailure(NamedTuple):
-    """The reason why a source was not fetched, without a final period."""
+    """Why a source was not fetched. The texts have no credentials and no final period."""
 
-    message: str
-    is_unreachable: bool = False
-    is_missing: bool = False
-    """Whether the server says that the version does not exist."""
+    cause: FetchCause
+    host: str
+    """The server that failed. After a redirect or with a mirror, it is not the source's own."""
+    problem: str
+    advice: str = ""
+    """What to do, where the problem does not make that obvious. It names no host or source."""
+
+    @property
+    def message(self) -> str:
+        """The problem, followed by any advice."""
+        return f"{self.problem}; {self.advice}" if self.advice else self.problem
+
+    @property
+    def remedy(self) -> str:
+        """What to do about all failures of this kind. It is never empty."""
+        return self.advice or GENERAL_REMEDIES[self.cause]
+
+    @property
+    def is_unreachable(self) -> bool:
+        """Whether the server did not answer, so that a later attempt may succeed."""
+        return self.cause in (FetchCause.TIMEOUT, FetchCause.UNREACHABLE)
+
+    @property
+    def is_missing(self) -> bool:
+        """Whether the server says that the version does not exist."""
+        return self.cause is FetchCause.MISSING_VERSION
 
 
 class Mounts(NamedTuple):

@@ -11,6 +11,7 @@ import zlib
 from pathlib import Path
 
 from qoslint.core.process import MIB
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, WorkTree
@@ -34,7 +35,10 @@ def extract_tgz(content: bytes, directory: Path, *, is_chart: bool) -> None:
     except (OSError, EOFError, zlib.error) as error:
         raise FetchError("the download is not a gzip archive") from error
     if len(unpacked) > MAX_UNPACKED_BYTES:
-        raise FetchError(f"the archive unpacks to more than {MAX_UNPACKED_BYTES // MIB} MiB")
+        raise FetchError(
+            f"the archive unpacks to more than {MAX_UNPACKED_BYTES // MIB} MiB",
+            FetchCause.TOO_LARGE,
+        )
     if escaping := extract_tar(unpacked, directory, strip=int(is_chart)):
         raise FetchError(f"link {escaping[0]!r} points outside the archive")
     if is_chart and not (directory / "Chart.yaml").is_file():
@@ -54,7 +58,9 @@ def extract_tar(content: bytes, directory: Path, strip: int = 0) -> list[str]:
             for count, member in enumerate(archive):
                 names = member.name.split("/")
                 if count + len(directories) >= MAX_MEMBERS or len(names) > MAX_DIRECTORY_DEPTH:
-                    raise FetchError("the archive has too many files or directories")
+                    raise FetchError(
+                        "the archive has too many files or directories", FetchCause.TOO_LARGE
+                    )
                 if member.name.startswith("/") or ".." in names:
                     raise FetchError(f"path {member.name!r} points outside the archive")
                 name = posixpath.normpath("/".join(filter(None, names[strip:])))

@@ -8,8 +8,9 @@ from functools import cache
 from urllib.parse import urljoin
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings, iter_strings
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.archives import extract_tgz, verify_digest
-from qoslint.remote.download.errors import FetchError, MissingVersionError
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.http import require_success
 from qoslint.remote.download.job import Download, Job, select_version
 from qoslint.remote.download.oci import resolve_artifact
@@ -36,7 +37,7 @@ def resolve_chart(job: Job) -> Download:
     index = job.read_shared(f"{source.url}/index.yaml").decode(errors="replace")
     entries = {str(item.get("version")): item for item in _parse_entries(index, source.name)[::-1]}
     if not entries:
-        raise MissingVersionError(f"the repository has no chart {source.name!r}")
+        raise FetchError(f"the repository has no chart {source.name!r}", FetchCause.MISSING_VERSION)
     version = select_version(entries, source.range)
     link = next(iter_strings(entries[version].get("urls")), "")
     if match := _OCI_LINK.fullmatch(link):

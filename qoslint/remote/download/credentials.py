@@ -13,6 +13,7 @@ from pathlib import Path
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.process import ProcessLimits, ProcessResult, start_process
 from qoslint.core.programs import find_on_path
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.transfers import get_progress
 from qoslint.source.document import load_yaml
@@ -45,7 +46,9 @@ def run_as_user(
     name, *arguments = command
     program = next((item for item in find_on_path(name, root) if isinstance(item, Path)), None)
     if program is None:
-        raise FetchError(f"{name} is not on the PATH")
+        raise FetchError(
+            f"{name} is not on the PATH", FetchCause.ENVIRONMENT, advice=f"install {name}"
+        )
     inherited = {
         key: value for key, value in os.environ.items() if key not in _REPOSITORY_VARIABLES
     }

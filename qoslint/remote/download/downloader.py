@@ -11,14 +11,15 @@ from functools import lru_cache, partial
 from http import HTTPStatus
 from pathlib import Path
 
+from qoslint.remote.causes import GENERAL_REMEDIES, FetchCause
 from qoslint.remote.download.charts import resolve_chart, resolve_file
 from qoslint.remote.download.credentials import load_helm_repositories
-from qoslint.remote.download.errors import FetchError, MissingVersionError, UnreachableError
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.git import resolve_revision
 from qoslint.remote.download.http import GuardedAdapter, require_success
 from qoslint.remote.download.job import EXACT_VERSION, Job
 from qoslint.remote.download.oci import resolve_artifact
-from qoslint.remote.download.policy import UrlPolicy
+from qoslint.remote.download.policy import UrlPolicy, parse_origin
 from qoslint.remote.download.transfers import (
     MAX_PARALLEL_DOWNLOADS,
     Supervisor,
@@ -41,7 +42,7 @@ _RESOLVERS = {
     "file": resolve_file,
 }
 _IMMUTABLE_REF = re.compile(r"\d\.\d+\.\d|[0-9a-f]{40}|^[0-9a-f]{7,}$")
-_UPDATE_ADVICE = "run `qoslint fetch --update` if this is expected"
+_UPDATE_ADVICE = GENERAL_REMEDIES[FetchCause.LOCK_MISMATCH]
 
 
 def download_sources(
@@ -84,20 +85,20 @@ class _Downloader:
     def try_download(
         self, source: RemoteSource, locked: ResolvedSource | None
     ) -> StoredSource | FetchFailure:
+        origin = parse_origin(self._policy.apply_mirror(source.url))
+        host = origin.host if origin else source.host
         try:
             with self._store.create_scratch() as scratch:
                 get_progress().scratch = scratch
                 return self._download(source, locked, scratch)
         except FetchError as error:
-            return FetchFailure(
-                str(error),
-                is_unreachable=isinstance(error, UnreachableError),
-                is_missing=isinstance(error, MissingVersionError),
-            )
+            return error.failure._replace(host=error.failure.host or host)
         except (OSError, ValueError, RecursionError) as error:
             # The full message can contain a URL or header with credentials.
-            reason = getattr(error, "strerror", None)
-            return FetchFailure(reason or f"invalid URL or response ({type(error).__name__})")
+            if reason := getattr(error, "strerror", None):
+                return FetchFailure(FetchCause.ENVIRONMENT, host, reason)
+            problem = f"invalid URL or response ({type(error).__name__})"
+            return FetchFailure(FetchCause.INVALID, host, problem)
 
     def _download(
         self, source: RemoteSource, locked: ResolvedSource | None, scratch: Path
@@ -111,7 +112,11 @@ class _Downloader:
         job = Job(request, self._policy, session, self._read_shared, self._root, scratch)
         version, digest, write = _RESOLVERS[source.kind](job)
         if locked and digest != locked.digest:
-            raise FetchError(f"digest {digest[:19]} does not match {LOCK_FILE}; {_UPDATE_ADVICE}")
+            raise FetchError(
+                f"digest {digest[:19]} does not match {LOCK_FILE}",
+                FetchCause.LOCK_MISMATCH,
+                advice=_UPDATE_ADVICE,
+            )
         key = f"{source.kind} {digest} {source.name}"
         with self._locks.setdefault(f"{source.url} {key}", threading.Lock()):
             directory = self._store.add_tree(key, write)
@@ -158,6 +163,10 @@ def _apply_lock(source: RemoteSource, locked: ResolvedSource) -> RemoteSource:
     """Narrow a reference to its locked version. An edited lock cannot select any other."""
     if source.range:
         if locked.version != source.range and not is_version_in_range(locked.version, source.range):
-            raise FetchError(f"{LOCK_FILE} has version {locked.version!r}; {_UPDATE_ADVICE}")
+            raise FetchError(
+                f"{LOCK_FILE} has version {locked.version!r}",
+                FetchCause.LOCK_MISMATCH,
+                advice=_UPDATE_ADVICE,
+            )
         return source._replace(range=locked.version)
     return source if _is_pinned(source) else source._replace(ref=locked.digest)

@@ -1,17 +1,18 @@
 """Download errors."""
 
+from __future__ import annotations
+
+from qoslint.remote.causes import FetchCause
+from qoslint.remote.store import FetchFailure
+
 
 class FetchError(Exception):
-    """A source cannot be fetched. The message has no credentials and no final period."""
+    """A source cannot be fetched."""
 
-
-class NotFoundError(FetchError):
-    """The server does not have the source."""
-
-
-class MissingVersionError(NotFoundError):
-    """The server lists its versions, and the requested one is not among them."""
-
-
-class UnreachableError(FetchError):
-    """The server did not respond, or is temporarily unavailable."""
+    def __init__(
+        self, problem: str, cause: FetchCause = FetchCause.INVALID, host: str = "", advice: str = ""
+    ) -> None:
+        """Take the fields of `FetchFailure`. Without `host`, the source's server is meant."""
+        self.cause = cause
+        self.failure = FetchFailure(cause, host, problem, advice)
+        super().__init__(self.failure.message)

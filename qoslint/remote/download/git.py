@@ -12,9 +12,10 @@ import re
 import requests
 
 from qoslint.core.process import MIB, ExceededLimit, ProcessLimits
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.archives import extract_tar
 from qoslint.remote.download.credentials import run_as_user
-from qoslint.remote.download.errors import FetchError, NotFoundError, UnreachableError
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.job import Download, Job, select_version
 from qoslint.remote.download.transfers import get_progress
 from qoslint.source.remote import abbreviate_url
@@ -36,31 +37,40 @@ _CONFIG = (
 _ATTRIBUTES = "* -export-ignore -export-subst -filter -ident -text -working-tree-encoding\n"
 
 
-class _RedirectError(FetchError):
-    """The repository has moved."""
-
-
-_FAILURES: tuple[tuple[str, type[FetchError], str], ...] = (
-    (r"error: 30\d", _RedirectError, "the server redirects too often"),
-    (r"remote ref|not our ref|unadvertised|single revision", NotFoundError, "no such revision"),
+_FAILURES = (
+    (
+        r"remote ref|not our ref|unadvertised|single revision",
+        FetchCause.NOT_FOUND,
+        "no such revision",
+    ),
     (
         r"Authentication|Username|Permission denied|error: 40[13]",
-        FetchError,
-        "access was denied; check your Git credentials",
+        FetchCause.WRONG_LOGIN,
+        "access was denied",
     ),
-    (r"Host key", FetchError, "the SSH host key is not in known_hosts"),
-    (r"not found|not appear to be", FetchError, "the repository was not found"),
-    (r"certificate", FetchError, "TLS failed; set GIT_SSL_CAINFO to trust a private CA"),
-    (r"too slow|timed out", UnreachableError, "the request timed out"),
-    (r"(?i)resolve|connect|error: 5\d\d", UnreachableError, "cannot connect to the server"),
+    (r"Host key", FetchCause.UNKNOWN_HOST_KEY, "the SSH host key is not in known_hosts"),
+    (r"not found|not appear to be", FetchCause.NOT_FOUND, "the repository was not found"),
+    (r"subject name", FetchCause.TLS_FAILED, "TLS failed: the certificate is for another host"),
+    (r"certificate has expired", FetchCause.TLS_FAILED, "TLS failed: the certificate has expired"),
+    (r"certificate", FetchCause.UNKNOWN_CA, "TLS failed: the certificate is not trusted"),
+    (r"too slow|timed out", FetchCause.TIMEOUT, "the request timed out"),
+    (r"(?i)resolve|connect|error: 5\d\d", FetchCause.UNREACHABLE, "cannot connect to the server"),
     (
         r"early EOF|Empty reply|transfer closed|unexpected eof|Recv failure",
-        UnreachableError,
+        FetchCause.UNREACHABLE,
         "the server closed the connection",
     ),
-    (r"index-pack", FetchError, "the repository is corrupt or larger than 512 MiB"),
+    (r"index-pack", FetchCause.TOO_LARGE, "the repository is corrupt or larger than 512 MiB"),
 )
 """Git's own messages are not shown: a URL from the user's configuration can contain a token."""
+_ADVICE = {
+    FetchCause.WRONG_LOGIN: "check your Git credentials",
+    FetchCause.UNKNOWN_CA: "add the CA to the system's trust store, or set GIT_SSL_CAINFO",
+}
+
+
+class _RedirectError(FetchError):
+    """The repository has moved."""
 
 
 def resolve_revision(job: Job) -> Download:
@@ -82,7 +92,9 @@ def _fetch_with_retry(job: Job) -> tuple[str, str]:
     with get_progress().waiting():
         try:
             return _fetch_commit(job)
-        except UnreachableError:
+        except FetchError as error:
+            if not error.failure.is_unreachable:
+                raise
             return _fetch_commit(job)
 
 
@@ -100,7 +112,7 @@ def _fetch_commit(job: Job) -> tuple[str, str]:
             not has_proxy
             and not _run_git(job, "config", "--default=", "--get", "http.proxy").strip()
         ):
-            raise UnreachableError(f"cannot connect to {origin.host}")
+            raise FetchError(f"cannot connect to {origin.host}", FetchCause.UNREACHABLE)
     ref = job.source.ref
     if not ref:
         listing = _run_git(job, *options, "ls-remote", "--tags", "--refs", "--", url)
@@ -112,8 +124,8 @@ def _fetch_commit(job: Job) -> tuple[str, str]:
     fetch = (*options, "fetch", "--quiet", "--no-write-fetch-head")
     try:
         _run_git(job, *fetch, "--depth=1", "--no-tags", "--", url, f"{ref}:{name}")
-    except NotFoundError:
-        if not _COMMIT.fullmatch(ref):
+    except FetchError as error:
+        if error.cause is not FetchCause.NOT_FOUND or not _COMMIT.fullmatch(ref):
             raise
         # An abbreviated commit can only be found in the history.
         _run_git(job, *fetch, "--", url, "refs/heads/*:refs/branches/*")
@@ -142,13 +154,17 @@ def _run_git(job: Job, *arguments: str) -> bytes:
     if result.status == 0:
         return result.stdout
     if result.exceeded is ExceededLimit.OUTPUT:
-        raise FetchError("the repository is larger than 512 MiB")
+        raise FetchError("the repository is larger than 512 MiB", FetchCause.TOO_LARGE)
     if result.exceeded is ExceededLimit.TIME:
-        raise UnreachableError("the request timed out")
+        raise FetchError("the request timed out", FetchCause.TIMEOUT)
     if result.exceeded:
-        raise FetchError(f"git {result.exceeded}")
+        raise FetchError(f"git {result.exceeded}", FetchCause.TOO_LARGE)
     stderr = re.sub(r"'\S*'", "", result.stderr[-4096:].decode(errors="replace"))
-    for pattern, error, message in _FAILURES:
+    if re.search(r"error: 30\d", stderr):
+        raise _RedirectError("the server redirects too often")
+    for pattern, cause, message in _FAILURES:
         if re.search(pattern, stderr):
-            raise error(message)
-    raise FetchError(f"git exited with status {result.status}; try `git ls-remote` on the URL")
+            raise FetchError(message, cause, advice=_ADVICE.get(cause, ""))
+    raise FetchError(
+        f"git exited with status {result.status}", advice="try `git ls-remote` on the URL"
+    )

@@ -18,9 +18,11 @@ from urllib3.connection import HTTPSConnection
 
 from qoslint.core.fields import Fields, get_str
 from qoslint.core.process import MIB
-from qoslint.remote.download.errors import FetchError, NotFoundError, UnreachableError
+from qoslint.remote.causes import FetchCause
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.policy import Origin, UrlPolicy, parse_origin, require_public_address
 from qoslint.remote.download.transfers import get_progress
+from qoslint.remote.tls import classify_tls_error
 from qoslint.source.remote import abbreviate_url
 
 _LOGGER = logging.getLogger(__name__)
@@ -32,6 +34,9 @@ _RETRY_DELAYS = (0.2, 1, 3)
 """Seconds to wait after each temporary status, unless the server asks for more."""
 _MAX_RETRY_SECONDS = 60
 """The longest total wait for one request."""
+_LOGIN_ADVICE = (
+    "check the URL, and store your credentials with `helm registry login` or `helm repo add`"
+)
 _RETRY = urllib3.Retry(total=2, connect=1, read=1, other=0, respect_retry_after_header=False)
 
 
@@ -109,7 +114,9 @@ class GuardedAdapter(HTTPAdapter):
         url, options = request.url or "", self._policy.options
         origin, _addresses = self._policy.check(url)
         if origin in self._unreachable:
-            raise UnreachableError(f"cannot connect to {origin.host}")
+            raise FetchError(
+                f"cannot connect to {origin.host}", FetchCause.UNREACHABLE, origin.host
+            )
         repository = self._find_repository(origin, url)
         if get_str(repository, "password") and "Authorization" not in request.headers:
             request.prepare_auth((get_str(repository, "username"), get_str(repository, "password")))
@@ -126,21 +133,10 @@ class GuardedAdapter(HTTPAdapter):
             )
             with response:
                 response._content = _read_body(response, time.monotonic() + options.deadline)
-        # The messages of these errors contain URLs, which can be signed.
-        except requests.exceptions.SSLError as error:
-            message = f"TLS failed for {origin.host}; set SSL_CERT_FILE to trust a private CA"
-            raise FetchError(message) from error
-        except requests.exceptions.ProxyError as error:
-            raise UnreachableError(f"cannot connect to {origin.host} through the proxy") from error
         except (OSError, urllib3.exceptions.HTTPError) as error:
-            cause = getattr(next(iter(error.args), None), "reason", error)
-            if isinstance(cause, urllib3.exceptions.ReadTimeoutError | TimeoutError):
-                raise UnreachableError(f"the request to {origin.host} timed out") from error
-            if isinstance(cause, urllib3.exceptions.ProtocolError):
-                raise UnreachableError(f"{origin.host} closed the connection") from error
-            if isinstance(cause, urllib3.exceptions.ConnectTimeoutError):
+            if isinstance(_unwrap_error(error), urllib3.exceptions.ConnectTimeoutError):
                 self._unreachable.add(origin)
-            raise UnreachableError(f"cannot connect to {origin.host}") from error
+            raise _classify_error(error, origin.host) from error
         status, size = response.status_code, len(response.content)
         _LOGGER.debug("%s %s: HTTP %d, %d bytes", request.method, abbreviate_url(url), status, size)
         return response
@@ -151,6 +147,27 @@ class GuardedAdapter(HTTPAdapter):
             key=lambda item: -len(url.removeprefix(get_str(item, "url"))),
             default={},
         )
+
+
+def _unwrap_error(error: Exception) -> object:
+    """Return the error of the last attempt."""
+    return getattr(next(iter(error.args), None), "reason", error)
+
+
+def _classify_error(error: Exception, host: str) -> FetchError:
+    """Describe a failed request. The error's own message contains the URL, which can be signed."""
+    if failure := classify_tls_error(error, host):
+        return FetchError(failure.problem, failure.cause, host, failure.advice)
+    reason = _unwrap_error(error)
+    if isinstance(reason, urllib3.exceptions.ReadTimeoutError | TimeoutError):
+        return FetchError(f"the request to {host} timed out", FetchCause.TIMEOUT, host)
+    if isinstance(error, requests.exceptions.ProxyError):
+        problem = f"cannot connect to {host} through the proxy"
+    elif isinstance(reason, urllib3.exceptions.ProtocolError):
+        problem = f"{host} closed the connection"
+    else:
+        problem = f"cannot connect to {host}"
+    return FetchError(problem, FetchCause.UNREACHABLE, host)
 
 
 def _parse_retry_after(response: requests.Response) -> float:
@@ -176,7 +193,9 @@ def _read_body(response: requests.Response, deadline: float) -> bytes:
         body += chunk
         get_progress().add_bytes(len(chunk))
         if len(body) > MAX_RESPONSE_BYTES:
-            raise FetchError(f"the download is larger than {MAX_RESPONSE_BYTES // MIB} MiB")
+            raise FetchError(
+                f"the download is larger than {MAX_RESPONSE_BYTES // MIB} MiB", FetchCause.TOO_LARGE
+            )
         if time.monotonic() > deadline:
             raise TimeoutError
     return bytes(body)
@@ -187,10 +206,12 @@ def require_success(response: requests.Response) -> requests.Response:
     status = response.status_code
     if status == requests.codes.ok:
         return response
-    message = f"{urllib3.util.parse_url(response.url).host} returned HTTP {status}"
+    host = urllib3.util.parse_url(response.url).host or ""
+    problem = f"{host} returned HTTP {status}"
     if status in (requests.codes.unauthorized, requests.codes.forbidden):
         # Registries also answer this way if the repository does not exist.
-        raise FetchError(f"{message}; check the URL and your credentials")
+        raise FetchError(problem, FetchCause.WRONG_LOGIN, host, _LOGIN_ADVICE)
     if status in _TEMPORARY_STATUSES:
-        raise UnreachableError(message)
-    raise (NotFoundError if status == requests.codes.not_found else FetchError)(message)
+        raise FetchError(problem, FetchCause.UNREACHABLE, host)
+    cause = FetchCause.NOT_FOUND if status == requests.codes.not_found else FetchCause.INVALID
+    raise FetchError(problem, cause, host)

@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import requests
 
-from qoslint.remote.download.errors import MissingVersionError
+from qoslint.remote.causes import FetchCause
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.policy import UrlPolicy
 from qoslint.remote.semver import is_version_in_range, parse_semver
 from qoslint.source.remote import RemoteSource
@@ -42,7 +43,7 @@ def select_version(versions: Iterable[str], constraint: str) -> str:
     """Return an identical version, or else the highest that matches (Helm's IndexFile.Get).
 
     Raises:
-        MissingVersionError: No version matches.
+        FetchError: No version matches.
     """
     versions = sorted(versions)
     if constraint in versions:
@@ -53,5 +54,5 @@ def select_version(versions: Iterable[str], constraint: str) -> str:
         if (parsed := parse_semver(version)) and is_version_in_range(version, constraint)
     }
     if not matching:
-        raise MissingVersionError(f"no version matches {constraint!r}")
+        raise FetchError(f"no version matches {constraint!r}", FetchCause.MISSING_VERSION)
     return matching[max(matching)]

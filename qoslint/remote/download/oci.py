@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from urllib.parse import urljoin
@@ -12,9 +11,10 @@ from urllib.parse import urljoin
 import requests
 
 from qoslint.core.fields import get_field, get_str, iter_mappings, iter_strings
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.archives import extract_tgz, verify_digest
 from qoslint.remote.download.credentials import find_registry_login
-from qoslint.remote.download.errors import FetchError, MissingVersionError, NotFoundError
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.http import require_success
 from qoslint.remote.download.job import EXACT_VERSION, Download, Job, select_version
 from qoslint.remote.download.policy import Origin, parse_origin
@@ -101,7 +101,9 @@ class _Repository:
             if "next" not in response.links:
                 return
             path = urljoin(response.url, response.links["next"]["url"])
-        raise FetchError("the repository has too many tags; pin a version")
+        raise FetchError(
+            "the repository has too many tags", FetchCause.TOO_LARGE, advice="pin a version"
+        )
 
 
 def resolve_artifact(job: Job) -> Download:
@@ -156,13 +158,18 @@ def _find_manifest(
     repository: _Repository, ref: str, constraint: str
 ) -> tuple[str, requests.Response]:
     if _TAG.fullmatch(constraint.replace("+", "_")) and not constraint.endswith(".x"):
-        with suppress(NotFoundError):  # The tag may have a "v" or build metadata.
+        try:
             return constraint, repository.get_manifest(constraint)
+        except FetchError as error:
+            if error.cause is not FetchCause.NOT_FOUND:  # The tag may have a "v" or build metadata.
+                raise
     version = ref or select_version(repository.iter_versions(), constraint)
     try:
         return version, repository.get_manifest(version)
-    except NotFoundError as error:
+    except FetchError as error:
         # Some registries also answer 404 for a private repository, but then list no tags.
-        if any(repository.iter_versions()):
-            raise MissingVersionError(f"no version matches {version!r}") from error
+        if error.cause is FetchCause.NOT_FOUND and any(repository.iter_versions()):
+            raise FetchError(
+                f"no version matches {version!r}", FetchCause.MISSING_VERSION
+            ) from error
         raise

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
+from qoslint.remote.causes import GENERAL_REMEDIES, FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.options import FetchOptions
 
@@ -19,6 +20,7 @@ _URL = re.compile(
 )
 """Strict, so that Git, SSH and Python cannot disagree about the host."""
 _SCP_URL = re.compile(rf"\w[\w.-]*@{_HOST}:[\w/~][\w/~.+-]*", re.ASCII)
+_ALLOW_ADVICE = GENERAL_REMEDIES[FetchCause.REFUSED_ADDRESS]
 _PORTS = {"http": 80, "https": 443, "oci": 443, "ssh": 22}
 _EMBEDDED_IPV4 = tuple(map(ipaddress.ip_network, ("::/96", "::ffff:0:0/96", "64:ff9b::/96")))
 
@@ -52,7 +54,9 @@ def require_public_address(host: str, address: str) -> None:
     if any(parsed in network for network in _EMBEDDED_IPV4):
         parsed = ipaddress.IPv4Address(parsed.packed[-4:])
     if not parsed.is_global or parsed.is_multicast:
-        raise FetchError(f"{host} is not a public address; allow it with --allow-host")
+        raise FetchError(
+            f"{host} is not a public address", FetchCause.REFUSED_ADDRESS, host, _ALLOW_ADVICE
+        )
 
 
 class UrlPolicy:
@@ -104,9 +108,16 @@ class UrlPolicy:
         if self.is_allowed(origin):
             return origin, []
         if origin.scheme == "http":
-            raise FetchError(f"{origin.host} uses plain HTTP; allow it with --allow-host")
+            raise FetchError(
+                f"{origin.host} uses plain HTTP",
+                FetchCause.REFUSED_ADDRESS,
+                origin.host,
+                _ALLOW_ADVICE,
+            )
         if self.options.only_hosts is not None and not origin.matches(self.options.only_hosts):
-            raise FetchError(f"{origin.host} is not in fetch.onlyHosts")
+            raise FetchError(
+                f"{origin.host} is not in fetch.onlyHosts", FetchCause.UNLISTED_HOST, origin.host
+            )
         if f".{origin.host}".rstrip(".").endswith(".localhost"):  # curl does not look these up
             require_public_address(origin.host, "127.0.0.1")
         try:

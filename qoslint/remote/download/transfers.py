@@ -20,7 +20,8 @@ from typing import Generic, TypeVar
 
 from qoslint.core.process import ProcessResult, RunningProcess
 from qoslint.core.progress import stage
-from qoslint.remote.download.errors import UnreachableError
+from qoslint.remote.causes import FetchCause
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.store import FetchFailure
 from qoslint.remote.waiting import WaitingBudget
@@ -64,7 +65,7 @@ class Progress:
 
     @contextmanager
     def waiting(self) -> Iterator[None]:
-        """Mark a block that uses the network. Raise UnreachableError if it is abandoned."""
+        """Mark a block that uses the network. Raise FetchError if it is abandoned."""
         self.add_bytes(0)
         self.silent_since = time.monotonic()
         try:
@@ -73,9 +74,9 @@ class Progress:
             self.silent_since = None
 
     def add_bytes(self, count: int) -> None:
-        """Count received bytes. Raise UnreachableError if the download is abandoned."""
+        """Count received bytes. Raise FetchError if the download is abandoned."""
         if self._is_abandoned:
-            raise UnreachableError("the download was abandoned")
+            raise FetchError("the download was abandoned", FetchCause.TIMEOUT)
         self._received += count
         if self._received >= _PROGRESS_BYTES and self.silent_since is not None:
             self._received, self.silent_since = 0, time.monotonic()
@@ -224,4 +225,4 @@ class Supervisor(Generic[_Result]):
             self._budget.silent_hosts.add(transfer.host)
 
     def _fail(self, transfer: Transfer[_Result], message: str) -> None:
-        self._results[transfer] = FetchFailure(message, is_unreachable=True)
+        self._results[transfer] = FetchFailure(FetchCause.TIMEOUT, transfer.host, message)

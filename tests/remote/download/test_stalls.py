@@ -12,6 +12,7 @@ import pytest
 
 from qoslint.project.loader import RevisionLoader
 from qoslint.remote import waiting
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.download import git
 from qoslint.remote.download.transfers import Supervisor, Transfer, get_progress
 from qoslint.remote.options import FetchOptions
@@ -255,4 +256,7 @@ def test_a_silent_host_is_not_asked_again_but_another_is():
 
     results = run_transfers([("dead", lambda: "asked"), ("live", lambda: "asked")], budget)
 
-    assert results == [FetchFailure("the request to dead timed out", is_unreachable=True), "asked"]
+    assert results == [
+        FetchFailure(FetchCause.TIMEOUT, "dead", "the request to dead timed out"),
+        "asked",
+    ]

@@ -28,7 +28,6 @@ from qoslint.core.findings import Severity
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit
 from qoslint.output.formats.registry import render_report
-from qoslint.output.formats.summary import describe_unchecked
 from qoslint.project.change.gate import ChangeCheckResult
 from qoslint.project.check import CheckResult
 from qoslint.project.request import RANKING_NEEDS
@@ -127,7 +126,7 @@ def run_action(job: Job) -> int:
 
 def _omit_unrelated_gaps(run: CheckRun, options: CheckOptions) -> CheckRun:
     """Check only what a change affects, if the whole project, which the uploads need, has gaps."""
-    if run.change is None or not describe_unchecked(run.result.report):
+    if run.change is None or not run.change.full_report.coverage.unchecked:
         return run
     return run_check(options, replace(options.needs, all_lines=True)) or run
 

@@ -10,6 +10,7 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr, wrap_for_stderr
 from qoslint.config.loader import Config
 from qoslint.core.findings import NoticeKind, Report
+from qoslint.core.gaps import Cause
 from qoslint.core.text import format_count
 from qoslint.fixing.draft import FixResult, fix
 from qoslint.fixing.resizing.text import describe_resizes
@@ -67,6 +68,9 @@ def _explain_unfixed(result: FixResult) -> Iterator[str]:
 def _describe_unused_usage(report: Report, config: Config) -> Iterator[str]:
     with_cluster = (argument.partition("=")[2] for argument in config.usage)
     files = {*config.snapshots, *config.usage, *with_cluster}
+    for gap in report.coverage.gaps:
+        if gap.cause is Cause.UNMATCHED_USAGE and gap.file:
+            yield f"{gap.file}: {gap.message} {gap.remedy}"
     for notice in report.notices:
         if notice.file in files and notice.kind is not NoticeKind.ASSUMPTION:
             yield f"{notice.file}: {notice.message}"

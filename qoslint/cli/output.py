@@ -18,16 +18,16 @@ from qoslint.cli.streams import detect_layout, print_stderr
 from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
 from qoslint.core.escaping import escape_ci_commands
-from qoslint.core.findings import Coverage, Notice, NoticeKind, Report
+from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
-from qoslint.output.formats.summary import (
-    MAX_CAVEAT_LINES,
-    describe_unchecked,
-    format_notice,
+from qoslint.output.formats.gaps import (
+    describe_groups,
+    format_remark,
     format_unchecked_names,
-    join_remedy,
+    summarize_groups,
 )
+from qoslint.output.formats.summary import MAX_CAVEAT_LINES
 from qoslint.project.api import Result
 
 _Document = TypeVar("_Document")
@@ -65,25 +65,25 @@ class Output(NamedTuple):
     def print_caveats(self, notices: Sequence[Notice], coverage: Coverage | None = None) -> None:
         """Print the unchecked input to stderr, even with --quiet, and then the notices."""
         verbosity = self.style.verbosity
-        lines = []
-        notes = [item for item in notices if item.kind is not NoticeKind.COVERAGE]
-        if coverage is not None:
-            report = Report((), tuple(notices), (), coverage, ())
-            gaps = describe_unchecked(report, is_shortened=verbosity <= 0)
-            lines = [f"not checked: {join_remedy(*gap)}" for gap in gaps]
-            notes = [item for item in notes if item.kind is not NoticeKind.UNCHECKED]
+        groups = coverage.unchecked if coverage else ()
+        entries = (
+            describe_groups(groups) if verbosity > 0 else summarize_groups(groups, MAX_CAVEAT_LINES)
+        )
+        lines = [f"not checked: {entry}" for entry in entries]
         if verbosity > 0:
-            lines += map(format_notice, notes)
+            lines += map(format_remark, notices)
         elif verbosity == 0:
-            lines = _add_notices(lines, notes)
+            lines = _add_notices(lines, notices, mentions_verbose=len(groups) > len(entries))
         for line in lines:
             print_stderr(f"qoslint: {line}")
-        if coverage is not None and verbosity > 0:
-            for line in format_unchecked_names(coverage):
+        if verbosity > 0:
+            for line in format_unchecked_names(groups):
                 print_stderr(line)
 
 
-def _add_notices(lines: Sequence[str], notices: Sequence[Notice]) -> list[str]:
+def _add_notices(
+    lines: Sequence[str], notices: Sequence[Notice], *, mentions_verbose: bool
+) -> list[str]:
     """Add the notices that fit in `MAX_CAVEAT_LINES`, and count the rest and the assumptions."""
     notes = [item for item in notices if item.kind is not NoticeKind.ASSUMPTION]
     assumptions = [item for item in notices if item.kind is NoticeKind.ASSUMPTION]
@@ -91,12 +91,12 @@ def _add_notices(lines: Sequence[str], notices: Sequence[Notice]) -> list[str]:
     if len(assumptions) == 1 and assumptions[0].file is None:
         notes += assumptions
     shown = notes[: MAX_CAVEAT_LINES - len(lines)]
-    result = [*lines, *map(format_notice, shown)]
+    result = [*lines, *map(format_remark, shown)]
     hidden = {"more notice": len(notes) - len(shown), "assumption": len(notices) - len(notes)}
     counts = ", ".join(format_count(count, noun) for noun, count in hidden.items() if count)
     if counts and len(result) < MAX_CAVEAT_LINES:
         result.append(f"-v shows {counts}")
-    elif counts and not result[-1].endswith("-v)"):
+    elif counts and not mentions_verbose:
         result[-1] += " (more: -v)"
     return result
 

@@ -32,7 +32,7 @@ from qoslint.config.rules import RuleSettings, parse_rules
 from qoslint.config.snapshot import Snapshot, SnapshotReader
 from qoslint.core.errors import format_suggestion
 from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind
+from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Remark
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.gitops.destinations import normalize_destination
@@ -61,7 +61,7 @@ class Config(NamedTuple):
     """The declared clusters, or the one implicit cluster."""
     rules: RuleSettings
     plugins: PluginRegistry
-    notices: tuple[Notice, ...] = ()
+    notices: tuple[Remark, ...] = ()
     """Caveats about the accuracy of results under this config."""
     rendering: RenderOptions = DEFAULT_RENDER_OPTIONS
     stdin: bytes | None = None

@@ -29,6 +29,7 @@ from qoslint.config.rules import RuleSettings, load_pages, resolve_rule
 from qoslint.config.snapshot import Snapshot, read_default_snapshots, read_snapshot
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
+from qoslint.core.gaps import Gap
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.references import RemoteChart, parse_chart_url
@@ -155,7 +156,7 @@ def _read_snapshot_option(file: str | None, root: Path, origin: Path | None) -> 
 
 def _read_default_snapshots(
     inputs: ProjectInputs, options: Options, origin: Path | None
-) -> tuple[list[Snapshot], list[Notice]]:
+) -> tuple[list[Snapshot], list[Gap]]:
     # Nothing says in which cluster the release of --values runs.
     if options.get("isolated") or _has_chart_values(options):
         return [], []

@@ -16,7 +16,8 @@ from qoslint.config.file import ConfigFile, check_value_limit, parse_config_text
 from qoslint.config.paths import list_files
 from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.findings import Notice
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.measurements import Evidence, MeasuredUsage, UsageResource
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
@@ -168,16 +169,16 @@ def is_default_name(file: str) -> bool:
     return _DEFAULT_NAME.fullmatch(posixpath.basename(file)) is not None
 
 
-def read_default_snapshots(root: Path, directory: str) -> tuple[list[Snapshot], list[Notice]]:
+def read_default_snapshots(root: Path, directory: str) -> tuple[list[Snapshot], list[Gap]]:
     """Read the files with default names in a directory, newest first, and report invalid ones."""
-    snapshots, notices = [], []
+    snapshots, gaps = [], []
     for base_name in sorted(filter(is_default_name, list_files(root, directory))):
         name = posixpath.normpath(posixpath.join(directory, base_name))
         try:
             snapshots.append(read_snapshot(root / name, name))
         except ConfigError as error:
-            notices.append(Notice(f"Ignoring a snapshot: {error}", kind=NoticeKind.UNCHECKED))
-    return sorted(snapshots, key=lambda item: item.date, reverse=True), notices
+            gaps.append(Gap(Cause.INVALID_SNAPSHOT, name, message=f"Ignoring a snapshot: {error}"))
+    return sorted(snapshots, key=lambda item: item.date, reverse=True), gaps
 
 
 def describe_incomplete(incomplete: Mapping[str, Sequence[str]]) -> str:

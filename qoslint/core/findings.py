@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.gaps import Gap, GapGroup, GapKey
 from qoslint.core.span import FieldPath, Span, format_field_path
 from qoslint.core.text import join_with_and
 
@@ -140,6 +141,8 @@ class Problem:
     """Internal: a list that continues the message, without final periods. It is never shortened."""
     entry_text: str = ""
     """Internal: what a list under the rule's summary says instead of the message."""
+    gap: GapKey | None = None
+    """Internal: the gap that the problem reports, if it reports one."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -254,6 +257,8 @@ class Finding:
     """The finding's identity across runs; assigned when a report is formatted."""
     details: tuple[str, ...] = ()
     """See `Problem.details`."""
+    gaps: frozenset[GapKey] = frozenset()
+    """The gaps that the finding reports."""
 
     @property
     def full_message(self) -> str:
@@ -276,8 +281,6 @@ class SuppressedFinding:
 LISTED_MISSING_REQUESTS = 5
 """The number of entries that the default text has for a rule that recommends requests."""
 
-GAP_NOT_UNDERSTOOD = "file not understood"
-
 
 class NoticeKind(StrEnum):
     """The kind of a notice, which decides whether `check` prints it without `-v`."""
@@ -285,26 +288,32 @@ class NoticeKind(StrEnum):
     INFO = "info"
     HINT = "hint"
     """What to configure, or what a guess left out. Printed even if other notices have no room."""
-    UNCHECKED = "unchecked"
-    """A gap that `Coverage` does not count. Printed in every human-readable format."""
     ASSUMPTION = "assumption"
     """Only counted, except with `-v`."""
-    COVERAGE = "coverage"
-    """Omitted, because `Coverage.unchecked` has the same information."""
 
 
 @dataclass(frozen=True, slots=True)
 class Notice:
-    """A message about a coverage gap or an assumption, reported apart from findings."""
+    """An assumption or another remark, which is neither a finding nor a gap."""
 
     message: str
     file: str | None = None
     line: int | None = None
     kind: NoticeKind = NoticeKind.INFO
-    subjects: tuple[str, ...] = ()
-    """The items that the message summarizes. `--since` compares these instead of the message."""
-    unknown_field: str = ""
-    """The entry of `ignoreFields` that accepts the gap, if there is one."""
+
+
+Remark: TypeAlias = Notice | Gap
+"""What a stage records besides its result."""
+
+
+def select_notices(remarks: Iterable[Remark]) -> tuple[Notice, ...]:
+    """Return the remarks that are not gaps."""
+    return tuple(remark for remark in remarks if isinstance(remark, Notice))
+
+
+def select_gaps(remarks: Iterable[Remark]) -> tuple[Gap, ...]:
+    """Return the remarks that are gaps."""
+    return tuple(remark for remark in remarks if isinstance(remark, Gap))
 
 
 @dataclass(frozen=True, slots=True)
@@ -325,28 +334,6 @@ class RuleInfo:
     """A web page with further reading, if there is one."""
     quotes_input: bool = False
     """Whether its messages can quote arguments or values, which may be secret."""
-
-
-@dataclass(frozen=True, slots=True)
-class UncheckedGroup:
-    """The targets, files, objects or pods that were not checked for one cause."""
-
-    kind: str
-    """`target`, `file`, `object`, `setting` or `pod`."""
-    cause: str
-    names: tuple[str, ...]
-    """One name per item; a name repeats if the item is in several clusters."""
-    remedy: str
-    rule: str = ""
-    """The code of the rule that reports each item, if any."""
-    is_routine: bool = False
-    """Whether nothing is wrong with the items, which only need a download or a permission."""
-    setting: Mapping[str, object] = dataclasses.field(default_factory=dict, hash=False)
-    """What the remedy asks to add to the configuration, if it is too long to quote there."""
-    files: tuple[str, ...] = ()
-    """The files that have or declare the items, unless the items are files."""
-    is_cause_in_findings: bool = False
-    """Whether the remedy only leads to the findings of `rule`, which say what to fix."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -374,28 +361,15 @@ class Coverage:
     """The number of charts, kustomizations and GitOps objects to render."""
     unrendered: Mapping[str, int] = dataclasses.field(default_factory=dict)
     """Counts by reason of the targets that were not rendered."""
-    unchecked: tuple[UncheckedGroup, ...] = ()
-    """The items behind `gaps`, grouped by cause and remedy, the most suspicious first."""
+    unchecked: tuple[GapGroup, ...] = ()
+    """The gaps, grouped by cause and remedy, the most suspicious first."""
     test_pods: int = 0
     """The number of `pods` that only `helm test` creates. They get no advice."""
 
     @property
-    def gaps(self) -> Mapping[str, int]:
-        """Counts of unchecked items by category; empty if coverage is complete."""
-        counts = {
-            GAP_NOT_UNDERSTOOD: sum(self.not_understood.values()),
-            "target not rendered": sum(self.unrendered.values()),
-            "workload in no cluster": len(self.unassigned_files),
-            "object without an operator model": sum(
-                len(group.names) for group in self.unchecked if group.kind == "object"
-            ),
-            "setting without a known pod": sum(
-                len(group.names) for group in self.unchecked if group.kind == "setting"
-            ),
-            "pod unknown": self.pods.get("unknown", 0),
-            "pod of unknown admission": self.admission_unknown,
-        }
-        return {label: count for label, count in counts.items() if count}
+    def gaps(self) -> list[Gap]:
+        """All input that was not checked; empty if coverage is complete."""
+        return [gap for group in self.unchecked for gap in group.gaps]
 
 
 @dataclass(frozen=True, slots=True)
@@ -460,8 +434,8 @@ class Report:
     suppressed: tuple[SuppressedFinding, ...] = ()
     stale_baseline: Mapping[FindingKey, int] = dataclasses.field(default_factory=dict)
     """Counts of the baseline entries that no longer occur."""
-    new_gaps: tuple[str, ...] | None = None
-    """The unchecked items that a change adds; None if no revisions were compared."""
+    is_change: bool = False
+    """Whether it has only the findings and gaps that a change is responsible for."""
     checked: tuple[ClusterSummary, ...] = ()
     """The selected clusters and variants, the most important first."""
     has_config: bool = False

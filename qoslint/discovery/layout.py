@@ -11,6 +11,7 @@ from functools import cached_property, partial
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
+from qoslint.core.gaps import Cause
 from qoslint.core.serialization import register_types
 from qoslint.core.span import walk_fields
 from qoslint.discovery import patches
@@ -233,21 +234,21 @@ def read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
     for item in parse_documents(Source(path, path, text)):
         match item:
             case InvalidDocument():
-                return ParsedFile(invalid=(item,), reason=item.reason or UnreadReason.INVALID)
+                return ParsedFile(invalid=(item,), reason=item.reason or Cause.INVALID)
             case Document() if is_kustomization(item.data):
-                return ParsedFile(documents=(item,), reason=UnreadReason.KUSTOMIZATION)
+                return ParsedFile(documents=(item,), reason=Cause.KUSTOMIZATION)
             case _:
                 return None
     return None
 
 
-def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | None:
+def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | Cause | None:
     """Return the role that a file's path implies, or None if only its content matters."""
     name = posixpath.basename(path)
     if name in _CONFIG_FILES:
         return UnreadReason.CONFIG
     if path in layout.references.patches:
-        return UnreadReason.PATCH
+        return Cause.PATCH
     if path in layout.test_inputs:
         return UnreadReason.TEST_INPUT
     if path in layout.references.data:
@@ -259,7 +260,7 @@ def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | None
         return None
     chart_path = path.removeprefix(f"{chart}/")
     if chart_path.startswith("templates/"):
-        return UnreadReason.CHART_TEMPLATE
+        return Cause.CHART_TEMPLATE
     if chart_path in _CHART_METADATA_FILES:
         return UnreadReason.CHART
     is_values = _VALUES_FILE.fullmatch(name) and not chart_path.startswith("crds/")

@@ -1,18 +1,18 @@
-"""The result of discovery: documents, the status of each file, and coverage notices."""
+"""The result of discovery: documents, the status of each file, and notices."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields
-from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, NoticeKind, ObjectId
-from qoslint.core.grouping import group_by
+from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, ObjectId, Remark
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.span import FileLine
-from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.left_out import LeftOut, report_left_out
 from qoslint.discovery.inference.other_tools import ToolFile
@@ -20,7 +20,7 @@ from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DataReference, is_deploying_object
-from qoslint.render.parsing import ParsedFile, UnreadReason, get_kind
+from qoslint.render.parsing import ParsedFile, get_kind
 from qoslint.render.records import DroppedSettings, PatchResult, UnreadKey, list_values_files
 from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Route, SkippedDocument
@@ -29,21 +29,18 @@ from qoslint.source.worktree import SkipReason
 
 _FilesByReason: TypeAlias = Mapping[str, tuple[str, ...]]
 
-_REMOTE_REASONS = frozenset({UnreadReason.REMOTE, UnreadReason.FETCH_FAILED})
+_REMOTE_REASONS = frozenset({Cause.REMOTE, Cause.FETCH_FAILED})
 
 
 TARGET_INPUT_REASONS = frozenset(
     {
-        UnreadReason.CHART_TEMPLATE,
-        UnreadReason.KUSTOMIZATION,
-        UnreadReason.PATCH,
-        UnreadReason.RAW_INPUT,
+        Cause.CHART_TEMPLATE,
+        Cause.KUSTOMIZATION,
+        Cause.PATCH,
+        Cause.RAW_INPUT,
     }
 )
 """The reasons for files that are unchecked only because their target did not render."""
-
-# Charts and kustomizations have their own notices, and a parse error is a finding.
-_REPORTED_ELSEWHERE = TARGET_INPUT_REASONS | {UnreadReason.INVALID}
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,8 +86,8 @@ class PatchAudit(NamedTuple):
     unmatched: tuple[PatchUse, ...] = ()
     """The patches that select nothing in any build."""
     dropping: tuple[PatchUse, ...] = ()
-    notices: tuple[Notice, ...] = ()
-    """Notices about the patches whose effect cannot be determined."""
+    gaps: tuple[Gap, ...] = ()
+    """The patches whose effect cannot be determined."""
 
 
 class RenderBatch(NamedTuple):
@@ -101,14 +98,14 @@ class RenderBatch(NamedTuple):
     """A target that is not loaded is only an outline."""
     failures: tuple[InvalidDocument, ...] = ()
     """An invalid document for each loaded target in `unresolved`, in the same order."""
-    notices: tuple[Notice, ...] = ()
+    notices: tuple[Remark, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
     releases: tuple[Document, ...] = ()
     """See `Discovery.releases`."""
     graph: DeploymentGraph = DeploymentGraph()
     resolved_helmfiles: frozenset[str] = frozenset()
-    raw_inputs: Mapping[str, UnreadReason] = MappingProxyType({})
+    raw_inputs: Mapping[str, StrEnum] = MappingProxyType({})
     """The inputs of failed targets, with the reason not to check them as plain manifests."""
     missing_sources: Mapping[RemoteSource, FileLine] = MappingProxyType({})
     statuses: tuple[TargetStatus, ...] = ()
@@ -139,11 +136,7 @@ class Discovery(NamedTuple):
     read: tuple[str, ...]
     skipped: Mapping[str, tuple[str, ...]]
     not_understood: Mapping[str, tuple[str, ...]]
-    charts: tuple[str, ...] = ()
-    """The directories of unrendered charts; "." is the root."""
-    kustomizations: tuple[str, ...] = ()
-    """The directories of unbuilt kustomizations; "." is the root."""
-    assumptions: tuple[Notice, ...] = ()
+    assumptions: tuple[Remark, ...] = ()
     values: tuple[Document, ...] = ()
     """The locally declared values of remote charts."""
     releases: tuple[Document, ...] = ()
@@ -174,19 +167,18 @@ class Discovery(NamedTuple):
                 files.setdefault(target.route, file)
         return files
 
-    def add_notices(self, notices: Iterable[Notice]) -> Discovery:
+    def add_notices(self, notices: Iterable[Remark]) -> Discovery:
         """Return the result with further assumptions."""
         return self._replace(assumptions=(*self.assumptions, *notices))
 
     @property
-    def notices(self) -> tuple[Notice, ...]:
+    def notices(self) -> tuple[Remark, ...]:
         """Notices about assumptions and unchecked input."""
         return (
             *_iter_placeholder_notices(self.plan.targets),
             *self.assumptions,
             *report_left_out(self.left_out),
-            *(replace(item, kind=NoticeKind.COVERAGE) for item in _iter_coverage_notices(self)),
-            *(() if self.has_targets else _iter_gitops_notices(self.documents)),
+            *(() if self.has_targets else _iter_gitops_gaps(self.documents)),
         )
 
     @property
@@ -210,23 +202,14 @@ class Discovery(NamedTuple):
 def build_discovery(
     parsed_files: Iterable[tuple[str, ParsedFile]],
     layout: RepositoryLayout,
-    *,
-    charts: Iterable[str] = (),
-    kustomizations: Iterable[str] = (),
 ) -> Discovery:
-    """Combine (path, parsed file) pairs into a Discovery without targets.
-
-    The keyword arguments fill the fields of the same names, except that their root is "".
-    """
+    """Combine (path, parsed file) pairs into a Discovery without targets."""
     parsed_files = list(parsed_files)
     read, skipped, not_understood = _group_files(parsed_files)
     empty = Discovery(
         Plan((), DeploymentGraph(), layout), (), (), (), read, skipped, not_understood
     )
-    return _add_documents(empty, [parsed_file for _, parsed_file in parsed_files])._replace(
-        charts=tuple(sorted(directory or "." for directory in charts)),
-        kustomizations=tuple(sorted(directory or "." for directory in kustomizations)),
-    )
+    return _add_documents(empty, [parsed_file for _, parsed_file in parsed_files])
 
 
 def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
@@ -246,7 +229,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
     return discovery._replace(
         plan=plan,
         invalid=(*_drop_reported_errors(discovery.invalid, failures), *failures, *batch.failures),
-        assumptions=(*batch.notices, *_iter_encryption_notices(batch.results)),
+        assumptions=(*batch.notices, *_iter_encryption_gaps(batch.results)),
         values=(*batch.values, *files.values),
         releases=batch.releases,
         raw_inputs=frozenset(batch.raw_inputs),
@@ -263,7 +246,7 @@ def _drop_reported_errors(
     """Drop the first syntax error of each file at which a target that must render has failed."""
     reported: set[str] = set()
     for failure in failures:
-        is_error = failure.reason is UnreadReason.RENDER_FAILED and not failure.is_optional
+        is_error = failure.reason is Cause.RENDER_FAILED and not failure.is_optional
         if is_error and failure.source.rendered:
             reported.update(failure.source.rendered.inputs)
     for document in invalid:
@@ -321,9 +304,9 @@ def _describe_result(result: RenderResult) -> TargetStatus:
 
 
 def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | None) -> TargetStatus:
-    reason = UnreadReason((failure and failure.reason) or target.failure_kind)
+    reason = Cause((failure and failure.reason) or target.failure_kind)
     if failure and failure.is_optional and reason not in _REMOTE_REASONS:
-        reason = UnreadReason.STANDALONE
+        reason = Cause.STANDALONE
     directories = () if target.directory is None else (target.directory,)
     return TargetStatus(
         name=target.name,
@@ -341,24 +324,25 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         is_remote=target.remote is not None,
         directory=target.directory,
         needs_program=target.needs_program,
+        revision=target.revision,
     )
 
 
-def _classify_failure(result: RenderResult) -> UnreadReason:
+def _classify_failure(result: RenderResult) -> Cause:
     """Return a remote reason only if remote dependencies are the sole cause of failure."""
     reasons = {failure.reason for failure in result.failures}
-    if UnreadReason.NO_RENDERER in reasons:
-        return UnreadReason.NO_RENDERER
+    if Cause.NO_RENDERER in reasons:
+        return Cause.NO_RENDERER
     if reasons <= _REMOTE_REASONS:
-        return UnreadReason.REMOTE if UnreadReason.REMOTE in reasons else UnreadReason.FETCH_FAILED
+        return Cause.REMOTE if Cause.REMOTE in reasons else Cause.FETCH_FAILED
     if result.blocked_by:
-        return UnreadReason.WITHHELD
+        return Cause.WITHHELD
     if all(failure.is_optional for failure in result.failures):
-        return UnreadReason.STANDALONE
-    return UnreadReason.RENDER_FAILED
+        return Cause.STANDALONE
+    return Cause.RENDER_FAILED if Cause.RENDER_FAILED in reasons else Cause.UNSUPPORTED
 
 
-def _iter_encryption_notices(results: Iterable[RenderResult]) -> Iterator[Notice]:
+def _iter_encryption_gaps(results: Iterable[RenderResult]) -> Iterator[Gap]:
     for result in results:
         encrypted = any(
             parsed_file.reason is SkipReason.SOPS for parsed_file in result.parsed_files
@@ -366,12 +350,7 @@ def _iter_encryption_notices(results: Iterable[RenderResult]) -> Iterator[Notice
         # The encrypted files of a directory target are already reported one by one.
         if encrypted and not result.unread:
             name, file, line = result.target.name, result.target.file, result.target.line
-            yield Notice(
-                f"{name} has objects {SkipReason.SOPS}, which are not checked.",
-                file,
-                line,
-                kind=NoticeKind.UNCHECKED,
-            )
+            yield Gap(Cause.ENCRYPTED_OUTPUT, name, file, line, digest=result.digest)
 
 
 def _group_files(
@@ -387,43 +366,12 @@ def _group_files(
         elif parsed_file.is_understood:
             skipped[str(parsed_file.reason)].append(path)
         else:
-            not_understood[str(parsed_file.reason)].append(path)
+            not_understood[parsed_file.reason].append(path)
     return tuple(read), _sort_reasons(skipped), _sort_reasons(not_understood)
 
 
 def _sort_reasons(files: Mapping[str, list[str]]) -> _FilesByReason:
     return {reason: tuple(files[reason]) for reason in sorted(files)}
-
-
-def _iter_coverage_notices(discovery: Discovery) -> Iterator[Notice]:
-    by_reason = group_by(discovery.plan.unrendered, lambda target: target.reason)
-    for target_reason, targets in by_reason.items():
-        names = list(dict.fromkeys(target.name for target in targets))
-        code = "QOS902" if target_reason in _REMOTE_REASONS else "QOS901"
-        yield Notice(
-            f"{len(targets)} of {format_count(discovery.plan.target_count, 'target')} not checked "
-            f"{target_reason} ({code}): {join_truncated(names)}.",
-            targets[0].files[-1],
-        )
-    templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
-    if templates:
-        yield Notice(
-            f"{format_count(len(templates), 'template')} of "
-            f"{format_count(len(discovery.charts), 'chart')} not rendered.",
-            templates[0],
-        )
-    if discovery.kustomizations:
-        number = format_count(len(discovery.kustomizations), "kustomization")
-        yield Notice(
-            f"{number} not built; the manifests there are checked as written.",
-            discovery.kustomizations[0],
-        )
-    for reason, files in discovery.not_understood.items():
-        if reason not in _REPORTED_ELSEWHERE:
-            yield Notice(
-                f"{format_count(len(files), 'file')} not checked: {reason}.",
-                files[0],
-            )
 
 
 def _iter_placeholder_notices(targets: Iterable[TargetStatus]) -> Iterator[Notice]:
@@ -436,15 +384,12 @@ def _iter_placeholder_notices(targets: Iterable[TargetStatus]) -> Iterator[Notic
         yield Notice(f"Using placeholders for unset values: {names}.", file)
 
 
-def _iter_gitops_notices(documents: Iterable[Document]) -> Iterator[Notice]:
-    """Yield a notice that counts the GitOps objects of a run that rendered nothing."""
+def _iter_gitops_gaps(documents: Iterable[Document]) -> Iterator[Gap]:
+    """Yield a gap that counts the GitOps objects of a run that rendered nothing."""
     deployers = [item for item in documents if is_deploying_object(item.data)]
     if deployers:
         kinds = Counter(get_kind(item.data) for item in deployers)
         listed = ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
         path = deployers[0].source.path
-        yield Notice(
-            f"GitOps objects not rendered: {listed}.",
-            path,
-            kind=NoticeKind.UNCHECKED,
-        )
+        message = f"GitOps objects not rendered: {listed}."
+        yield Gap(Cause.RENDERING_DISABLED, listed, path, message=message)

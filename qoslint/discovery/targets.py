@@ -13,12 +13,12 @@ from functools import cached_property
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DataReference
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, HelmParameter, PatchResult, ValuesLayer
 from qoslint.render.summary import TargetSummary
 from qoslint.render.target import CommandSpec, DirectorySpec, RenderTarget
@@ -50,7 +50,7 @@ class TargetStatus(NamedTuple):
     inputs: tuple[str, ...]
     """The files that the target reads or would have read."""
     declared_by: DocumentKey | None
-    reason: UnreadReason | None = None
+    reason: Cause | None = None
     """The category of the failure; None after a successful render."""
     failure: str = ""
     missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
@@ -77,6 +77,8 @@ class TargetStatus(NamedTuple):
     """See `UnresolvedTarget.directory`."""
     needs_program: bool = False
     """See `UnresolvedTarget.needs_program`."""
+    revision: str = ""
+    """See `UnresolvedTarget.revision`."""
     patches: tuple[PatchResult, ...] = ()
     """The effect of each Kustomize patch. Empty for a skipped target."""
 

@@ -168,6 +168,7 @@ def _build_finding(
         is_traced=not first.untraced,
         is_missing_request=first.rule.page.advice == "sizing",
         entry_text=first.entry_text,
+        gaps=frozenset(item.gap for item in items if item.gap),
     )
 
 

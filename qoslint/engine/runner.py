@@ -32,6 +32,7 @@ from qoslint.core.findings import (
     SuggestedSize,
     describe_values_keys,
 )
+from qoslint.core.gaps import GapKey
 from qoslint.core.progress import stage
 from qoslint.core.span import FieldPath, format_field_path, get_line_span
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
@@ -61,6 +62,7 @@ class Violation:
     size: SuggestedSize | None = None
     values_keys: tuple[FieldPath, ...] = ()
     entry_text: str = ""
+    gap: GapKey | None = None
     is_guessed: bool = False
     """Whether it would be an error, but rests on Helm values that another tool may replace."""
     details: tuple[str, ...] = ()
@@ -320,6 +322,7 @@ def _build_violation(
         values_keys=keys,
         details=problem.details,
         entry_text=problem.entry_text,
+        gap=problem.gap,
     )
 
 

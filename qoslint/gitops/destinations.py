@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from qoslint.core.fields import Fields, get_field, get_str
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Remark
 from qoslint.gitops.applying import find_default_method
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.target import RenderTarget
@@ -29,7 +29,7 @@ def add_destination(
 
     An owner that names no other cluster deploys to its own cluster.
     """
-    if isinstance(resolution, Notice):
+    if isinstance(resolution, Remark):
         return resolution
     spec = get_field(generated or owner.data, "spec")
     parent = owner.document.source.route

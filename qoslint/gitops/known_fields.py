@@ -15,7 +15,7 @@ from typing import TypeAlias
 
 from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_list, as_mapping, as_str, get_field
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
@@ -29,7 +29,7 @@ _Schema: TypeAlias = Mapping[str, "_Schema | None"]
 A field with a required type also has an entry with `[]` or one of `_TYPES` after its name.
 """
 
-_MAX_NOTICES = 10
+_MAX_GAPS = 10
 _PLACEHOLDER = re.compile(r"\$\{|\{\{")
 _SUFFIX = re.compile(r"(?:\[\]|<\w+>)$")
 
@@ -61,7 +61,7 @@ _TYPES: Mapping[str, tuple[str, Callable[[object], bool]]] = {
 def check_fields(
     owner: GitOpsObject, kind: str, value: object, *root: str | int, title: str = ""
 ) -> Iterator[TargetResolution]:
-    """Yield a notice for each field of `value` that is set, but not listed under `kind`.
+    """Yield a gap for each field of `value` that is set, but not listed under `kind`.
 
     The first field that has the wrong type gives an error.
     `value` is written at the path `root` in `owner`, or is generated from that field. `title`
@@ -71,18 +71,21 @@ def check_fields(
     for path, expected in islice(_iter_malformed_fields(value, schema, ()), 1):
         error = owner.build_error(f"{format_field_path(path)} must be {expected}", *root, *path)
         yield error._replace(name=title or owner.title)
-    for path in islice(_iter_unknown_fields(value, schema, ()), _MAX_NOTICES):
+    for path in islice(_iter_unknown_fields(value, schema, ()), _MAX_GAPS):
         names = tuple(key for key in path if isinstance(key, str))
         field = ".".join(names)
         entry = f"{kind}.{field}"
-        advice = f"If it does not affect pods, configure `ignoreFields: {json.dumps([entry])}`."
+        cause, remedy = Cause.UNKNOWN_FIELD, ""
         if suggestions := _suggest_fields(names, schema):
-            advice = f"Did you mean {join_with_or(f'`{item}`' for item in suggestions)}?"
-        yield Notice(
-            f"{title or owner.title}: field {field} is not supported and was ignored. {advice}",
+            cause = Cause.MISSPELLED_FIELD
+            remedy = f"Did you mean {join_with_or(f'`{item}`' for item in suggestions)}?"
+        yield Gap(
+            cause,
+            f"{field} of {title or owner.title}",
             *owner.locate(*root, *path),
-            kind=NoticeKind.UNCHECKED,
-            unknown_field=entry,
+            message=f"{title or owner.title}: field {field} is not supported and was ignored.",
+            remedy=remedy,
+            arguments={"fields": entry},
         )
 
 

@@ -6,14 +6,14 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Generic, NamedTuple, NoReturn, Protocol, TypeAlias, TypeVar
 
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_mappings
-from qoslint.core.findings import FieldPart, Notice
+from qoslint.core.findings import FieldPart, Remark
+from qoslint.core.gaps import Cause
 from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.gitops.applying import find_apply_method, list_null_fields
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import TemplateError
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
 from qoslint.source.document import ApplyMethod, Document, LocationQuery, RemoteDependency
@@ -21,7 +21,7 @@ from qoslint.source.locations import find_field_line
 from qoslint.source.text_fields import find_kinds
 
 PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
-TargetResolution: TypeAlias = RenderTarget | UnresolvedTarget | Notice
+TargetResolution: TypeAlias = RenderTarget | UnresolvedTarget | Remark
 
 
 _MAX_LIST_DEPTH = 4
@@ -196,7 +196,7 @@ class GitOpsObject(NamedTuple):
         parent_file = "" if file == self.file else self.file
         # Tracing renders again, which is not worthwhile for a source that only needs fetching.
         field = self.build_query(*path) if self.document.source.rendered and not remote else None
-        kind = UnreadReason.REMOTE if remote else UnreadReason.UNSUPPORTED
+        kind = Cause.REMOTE if remote else Cause.UNSUPPORTED
         return UnresolvedTarget(
             self.title,
             file,
@@ -218,7 +218,7 @@ class GitOpsObject(NamedTuple):
         unresolved = self.build_unresolved(message, *path)
         if not is_certain or self.caveat or get_field(self.data, "spec", "suspend"):
             return unresolved
-        return unresolved._replace(failure_kind=UnreadReason.RENDER_FAILED)
+        return unresolved._replace(failure_kind=Cause.RENDER_FAILED)
 
     def reject(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None

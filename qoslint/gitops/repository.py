@@ -16,13 +16,13 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.findings import Notice, NoticeKind, Remark
+from qoslint.core.gaps import Cause
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo_url
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ArgoCluster, DocumentOrigin
 from qoslint.render.target import UnresolvedTarget, has_blank_word
 from qoslint.source.document import parse_valid_documents, try_load_yaml
@@ -69,7 +69,7 @@ def limit_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetRes
     """
     count, messages = 0, set()
     for item in resolutions:
-        if isinstance(item, Notice):
+        if isinstance(item, Remark):
             if item.message in messages:
                 continue
             messages.add(item.message)
@@ -414,7 +414,7 @@ def report_revision_mismatch(
     if not is_checked and not repository.is_checked_revision(name):
         message = f"it deploys revision '{revision}', but the working tree was checked instead"
         unresolved = owner.build_unresolved(message, *path)
-        yield unresolved._replace(failure_kind=UnreadReason.OTHER_REVISION)
+        yield unresolved._replace(failure_kind=Cause.OTHER_REVISION, revision=name)
 
 
 def _get_repo_name(key: str) -> str:

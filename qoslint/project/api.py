@@ -32,7 +32,7 @@ from qoslint.config.overrides import (
     needs_chart_directory,
 )
 from qoslint.core.errors import UsageError, require_known
-from qoslint.core.findings import Coverage, Notice
+from qoslint.core.findings import Coverage, Notice, Remark, select_gaps, select_notices
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.check import CheckResult, check_state
 from qoslint.project.fetching import FetchMode, FetchResult
@@ -269,10 +269,9 @@ class Project:
         shared = (item for item in self.state.notices if item not in general)
         own = report_assumptions(replace(owner, workloads=(match,)) for match, owner in matches)
         # An unread target or file may hold a LimitRange, but other pods change nothing.
-        coverage = self.state.coverage
-        unread = tuple(group for group in coverage.unchecked if group.kind in ("target", "file"))
-        coverage = replace(coverage, unchecked=unread)
-        return Result(self._locate(document), coverage, (*shared, *own, *notices))
+        unread = (gap for gap in self.state.gaps if gap.cause.kind in ("target", "file", "input"))
+        coverage = self.state.build_coverage((*unread, *select_gaps(notices)))
+        return Result(self._locate(document), coverage, (*shared, *own, *select_notices(notices)))
 
     def explain_eviction(
         self,
@@ -399,9 +398,10 @@ class Project:
         return resolve_document_refs(document, locations, helm_values)
 
     def _build_result(
-        self, document: _Document, notices: Iterable[Notice] = ()
+        self, document: _Document, remarks: Sequence[Remark] = ()
     ) -> Result[_Document]:
-        return Result(document, self.state.coverage, (*self.state.notices, *notices))
+        coverage = self.state.build_coverage((*self.state.gaps, *select_gaps(remarks)))
+        return Result(document, coverage, (*self.state.notices, *select_notices(remarks)))
 
 
 def _parse_scenario(scenario: str) -> str | None:
@@ -418,7 +418,7 @@ def _parse_scenario(scenario: str) -> str | None:
 
 def _build_query(
     clusters: Sequence[EvaluatedCluster], signal: str, scenario: str, measured: LoadedUsage
-) -> tuple[RankingQuery, tuple[Notice, ...]]:
+) -> tuple[RankingQuery, tuple[Remark, ...]]:
     from qoslint.eviction.node_ranking import RankingQuery
 
     require_known("signal", signal, SIGNALS)

@@ -14,7 +14,16 @@ from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
-from qoslint.core.findings import FieldRef, Location, Notice, NoticeKind, Report
+from qoslint.core.findings import (
+    FieldRef,
+    Location,
+    Notice,
+    Remark,
+    Report,
+    select_gaps,
+    select_notices,
+)
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.span import FILE_START
 from qoslint.discovery.result import UnreadValue
 from qoslint.discovery.targets import TargetStatus
@@ -79,7 +88,7 @@ class RuleRun(NamedTuple):
     """The unsuppressed violations, matched against the baseline."""
     failed_checks: tuple[str, ...]
     """One message for each check that raised an exception."""
-    notices: tuple[Notice, ...] = ()
+    remarks: tuple[Remark, ...] = ()
 
 
 def check_state(state: ProjectState) -> CheckResult:
@@ -191,7 +200,7 @@ def _locate_refs(
 
 
 def _iter_unread_values(
-    state: ProjectState, skipped: Container[TargetName], notices: list[Notice]
+    state: ProjectState, skipped: Container[TargetName], notices: list[Remark]
 ) -> Iterator[UnreadValue]:
     """Yield the Helm values without effect. The search renders, but only if a rule iterates."""
 
@@ -237,7 +246,7 @@ def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:
         state.documents,
         state.discovery,
         state.all_clusters,
-        state.coverage.unassigned_files,
+        state.counts.unassigned_files,
         fully_checked,
         state.read_text,
     )
@@ -270,7 +279,7 @@ def _assign_invalid(state: ProjectState) -> Iterator[tuple[InvalidDocument, list
                 yield item, selected
 
 
-def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], list[Notice]]:
+def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], list[Remark]]:
     """Return the selected requests that have a measurement, and the notices about usage."""
     config = state.config
     if not (config.usage or config.snapshots):
@@ -283,13 +292,13 @@ def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], 
         for cluster in state.clusters
         for request in iter_measured_requests(cluster, usage.for_cluster(cluster), config.headroom)
     ]
-    is_explained = any(notice.kind is NoticeKind.UNCHECKED for notice in usage.notices)
+    is_explained = bool(select_gaps(usage.notices))
     has_matches = any(measurements.usages for measurements in usage.by_cluster.values())
     if has_matches or not config.usage or is_explained:
         return requests, list(usage.notices)
-    message = "The --usage files match no workload's memory or CPU; -v shows why."
-    notice = Notice(message, kind=NoticeKind.UNCHECKED)
-    return requests, [*usage.notices, notice]
+    message = "The --usage files match no workload's memory or CPU."
+    gap = Gap(Cause.UNMATCHED_USAGE, "--usage", message=message, remedy="Add -v to see why.")
+    return requests, [*usage.notices, gap]
 
 
 def _keep_selected(run: RuleRun, state: ProjectState) -> RuleRun:
@@ -332,12 +341,13 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
         findings=annotate_stdin_findings(tuple(findings), state.config.stdin),
         notices=(
             *state.notices,
-            *state.patches.notices,
-            *rule_run.notices,
+            *select_notices(rule_run.remarks),
             *report_stale_entries(stale),
         ),
         rules=tuple(rule.describe() for rule in rule_run.rules),
-        coverage=state.coverage,
+        coverage=state.build_coverage(
+            (*state.gaps, *state.patches.gaps, *select_gaps(rule_run.remarks))
+        ),
         kubernetes=tuple(
             sorted({str(evaluated.cluster.features.version) for evaluated in state.clusters})
         ),

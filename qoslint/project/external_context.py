@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.span import FileLine
 from qoslint.core.text import join_truncated
 from qoslint.discovery.plan.scanner import Scanner
@@ -37,12 +37,12 @@ class ExternalDocuments:
     documents: dict[DocumentKey, Document] = field(default_factory=dict)
     releases: list[Document] = field(default_factory=list)
     missing_sources: dict[RemoteSource, FileLine] = field(default_factory=dict)
-    notices: list[Notice] = field(default_factory=list)
+    gaps: list[Gap] = field(default_factory=list)
 
     def add_to(self, discovery: Discovery) -> Discovery:
-        """Return the project's discovery with these documents, sources and notices."""
+        """Return the project's discovery with these documents, sources and gaps."""
         missing = {**self.missing_sources, **discovery.plan.missing_sources}
-        return discovery.add_notices(self.notices)._replace(
+        return discovery.add_notices(self.gaps)._replace(
             plan=replace(discovery.plan, missing_sources=missing),
             documents=(*discovery.documents, *self.documents.values()),
             releases=(*discovery.releases, *self.releases),
@@ -55,7 +55,7 @@ def read_external_context(
     options: RenderOptions,
     shared: SharedRenders,
 ) -> ExternalDocuments:
-    """Read and render the entries. An unavailable entry gives a notice."""
+    """Read and render the entries. An unavailable entry is a gap."""
     # Neither the project's paths nor --allow-exec apply to external context.
     options = RenderOptions(
         renderer=options.renderer,
@@ -69,8 +69,11 @@ def read_external_context(
     result = ExternalDocuments()
     for context in entries:
         if problem := _read_entry(context, kind_filter, options, shared, result):
-            message = f"Context {context.name} {problem}."
-            result.notices.append(Notice(message, kind=NoticeKind.UNCHECKED))
+            predicate, remedy = problem
+            message = f"Context {context.name} {predicate}."
+            result.gaps.append(
+                Gap(Cause.MISSING_CONTEXT, context.name, message=message, remedy=remedy)
+            )
     return result
 
 
@@ -80,8 +83,8 @@ def _read_entry(
     options: RenderOptions,
     shared: SharedRenders,
     result: ExternalDocuments,
-) -> str:
-    """Add the documents of one entry to `result`. Return the entry's problem, or ""."""
+) -> tuple[str, str] | None:
+    """Add the documents of one entry to `result`. Return the entry's problem and its remedy."""
     if not isinstance(context, RemoteContext):
         tree = WorkTree(context.root)
     elif mount := options.mounts.open(context.source.id):
@@ -89,13 +92,13 @@ def _read_entry(
     else:
         result.missing_sources[context.source] = context.reference
         failure = options.mounts.errors.get(context.source.id)
-        return (
-            f"cannot be fetched: {failure.message}" if failure else "is not fetched. Pass --fetch"
-        )
+        if failure:
+            return f"cannot be fetched: {failure.message}", "Run `qoslint fetch` to try again."
+        return "is not fetched", "Pass --fetch."
     try:
         scanner = Scanner(tree, [context.path or "."], kind_filter, options, shared)
     except UsageError:
-        return "does not exist. Correct its path"
+        return "does not exist", "Correct its path."
     found = scanner.discover()
 
     result.releases += _rename_documents(found.releases, context)
@@ -105,8 +108,8 @@ def _read_entry(
     for source in found.plan.missing_sources:
         result.missing_sources.setdefault(source, context.reference)
     if broken := sorted({item.source.path for item in found.invalid}):
-        return f"is incomplete: cannot read {join_truncated(broken)}"
-    return "" if found.documents else "has no manifests"
+        return f"is incomplete: cannot read {join_truncated(broken)}", "Run `qoslint check` there."
+    return None if found.documents else ("has no manifests", "Correct its path.")
 
 
 def _rename_documents(

@@ -24,6 +24,7 @@ from typing import Literal, TypeAlias
 
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice
+from qoslint.core.gaps import Cause
 from qoslint.core.scratch import remove_abandoned_directories
 from qoslint.core.span import FileLine
 from qoslint.core.text import format_count, join_truncated
@@ -35,7 +36,6 @@ from qoslint.remote.options import FetchOptions
 from qoslint.remote.packages import RendererPackage
 from qoslint.remote.store import FetchFailure, Mounts, SourceStore, StoredSource
 from qoslint.remote.waiting import WaitingBudget
-from qoslint.render.parsing import UnreadReason
 from qoslint.reports.fetch.document import FetchDocument, RendererRow, SourceRow, SourceStatus
 from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import WorkTree
@@ -81,7 +81,7 @@ class Fetcher:
         self._statuses: dict[str, SourceStatus] = {}
         self._errors: dict[str, FetchFailure] = {}
         self._rounds = 0
-        self._unrendered: list[UnreadReason] = []
+        self._unrendered: list[Cause] = []
         self._installations: dict[RendererPackage, str] = {}
         """The error message, or "", of each attempt to install a renderer."""
         self.notices: list[Notice] = []
@@ -161,7 +161,7 @@ class Fetcher:
         ]
         document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
         notices = list(self.notices)
-        if count := len(self._unrendered) - self._unrendered.count(UnreadReason.FETCH_FAILED):
+        if count := len(self._unrendered) - self._unrendered.count(Cause.FETCH_FAILED):
             targets = format_count(count, "target")
             notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check -v`."))
         return FetchResult(document, format_lock(entries.values()), tuple(notices))
@@ -173,7 +173,7 @@ class Fetcher:
             not self._is_partial
             and len(self._stored) == len(self._references)
             and not any(self._installations.values())
-            and {UnreadReason.RENDER_FAILED, UnreadReason.NO_RENDERER}.isdisjoint(self._unrendered)
+            and {Cause.RENDER_FAILED, Cause.NO_RENDERER}.isdisjoint(self._unrendered)
         )
 
     def _require_locked(self, urls: Sequence[str], problem: str) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
@@ -15,9 +15,21 @@ from qoslint.cluster.assembly.cluster import report_missing_namespaces
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
-from qoslint.core.findings import Coverage, Notice, NoticeKind
-from qoslint.core.text import join_truncated
+from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_gaps, select_notices
+from qoslint.core.gaps import Cause, Gap
 from qoslint.discovery.result import Discovery, PatchAudit
+from qoslint.project.gaps.grouping import group_gaps
+from qoslint.project.gaps.inputs import (
+    build_file_gap,
+    iter_file_gaps,
+    iter_output_gaps,
+    iter_target_gaps,
+)
+from qoslint.project.gaps.objects import (
+    iter_data_setting_gaps,
+    iter_stray_setting_gaps,
+    iter_workload_gaps,
+)
 from qoslint.project.loader import RevisionLoader
 from qoslint.project.request import Request
 from qoslint.project.selection.selector import Selector
@@ -107,29 +119,55 @@ class ProjectState:
         return {(item.source.id, item.number): item for item in documents}
 
     @cached_property
+    def counts(self) -> Coverage:
+        """The coverage of the selection, without its gaps."""
+        return compute_coverage(self.selected, self.inventory, self.clusters)
+
+    @cached_property
+    def gaps(self) -> tuple[Gap, ...]:
+        """The selected input that was not checked, and that `ignoreFields` does not accept."""
+        selected, clusters, tree = self.selected, self.clusters, self.loader.tree
+        gaps = [
+            *select_gaps(self._remarks),
+            *iter_target_gaps(selected, self.documents, tree, self.loader.fetcher.mounts.errors),
+            *iter_output_gaps(selected),
+            *iter_file_gaps(selected, tree),
+            *iter_workload_gaps(clusters),
+        ]
+        for file in dict.fromkeys(self.counts.unassigned_files):
+            gaps.append(build_file_gap(Cause.NO_CLUSTER, file, tree))
+        settings = chain(
+            iter_stray_setting_gaps(clusters),
+            iter_data_setting_gaps(selected, self.inventory, clusters),
+        )
+        # Unlike a pod, a setting counts once, however many clusters it is deployed to.
+        gaps += {gap.identity: gap for gap in settings}.values()
+        ignored = self.config.ignored_fields
+        return tuple(gap for gap in gaps if gap.arguments.get("fields") not in ignored)
+
+    @cached_property
     def coverage(self) -> Coverage:
         """The coverage of the selection."""
-        coverage = compute_coverage(
-            self.selected, self.inventory, self.clusters, self.config.ignored_fields
-        )
-        change = self.selection.change
-        if change is None or change.footprints == change.own_footprints:
-            return coverage
-        # Otherwise every commit would be told about all the old gaps of its cluster.
-        narrow = replace(self.selection, change=replace(change, footprints=change.own_footprints))
-        own = replace(self, request=replace(self.request, selection=narrow))
-        return replace(coverage, unchecked=own.coverage.unchecked)
+        return self.build_coverage(self.gaps)
+
+    def build_coverage(self, gaps: Iterable[Gap]) -> Coverage:
+        """Return the coverage of the selection with these gaps instead of its own."""
+        return replace(self.counts, unchecked=group_gaps(gaps, self.selected))
 
     @cached_property
     def notices(self) -> tuple[Notice, ...]:
-        """The assumptions and gaps that concern the selection."""
+        """The assumptions and hints that concern the selection."""
+        return select_notices(self._remarks)
+
+    @cached_property
+    def _remarks(self) -> tuple[Remark, ...]:
         clusters = [item.cluster for item in self.clusters]
         cluster_notices = dict.fromkeys(chain(*(cluster.notices for cluster in clusters)))
         return (
             *self.config.notices,
             *_report_unused_configs(self),
             *_report_missing_context(self),
-            *_merge_field_notices(self.selected.notices, self.config.ignored_fields),
+            *self.selected.notices,
             *filter(self.selector.has_cluster_notice, cluster_notices),
             *report_missing_namespaces(clusters),
             *report_assumptions(self.clusters),
@@ -158,20 +196,6 @@ class ProjectState:
         return read_text(self.loader.tree, file)
 
 
-def _merge_field_notices(notices: Iterable[Notice], ignored_fields: Container[str]) -> list[Notice]:
-    """Keep one notice for an unknown field that several objects get from the same line."""
-    groups: dict[object, list[Notice]] = {}
-    for index, notice in enumerate(notices):
-        if notice.unknown_field not in ignored_fields:
-            place = notice.unknown_field, notice.file, notice.line
-            groups.setdefault(place if notice.unknown_field else index, []).append(notice)
-    merged = []
-    for first, *others in groups.values():
-        subjects = tuple(item.message for item in (first, *others))
-        merged.append(replace(first, subjects=subjects) if others else first)
-    return merged
-
-
 def _report_unused_configs(state: ProjectState) -> Iterator[Notice]:
     used = state.config.file.name if state.config.file else None
     for file in state.discovery.skipped.get(UnreadReason.CONFIG, ()):
@@ -191,7 +215,7 @@ def _list_inputs(state: ProjectState) -> Iterator[str]:
         yield from target.inputs
 
 
-def _report_missing_context(state: ProjectState) -> Iterator[Notice]:
+def _report_missing_context(state: ProjectState) -> Iterator[Remark]:
     """Report the context that was not read, because there is no project or a file is broken."""
     is_export = any(
         item.is_supporting and item.object.is_exported for item in state.inventory.items
@@ -209,12 +233,9 @@ def _report_missing_context(state: ProjectState) -> Iterator[Notice]:
             "Only the given paths were read. Add LimitRanges and PriorityClasses with --context.",
             kind=NoticeKind.ASSUMPTION,
         )
-    names = tuple(
-        dict.fromkeys(
-            item.source.rendered.target if item.source.rendered else item.source.path
-            for item in state.broken_context
-        )
-    )
-    if names:
-        message = f"Context may be missing, because {join_truncated(names)} cannot be read."
-        yield Notice(message, kind=NoticeKind.UNCHECKED, subjects=names)
+    broken = {}
+    for source in (document.source for document in state.broken_context):
+        broken[source.rendered.target if source.rendered else source.path] = source.path
+    for name, file in broken.items():
+        message = f"Context may be missing, because {name} cannot be read."
+        yield Gap(Cause.BROKEN_CONTEXT, name, message=message, arguments={"paths": file})

@@ -9,6 +9,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field, get_str
+from qoslint.core.gaps import Cause
 from qoslint.render.secrets import is_encrypted_value, mask_encrypted_data
 from qoslint.source.document import (
     AnyDocument,
@@ -29,65 +30,21 @@ INVALID_OUTPUT_HELP = (
 MISSING_VERSION_HELP = "Use a version that exists, or publish it first."
 
 
-def format_revision_advice(*messages: str) -> str:
-    """Return the remedy for messages about targets that deploy other Git revisions."""
-    names = []
-    for message in messages:
-        revision = message.partition("revision '")[2].rpartition("'")[0]
-        names.append(revision.removeprefix("refs/heads/").removeprefix("refs/tags/"))
-    return f"Check out that revision, or configure `revisions: {list(dict.fromkeys(names))!r}`."
-
-
 class UnreadReason(StrEnum):
-    """A reason why a file or target was not read."""
+    """Why a file needs no checking. A file that does need it has a `Cause` instead."""
 
     EMPTY = "empty"
     NO_KIND = "without a Kubernetes kind"
     CONFIG = "qoslint configuration"
     CHART = "Helm chart metadata"
     VALUES = "Helm values"
-    NO_TARGET = "pod settings that no target reads"
-    FRAGMENT = "document with pod settings but no kind"
-    JOINED = "objects without `---` between them"
-    SHADOWED = "pod settings under a repeated key or after `---`"
-    JSON_PATCH = "JSON patch that nothing applies"
-    UNPAIRED = "values whose chart is unclear"
-    ONLY_DATA = "manifest that is read only as data or values"
-    KUSTOMIZATION = "kustomization that is not built"
     GENERATOR_DATA = "content of a generated ConfigMap or Secret"
-    CHART_TEMPLATE = "template of a chart that is not rendered"
-    PATCH = "patch of a kustomization that is not built"
-    RAW_INPUT = "input of a target that did not render"
     UNREACHED = "not reached by Argo CD or Flux"
     TEST_INPUT = "test input"
-    UNREFERENCED = "not listed in a kustomization"
-    UNREFERENCED_CONTEXT = "LimitRange, quota or class not listed in a kustomization"
-    OTHER_TOOL = "for a tool that qoslint does not run"
-    INVALID = "does not parse"
-    RENDER_FAILED = "because rendering failed"
-    STANDALONE = "because they do not render on their own"
-    WITHHELD = "because a target that includes them did not render"
-    NO_RENDERER = "because Helm or Kustomize is missing"
-    REMOTE = "because of a remote source"
-    UNSUPPORTED = "because of an unsupported feature or missing input"
-    OTHER_REVISION = "because another Git revision is deployed"
-    FETCH_FAILED = "because a download failed"
 
 
 _HARMLESS_REASONS = frozenset(
-    {
-        SkipReason.NOT_YAML,
-        SkipReason.EXCLUDED,
-        SkipReason.GIT,
-        UnreadReason.EMPTY,
-        UnreadReason.NO_KIND,
-        UnreadReason.CONFIG,
-        UnreadReason.CHART,
-        UnreadReason.VALUES,
-        UnreadReason.GENERATOR_DATA,
-        UnreadReason.TEST_INPUT,
-        UnreadReason.UNREACHED,
-    }
+    {SkipReason.NOT_YAML, SkipReason.EXCLUDED, SkipReason.GIT, *UnreadReason}
 )
 
 
@@ -272,7 +229,7 @@ def parse_source(
             return ParsedFile(readable, invalid, unparsed, SkipReason.SOPS)
         parsed = readable
     if invalid and (parsed or unparsed or _MANIFEST_HINT.search(text)):
-        return ParsedFile(parsed, invalid, unparsed, invalid[0].reason or UnreadReason.INVALID)
+        return ParsedFile(parsed, invalid, unparsed, invalid[0].reason or Cause.INVALID)
     if parsed or unparsed:
         reason = next(filter(None, map(_find_separator_mistake, items)), None)
         return ParsedFile(parsed, unparsed=unparsed, reason=reason)
@@ -287,13 +244,13 @@ def _is_checked(document: Document) -> bool:
     return has_settings and not document.source.rendered and not is_sops_encrypted(document.text)
 
 
-def _find_separator_mistake(item: AnyDocument) -> UnreadReason | None:
+def _find_separator_mistake(item: AnyDocument) -> Cause | None:
     """Return the reason if a stray or a missing `---` makes a document lose pods or settings."""
     if not isinstance(item, Document):
         return None
     if not _is_object(item.data):
-        return UnreadReason.FRAGMENT if has_setting(item.text) else None
-    return UnreadReason.JOINED if has_joined_workload(item.text) else None
+        return Cause.FRAGMENT if has_setting(item.text) else None
+    return Cause.JOINED if has_joined_workload(item.text) else None
 
 
 def has_joined_workload(document: str) -> bool:

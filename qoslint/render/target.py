@@ -10,10 +10,11 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.findings import Notice, NoticeKind, Remark
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.render.errors import RenderError
-from qoslint.render.parsing import ParsedFile, UnreadReason
+from qoslint.render.parsing import ParsedFile
 from qoslint.render.records import ChartSpec, HelmParameter, Overlay, PatchResult, ValuesLayer
 from qoslint.source.document import (
     ApplyMethod,
@@ -238,7 +239,7 @@ class UnresolvedTarget(NamedTuple):
     destination: str = ""
     directory: str | None = None
     """The local directory that would have been rendered, if it is known."""
-    failure_kind: UnreadReason = UnreadReason.UNSUPPORTED
+    failure_kind: Cause = Cause.UNSUPPORTED
     """RENDER_FAILED if the deployer is certain to fail too; otherwise what qoslint lacks."""
     missing_paths: tuple[MissingPath, ...] = ()
     """The values files or chart directory that it needs, and that the repository lacks."""
@@ -256,6 +257,8 @@ class UnresolvedTarget(NamedTuple):
     """See `RenderTarget.digest`."""
     needs_program: bool = False
     """Whether resolving it, or fetching `remote`, takes a program that needs --allow-exec."""
+    revision: str = ""
+    """For `Cause.OTHER_REVISION`, the branch, tag or commit that is deployed."""
 
     @property
     def route(self) -> Route:
@@ -270,7 +273,7 @@ class UnresolvedTarget(NamedTuple):
     @property
     def is_certain(self) -> bool:
         """Whether the deployer would fail too."""
-        return self.failure_kind is UnreadReason.RENDER_FAILED
+        return self.failure_kind is Cause.RENDER_FAILED
 
     def with_missing_path(self, missing: str, written: str) -> UnresolvedTarget:
         """Record a path that the repository lacks, and that the object has as `written`."""
@@ -305,7 +308,7 @@ class RenderOutput(NamedTuple):
     inputs: tuple[str, ...] = ()
     texts: tuple[RenderedText, ...] = ()
     """The texts before Flux variable substitution."""
-    assumptions: tuple[Notice, ...] = ()
+    assumptions: tuple[Remark, ...] = ()
     omitted: tuple[RenderError, ...] = ()
     """The remote dependencies that were left out, which make the output partial."""
     stubbed_documents: frozenset[int] = frozenset()
@@ -365,9 +368,11 @@ class RenderResult(NamedTuple):
         return self.output.redacted
 
     @property
-    def notices(self) -> tuple[Notice, ...]:
+    def notices(self) -> tuple[Remark, ...]:
         """The assumptions that the render made, and the gaps that it left."""
-        return tuple(
-            replace(item, kind=NoticeKind.ASSUMPTION) if item.kind is NoticeKind.INFO else item
-            for item in self.output.assumptions
-        )
+        remarks = []
+        for remark in self.output.assumptions:
+            if isinstance(remark, Notice) and remark.kind is NoticeKind.INFO:
+                remark = replace(remark, kind=NoticeKind.ASSUMPTION)
+            remarks.append(remark)
+        return tuple(remarks)

@@ -12,6 +12,7 @@ from itertools import filterfalse, islice
 from typing import NamedTuple, Protocol, TypeAlias
 
 from qoslint.core.findings import FieldPart, Location
+from qoslint.core.gaps import Cause, GapKey
 from qoslint.core.parallel import has_worker_processes, map_in_processes
 from qoslint.core.span import FILE_START, FieldPath, FileLine, Position, Span
 from qoslint.source import loader
@@ -233,6 +234,8 @@ class InvalidDocument:
     remote: RemoteDependency | None = None
     route: Route | None = None
     """The route of a failed target, whose `source` is only the file that has the error."""
+    file: str = ""
+    """For a failed target, the file that `span` refers to."""
     inputs: tuple[str, ...] = ()
     """The files that a failed target would have read."""
     missing_paths: tuple[tuple[str, Location], ...] = ()
@@ -248,6 +251,21 @@ class InvalidDocument:
 
     With `remote`, the server lacks the version. Otherwise, a chart failed with guessed values.
     """
+
+    @property
+    def gap_key(self) -> GapKey:
+        """The cause and subject of the gap that the failure leaves."""
+        source, rendered = self.source, self.source.rendered
+        if rendered is None:
+            return Cause.INVALID, source.path
+        if isinstance(self.reason, Cause):
+            return self.reason, rendered.target
+        is_plain_file = rendered.inputs[:1] == (source.name,)
+        return (
+            (Cause.INVALID, source.name)
+            if is_plain_file
+            else (Cause.INVALID_OUTPUT, rendered.target)
+        )
 
 
 class SkippedDocument(NamedTuple):

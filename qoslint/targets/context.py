@@ -7,7 +7,8 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.core.findings import OBJECT, FieldPart, Location, Notice
+from qoslint.core.findings import OBJECT, FieldPart, Location, Remark
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FileLine, format_field_path, get_at_path, get_line_span
 from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.gitops.argocd.options import RESTRICTION_ERROR, RESTRICTION_HELP
@@ -16,7 +17,7 @@ from qoslint.render.errors import RendererDownloadError, RenderError, RendererUn
 from qoslint.render.helm.error_keys import find_named_key
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
-from qoslint.render.parsing import INVALID_OUTPUT_HELP, KindFilter, UnreadReason
+from qoslint.render.parsing import INVALID_OUTPUT_HELP, KindFilter
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import (
     MissingPath,
@@ -72,7 +73,7 @@ class RenderContext(NamedTuple):
             )
         return replace(location, file=self.tree.resolve(location.file) or location.file)
 
-    def relocate_notice(self, target: RenderTarget, notice: Notice) -> Notice:
+    def relocate_notice(self, target: RenderTarget, notice: Remark) -> Remark:
         """Move a notice about a fetched file to the line that refers to the remote source."""
         if notice.file is None or not is_mounted(notice.file):
             return notice
@@ -91,9 +92,7 @@ class RenderContext(NamedTuple):
             return result
         # A commit must be possible offline. Elsewhere, a run that rendered nothing must not pass.
         is_optional = isinstance(error, RendererDownloadError) and self.renderers.is_hook
-        failure = replace(
-            result.failures[0], reason=UnreadReason.NO_RENDERER, is_optional=is_optional
-        )
+        failure = replace(result.failures[0], reason=Cause.NO_RENDERER, is_optional=is_optional)
         return result._replace(failures=(failure,))
 
     def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
@@ -134,14 +133,23 @@ class RenderContext(NamedTuple):
             if target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
             reason = self._classify_remote(target, remote) if remote else target.failure_kind
+            if target.needs_program and not remote:
+                reason = Cause.NEEDS_PROGRAM
             if error := _find_values_error(target):  # The values fail with any chart.
                 message, remote = self._describe_failure(error.message, None)
-                location, reason = FileLine(error.file, error.line), UnreadReason.RENDER_FAILED
+                location, reason = FileLine(error.file, error.line), Cause.RENDER_FAILED
             files = tuple(dict.fromkeys((*target.files, location.file)))
             invalid = self._build_invalid_document(target, message, location, reason, files)
             # A change cannot remove a file from another revision.
             missing = () if target.is_pinned and not target.is_certain else target.missing_paths
             located = tuple((item.path, self._locate_path(item, target)) for item in missing)
+            if reason is Cause.OTHER_REVISION:  # The target is rendered, but from other files.
+                advice = reason.remedy.format(revisions=[target.revision])
+                message = (
+                    f"{OBJECT} deploys revision '{target.revision}', "
+                    "but the working tree was checked instead"
+                )
+                invalid = replace(invalid, message=message, help=advice)
             yield replace(invalid, remote=remote, missing_paths=located)
 
     def _locate_path(self, missing: MissingPath, target: UnresolvedTarget) -> Location:
@@ -160,7 +168,7 @@ class RenderContext(NamedTuple):
             caveat = "" if _is_independent_of_placeholders(target, error) else target.caveat
             if error.depends_on_lookup:
                 caveat = _LOOKUP_CAVEAT
-            local_reason = UnreadReason.UNSUPPORTED if caveat else UnreadReason.RENDER_FAILED
+            local_reason = Cause.UNSUPPORTED if caveat else Cause.RENDER_FAILED
             reason = self._classify_remote(target, error.remote) if error.remote else local_reason
             message, remote = self._describe_failure(error.message, error.remote)
             source_id, inner = split_mount(error.file)
@@ -194,7 +202,7 @@ class RenderContext(NamedTuple):
                 help=advice,
                 remote=remote,
                 depends_on_values=error.cause is not None,
-                is_excused=reason is UnreadReason.FETCH_FAILED and self._is_missing(remote),
+                is_excused=reason is Cause.FETCH_FAILED and self._is_missing(remote),
             )
 
     def _locate_named_key(
@@ -230,13 +238,13 @@ class RenderContext(NamedTuple):
 
     def _classify_remote(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
-    ) -> UnreadReason:
+    ) -> Cause:
         if not remote.source or remote.source.id not in self.fetch_errors:
-            return UnreadReason.REMOTE
+            return Cause.REMOTE
         # The real installer would not find the source either.
         if self._is_missing(remote) and (target.deployer or target.is_configured):
-            return UnreadReason.RENDER_FAILED
-        return UnreadReason.FETCH_FAILED
+            return Cause.RENDER_FAILED
+        return Cause.FETCH_FAILED
 
     def _describe_failure(
         self, message: str, remote: RemoteDependency | None
@@ -256,7 +264,7 @@ class RenderContext(NamedTuple):
         target: RenderTarget | UnresolvedTarget,
         message: str,
         location: FileLine,
-        reason: UnreadReason,
+        reason: Cause,
         affected_files: tuple[str, ...],
     ) -> InvalidDocument:
         file, line = self.tree.resolve(location.file) or location.file, location.line
@@ -268,7 +276,13 @@ class RenderContext(NamedTuple):
         source = Source(key, target.file, text, render_info)
         full_message = f"{OBJECT} is not rendered: {message}"
         return InvalidDocument(
-            source, 0, get_line_span(text, line), full_message, reason=reason, route=target.route
+            source,
+            0,
+            get_line_span(text, line),
+            full_message,
+            reason=reason,
+            route=target.route,
+            file=file,
         )
 
 

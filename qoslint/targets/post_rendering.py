@@ -8,8 +8,10 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from qoslint.core.findings import Location, Notice, NoticeKind
+from qoslint.core.findings import Location
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.serialization import compute_digest
 from qoslint.core.span import get_at_path, get_line_span
 from qoslint.core.text import join_truncated
 from qoslint.gitops.applying import apply_as_deployer
@@ -198,14 +200,11 @@ def _is_exempt(text: str) -> bool:
     return is_substitution_disabled(try_load_yaml(text))
 
 
-def report_joined_workloads(name: str, text: str, file: str) -> Iterator[Notice]:
-    """Yield a notice at `file` if the output of a template or command lacks a `---`."""
+def report_joined_workloads(name: str, text: str, file: str) -> Iterator[Gap]:
+    """Yield a gap at `file` if the output of a template or command lacks a `---`."""
     if any(has_joined_workload(document.text) for document in split_documents(text)):
-        message = (
-            f"{name} renders objects without `---` between them, so only the last is applied. "
-            "Add a line with `---` before each `apiVersion`."
-        )
-        yield Notice(message, file, kind=NoticeKind.UNCHECKED)
+        message = f"{name} renders objects without `---` between them, so only the last is applied."
+        yield Gap(Cause.JOINED_OUTPUT, name, file, message=message, digest=compute_digest(text))
 
 
 _STREAM_FILE = "stream.yaml"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.findings import Notice, NoticeKind, Remark
 from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FileLine
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
@@ -289,7 +289,7 @@ def _parse_chart_output(
 ) -> RenderResult:
     target = prepared.target
     release = RenderedRelease(prepared.chart, rendered)
-    notices = [*prepared.assumptions, *rendered.assumptions]
+    notices: list[Remark] = [*prepared.assumptions, *rendered.assumptions]
     for template in rendered.templates:
         notices += report_joined_workloads(template.name, template.text, template.file)
         source_map.outputs[target.get_source_id(template.name)] = TemplateOutput(release, template)

@@ -240,7 +240,7 @@ def test_command_of_a_project_covers_only_its_sources(repository):
 def test_tools_with_the_same_remedy_share_one_line(check):
     files = {"a.tf": 'resource "kubernetes_deployment" "a" {}', "Tiltfile": "helm_remote('db')"}
     status, _, [group] = check(files, "--require-complete")
-    assert (status, group["names"]) == (1, ["a.tf", "Tiltfile"])
+    assert (status, group["names"]) == (1, ["Tiltfile", "a.tf"])
     assert group["cause"] == "qoslint does not run Terraform or Tilt"
 
 

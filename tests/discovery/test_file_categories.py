@@ -4,6 +4,8 @@ import subprocess
 
 import pytest
 
+from qoslint.core.gaps import Cause
+
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: c, image: i}]}\n"
 CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}\n"
 CHART_TEMPLATE = "not understood: template of a chart that is not rendered"
@@ -260,13 +262,11 @@ def test_every_file_is_counted_once(repository):
 
 
 @pytest.mark.usefixtures("unrendered")
-def test_unrendered_targets_produce_notices(repository):
+def test_inputs_of_unrendered_targets_are_not_understood(repository):
     repository.write("c/Chart.yaml", "name: a")
     repository.write("c/templates/a.yaml", POD)
     repository.write("k/kustomization.yaml", "resources: []")
-    charts, kustomizations = repository.discover().notices
-    assert charts.message == ("1 template of 1 chart not rendered.")
-    assert kustomizations.file == "k"
+    assert set(repository.discover().not_understood) == {Cause.CHART_TEMPLATE, Cause.KUSTOMIZATION}
 
 
 @pytest.mark.corpus

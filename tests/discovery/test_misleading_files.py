@@ -106,7 +106,7 @@ def test_chart_requires_name(repository, text):
     repository.write("Chart.yaml", text)
     repository.write("templates/a.yaml", POD)
     assert repository.categorize("templates/a.yaml") == "read"
-    assert repository.discover().charts == ()
+    assert not repository.discover().plan.layout.charts
 
 
 @pytest.mark.slow

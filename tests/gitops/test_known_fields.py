@@ -5,7 +5,7 @@ import json
 import pytest
 from jsonschema import Draft202012Validator
 
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.gaps import Gap
 from qoslint.core.package_data import find_data_dir
 from qoslint.source.document import load_yaml
 from tests.gitops.test_argocd_application_sets import APPS, make_application_set
@@ -14,9 +14,7 @@ CHART = {"charts/web/Chart.yaml": "name: web"}
 
 
 def list_fields(resolutions):
-    notices = [item for item in resolutions if isinstance(item, Notice)]
-    assert all(notice.kind is NoticeKind.UNCHECKED for notice in notices)
-    return [notice.message.partition(": field ")[2].split()[0] for notice in notices]
+    return [gap.subject.split()[0] for gap in resolutions if isinstance(gap, Gap)]
 
 
 @pytest.mark.parametrize(
@@ -62,7 +60,9 @@ def test_application_and_its_override_file(argo, application):
 )
 def test_advice_for_an_unknown_field(argo, application, source, advice):
     notice, *_ = argo({**CHART, "app.yaml": application(f"path: charts/web\n{source}")})
-    assert advice in notice.message
+    assert advice in (notice.remedy or notice.cause.remedy).format(
+        fields=json.dumps([notice.arguments["fields"]])
+    )
 
 
 def test_application_set_its_generators_and_its_patch(argo):

@@ -111,10 +111,8 @@ def test_summary_explains_unchecked_targets(outputs):
     report, text = outputs
     assert report["coverage"]["targets"] == 9
     assert list(report["coverage"]["unrendered"].values()) == [1]
-    assert [entry["message"] for entry in report["notices"]] == [
-        "1 of 9 targets not checked because of a remote source (QOS902): "
-        "HelmRelease flux-system/metrics."
-    ]
+    [group] = report["coverage"]["unchecked"]
+    assert group["names"] == ["HelmRelease flux-system/metrics"]
     assert "Not checked: HelmRelease flux-system/metrics (remote source)" in text
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import explain_status
 from qoslint.core.findings import OBJECT, FieldPart, Problem
+from qoslint.core.gaps import Cause
 from qoslint.core.text import join_truncated
 from qoslint.diff.coverage import CoverageLoss
 
@@ -19,6 +20,7 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             f"{OBJECT} is still in this file, but is no longer checked.",
             help="Deploy it as a manifest again, or delete it. A file that is excluded, or is the "
             "values or data of another target, is not a manifest.",
+            gap=(Cause.LOST, loss.label),
         )
     elif loss.entry_point:
         yield Problem(
@@ -27,6 +29,7 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             f"through {loss.entry_point}.",
             help="Deploy it there again, or delete its manifests if nothing else uses them.",
             group_key=f"{loss.old_cluster} {loss.entry_point}",
+            gap=(Cause.LOST, loss.label),
         )
     elif loss.evaluated:
         yield _report_unknown_pod(loss.evaluated)

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
+from qoslint.core.gaps import Cause
 from qoslint.remote.references import is_fetchable
-from qoslint.render.parsing import MISSING_VERSION_HELP, UnreadReason
+from qoslint.render.parsing import MISSING_VERSION_HELP
 from qoslint.source.document import InvalidDocument
 
 
@@ -16,12 +17,12 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     A remote chart is only a note, because deploying published charts is common practice.
     """
     remote = document.remote
-    if remote is None or document.reason is UnreadReason.RENDER_FAILED:  # see QOS901
+    if remote is None or document.reason is Cause.RENDER_FAILED:  # see QOS901
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
     if document.is_excused:  # The server has answered, so another try would not help.
         advice = MISSING_VERSION_HELP
-    elif document.reason is UnreadReason.FETCH_FAILED:
+    elif document.reason is Cause.FETCH_FAILED:
         advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."
     elif remote.undefined_source:
         advice = f"{remote.undefined_source} is not in Git. Add it, or correct the reference to it."
@@ -36,4 +37,11 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
             "version. Set the variable under `postBuild.substitute`, or configure `remotes`."
         )
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
-    yield Problem(ref, f"{document.message}.", severity=severity, group_key=remote.url, help=advice)
+    yield Problem(
+        ref,
+        f"{document.message}.",
+        severity=severity,
+        group_key=remote.url,
+        help=advice,
+        gap=document.gap_key,
+    )

@@ -6,19 +6,20 @@ import posixpath
 from collections.abc import Iterator, Mapping
 
 from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FILE_START
 from qoslint.render.parsing import (
     INVALID_OUTPUT_HELP,
     MISSING_VERSION_HELP,
     UnreadReason,
-    format_revision_advice,
 )
 from qoslint.source.document import InvalidDocument
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _SEVERITY: Mapping[object, Severity | None] = {
-    UnreadReason.RENDER_FAILED: None,
-    UnreadReason.UNSUPPORTED: Severity.WARNING,
+    Cause.RENDER_FAILED: None,
+    Cause.NEEDS_PROGRAM: Severity.WARNING,
+    Cause.UNSUPPORTED: Severity.WARNING,
 }
 """Severity by kind of render failure; None means the rule's default."""
 # Excluding the directory would also drop the overlays below it.
@@ -41,20 +42,42 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     if document.reason in _SEVERITY:
         period = "" if document.message.endswith(("!", "?")) else "."
         severity = _SEVERITY[document.reason]
-        yield Problem(ref, document.message + period, severity=severity, help=_get_help(document))
-    elif document.reason is UnreadReason.NO_RENDERER:
-        advice = "Run `qoslint doctor` to see the available renderers."
-        yield Problem(ref, f"{document.message}.", help=advice, group_key=document.message)
-    elif document.reason is UnreadReason.OTHER_REVISION:
-        message = document.message.replace(" is not rendered: it", "", 1)
         yield Problem(
-            ref, f"{message}.", severity=Severity.WARNING, help=format_revision_advice(message)
+            ref,
+            document.message + period,
+            severity=severity,
+            help=_get_help(document),
+            gap=document.gap_key,
+        )
+    elif document.reason is Cause.NO_RENDERER:
+        advice = "Run `qoslint doctor` to see the available renderers."
+        yield Problem(
+            ref,
+            f"{document.message}.",
+            help=advice,
+            group_key=document.message,
+            gap=document.gap_key,
+        )
+    elif document.reason is Cause.OTHER_REVISION:
+        yield Problem(
+            ref,
+            f"{document.message}.",
+            severity=Severity.WARNING,
+            help=document.help,
+            gap=document.gap_key,
         )
     elif document.reason is UnreadReason.UNREACHED:
         message = f"Cannot parse {subject}, which GitOps does not reach: {document.message}."
-        yield Problem(ref, message, severity=Severity.WARNING, help=syntax_help)
+        yield Problem(
+            ref, message, severity=Severity.WARNING, help=syntax_help, gap=document.gap_key
+        )
     elif document.reason is None:
-        yield Problem(ref, f"Cannot parse {subject}: {document.message}.", help=syntax_help)
+        yield Problem(
+            ref,
+            f"Cannot parse {subject}: {document.message}.",
+            help=syntax_help,
+            gap=document.gap_key,
+        )
 
 
 def _get_help(failure: InvalidDocument) -> str:
@@ -62,7 +85,7 @@ def _get_help(failure: InvalidDocument) -> str:
         return failure.help
     if failure.remote:
         return MISSING_VERSION_HELP
-    if failure.reason is UnreadReason.UNSUPPORTED:
+    if failure.reason in (Cause.UNSUPPORTED, Cause.NEEDS_PROGRAM):
         return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()
     if len(files) == 1 and "/templates/" in f"/{files[0]}":

@@ -19,12 +19,11 @@ from qoslint.config.loader import Config
 from qoslint.config.lookup import find_project, read_stdin
 from qoslint.core.errors import UsageError
 from qoslint.core.escaping import sanitize_text
-from qoslint.core.findings import NoticeKind, Report, Severity, SuppressedFinding
+from qoslint.core.findings import Report, Severity, SuppressedFinding
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, report_stale_entries
 from qoslint.output.formats.registry import load_reporter, render_report
-from qoslint.output.formats.summary import describe_coverage_gaps, format_notice
 from qoslint.output.statistics import count_findings, render_statistics
 from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
@@ -225,10 +224,7 @@ def write_reports(result: CheckResult, options: CheckOptions) -> None:
 
 
 def _is_empty(report: Report) -> bool:
-    coverage = report.coverage
-    has_gap = any(notice.kind is NoticeKind.UNCHECKED for notice in report.notices)
-    has_gap |= any(finding.rule == "QOS901" for finding in report.findings)
-    return not (coverage.objects or coverage.not_understood or coverage.unrendered or has_gap)
+    return not (report.coverage.objects or report.coverage.unchecked or report.findings)
 
 
 def _describe_paths(paths: tuple[str, ...]) -> str:
@@ -255,14 +251,12 @@ def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Itera
     """Explain failures caused by options, which not every format shows."""
     if report.config_error:
         yield sanitize_text(f"the configuration is invalid {report.config_error}")
-    if options.require_complete and (gaps := report.new_gaps):
-        yield sanitize_text(f"--require-complete: newly unchecked: {join_truncated(gaps)}.")
-    elif options.require_complete and report.new_gaps is None:
-        if report.coverage.gaps:
-            yield f"--require-complete: not checked: {describe_coverage_gaps(report.coverage)}."
-        for notice in report.notices:
-            if notice.kind is NoticeKind.UNCHECKED:
-                yield f"--require-complete: {format_notice(notice)}"
+    if options.require_complete and (groups := report.coverage.unchecked):
+        names = dict.fromkeys(
+            f"{name} ({group.wording})" for group in groups for name in group.names
+        )
+        state = "newly unchecked" if report.is_change else "not checked"
+        yield sanitize_text(f"--require-complete: {state}: {join_truncated(names)}.")
     # Failing on errors needs no explanation.
     if options.fail_on != "error" and (count := _count_failing_findings(report, options.fail_on)):
         yield (

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import click
 
 from qoslint.cli.help import GroupedCommand
@@ -32,5 +34,7 @@ def command(project: Project, output: Output, names: bool) -> int:
     with show_progress():
         result = project.clusters()
     output.print(result.document, render_clusters)
-    output.print_caveats(result.notices)
+    # The document itself lists the unchecked targets, and is not about pods.
+    others = tuple(group for group in result.coverage.unchecked if group.kind == "input")
+    output.print_caveats(result.notices, replace(result.coverage, unchecked=others))
     return 0

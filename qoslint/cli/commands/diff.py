@@ -12,7 +12,7 @@ from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
 from qoslint.config.overrides import Options
 from qoslint.core.findings import Notice
-from qoslint.output.formats.summary import describe_coverage_gaps
+from qoslint.output.formats.gaps import count_gaps
 from qoslint.project.change.comparison import compare
 from qoslint.reports.diff.text import render_diff, render_diff_markdown
 
@@ -47,7 +47,7 @@ def command(options: Options, output: Output, **request: Any) -> int:  # noqa: A
         result = compare(**request, **options)
     output.print(result.document, render_diff, render_diff_markdown)
     notices = list(result.notices)
-    if gaps := describe_coverage_gaps(result.base):
+    if gaps := count_gaps(result.base.unchecked):
         notices.insert(0, Notice(f"not checked at the base revision: {gaps}"))
     output.print_caveats(notices, result.head)
     return 0

@@ -11,7 +11,7 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.output.formats.summary import format_notice
+from qoslint.output.formats.gaps import format_remark
 from qoslint.project.api import load
 from qoslint.remote.lock import LOCK_FILE
 from qoslint.reports.fetch.text import render_fetch
@@ -46,7 +46,7 @@ def command(
     with show_progress():
         result = project.fetch(update=update)
     for notice in result.notices:
-        print_stderr(f"qoslint: {format_notice(notice)}")
+        print_stderr(f"qoslint: {format_remark(notice)}")
     output.print(result.document, render_fetch)
     lock_file = project.config.root / LOCK_FILE
     if lock or (update and lock_file.exists()):

@@ -15,7 +15,7 @@ from qoslint.cluster.nodes.presets import Presets
 from qoslint.config.nodes import read_kubectl_nodes
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, select_notices
 from qoslint.project.api import load
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.reports.nodes.document import build_presets_document
@@ -70,7 +70,7 @@ def command(
         project = load(paths, **options)
         document = project.nodes()
         output.print(document, render_nodes)
-        output.print_caveats(project.config.notices)
+        output.print_caveats(select_notices(project.config.notices))
     return 0
 
 

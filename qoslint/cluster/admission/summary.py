@@ -8,23 +8,11 @@ from __future__ import annotations
 
 import posixpath
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
-from itertools import chain
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
-from qoslint.cluster.admission.unchecked import (
-    Exclusions,
-    group_data_settings,
-    group_run_templates,
-    group_unassigned_files,
-    group_unknown_pods,
-    group_unknown_settings,
-    group_unmodeled_objects,
-    group_unread_inputs,
-    rank_suspicion,
-)
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import (
@@ -32,7 +20,6 @@ from qoslint.core.findings import (
     ContainerScore,
     Coverage,
     PodSummary,
-    UncheckedGroup,
 )
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import is_production
@@ -50,12 +37,8 @@ def compute_coverage(
     discovery: Discovery,
     inventory: Inventory,
     clusters: Sequence[EvaluatedCluster],
-    ignored_fields: Container[str],
 ) -> Coverage:
-    """Count the files, objects and pod templates of a run by status.
-
-    Fields in `ignored_fields`, such as `ConfigMap.data.values`, are not reported as unchecked.
-    """
+    """Count the files, objects and pod templates of a run by status. The caller adds the gaps."""
     checked = frozenset(discovery.documents)  # A path can select a part of a build.
     other_kinds = Counter(passed.kind for passed in discovery.unparsed)
     other_kinds.update(obj.kind for obj in inventory.non_workloads if obj.document in checked)
@@ -64,20 +47,7 @@ def compute_coverage(
     ]
     workloads = [evaluated for cluster in clusters for evaluated in cluster.workloads]
     unassigned = _find_unassigned_files(workload_items, clusters)
-    size_objects = (item.cluster.webhooks.size_objects.values() for item in clusters)
-    read_by_injectors = set().union(*chain.from_iterable(size_objects))
-    opaque = (obj for obj in inventory.iter_opaque_config_maps() if obj not in read_by_injectors)
-    config_maps = (obj for obj in opaque if obj.document in checked)
     pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
-    exclusions = Exclusions(discovery)
-    unchecked = (
-        *group_unread_inputs(discovery, exclusions),
-        *group_unassigned_files(unassigned, exclusions),
-        *group_unmodeled_objects(workloads, exclusions),
-        *group_unknown_settings((item.cluster for item in clusters), ignored_fields),
-        *group_data_settings(config_maps, discovery.plan.data_references, ignored_fields),
-        *_group_uncertain_pods(workloads, exclusions),
-    )
     return Coverage(
         files=len(discovery.files),
         read=len(discovery.read),
@@ -94,7 +64,6 @@ def compute_coverage(
         ),
         test_pods=sum("test" in item.workload.tags for item in workloads),
         other_kinds=dict(sorted(other_kinds.items())),
-        unchecked=tuple(sorted(unchecked, key=rank_suspicion)),
     )
 
 
@@ -125,26 +94,6 @@ def _find_unassigned_files(
         if item.content_id() not in contents:
             files.append(item.object.file)
     return files
-
-
-def _group_uncertain_pods(
-    workloads: Sequence[EvaluatedWorkload], exclusions: Exclusions
-) -> Iterator[UncheckedGroup]:
-    unknown, uncertain, templates = [], [], []
-    for item in workloads:
-        if item.workload.is_unmodeled:
-            continue
-        is_unknown = get_pod_status(item) == UNKNOWN
-        if item.workload.is_run_template and (is_unknown or item.admitted is None):
-            templates.append(item)
-        elif is_unknown:
-            unknown.append(item)
-        elif item.admitted is None:
-            uncertain.append(item)
-    has_several = len({item.cluster for item in workloads}) > 1
-    yield from group_unknown_pods("QoS class unknown", unknown, has_several_clusters=has_several)
-    yield from group_unknown_pods("admission unknown", uncertain, has_several_clusters=has_several)
-    yield from group_run_templates(templates, exclusions)
 
 
 def get_pod_status(evaluated: EvaluatedWorkload) -> str:

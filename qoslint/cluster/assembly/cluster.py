@@ -53,7 +53,7 @@ from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.cluster.mutation.webhooks import Webhooks
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.fields import Fields
-from qoslint.core.findings import FieldRef, Notice, NoticeKind
+from qoslint.core.findings import FieldRef, Notice, NoticeKind, Remark
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.roots import ClusterEvidence
@@ -94,7 +94,7 @@ class Cluster:
     """With a snapshot, the objects that do not come from it."""
     webhooks: Webhooks
     """The mutators that apply to every target; see `get_webhooks`."""
-    notices: tuple[Notice, ...]
+    notices: tuple[Remark, ...]
     expectations: tuple[ConfiguredExpectations, ...]
     """The expectations from the configuration."""
     workloads: tuple[Workload, ...]

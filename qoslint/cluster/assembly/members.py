@@ -20,7 +20,7 @@ from typing import Literal, NamedTuple
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, InventoryKey
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, Remark
 from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.source.document import Route
 from qoslint.source.worktree import STDIN
@@ -45,7 +45,7 @@ class ClusterMembers(NamedTuple):
     workloads: tuple[InventoryItem, ...]
     supporting: tuple[InventoryItem, ...]
     context: tuple[InventoryItem, ...] = ()
-    notices: tuple[Notice, ...] = ()
+    notices: tuple[Remark, ...] = ()
     conflicts: tuple[tuple[InventoryItem, ...], ...] = ()
     """The conflicting definitions of each supporting object."""
     local: frozenset[KubeObject] = frozenset()

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.assembly.members import ClusterMembers, build_object_notice
+from qoslint.cluster.assembly.members import ClusterMembers
 from qoslint.cluster.assembly.scopes import ScopeLoader, is_scope_object
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
@@ -15,7 +15,8 @@ from qoslint.cluster.mutation.kyverno import FILTERED_NAMESPACES
 from qoslint.cluster.mutation.mutations import PolicyContext
 from qoslint.cluster.mutation.policies import POLICY_KINDS, find_mutating_policies, limit_policies
 from qoslint.cluster.mutation.webhooks import Webhooks
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.findings import Remark
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.gitops.objects import apply_merge_patch
@@ -31,7 +32,7 @@ class ClusterPolicies(NamedTuple):
 
     webhooks: Webhooks
     generated: tuple[KubeObject, ...]
-    notices: tuple[Notice, ...]
+    notices: tuple[Remark, ...]
 
 
 def load_policies(
@@ -68,8 +69,11 @@ def load_policies(
             problems.append(f"may generate a ResourceQuota in {listed}, which was not checked")
         source = generator.source
         for problem in problems:
-            notice = build_object_notice(source, f"{source.kind} {source.name} {problem}.")
-            notices.append(replace(notice, kind=NoticeKind.UNCHECKED))
+            subject = f"{source.kind} {source.name}"
+            line = None if source.is_rendered else source.document.line
+            notices.append(
+                Gap(Cause.GENERATED_POLICY, subject, source.file, line, f"{subject} {problem}.")
+            )
 
     size_objects = {
         size: tuple(filter(size.matches, find_objects((size.group, size.kind))))

@@ -21,13 +21,13 @@ from dataclasses import replace
 from functools import partial
 
 from qoslint.core.fields import Fields
+from qoslint.core.gaps import Cause
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.inference.failures import downgrade_failures, is_file_error
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
 from qoslint.render.options import RenderOptions
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.encoding import is_sops_encrypted
@@ -241,7 +241,7 @@ class StandaloneCharts:
 def _excuse_failures(result: RenderResult) -> RenderResult:
     """Make a variant's failures warnings, which still fail the change that causes them."""
     failures = tuple(
-        replace(item, is_excused=True) if item.reason is UnreadReason.RENDER_FAILED else item
+        replace(item, is_excused=True) if item.reason is Cause.RENDER_FAILED else item
         for item in result.failures
     )
     return downgrade_failures(result._replace(failures=failures))

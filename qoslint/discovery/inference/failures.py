@@ -16,11 +16,13 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from qoslint.core.fields import get_field
 from qoslint.core.findings import Notice
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs
 from qoslint.gitops.objects import find_deploying_kinds
@@ -79,7 +81,7 @@ def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> F
 def _is_broken_standalone_overlay(result: RenderResult) -> bool:
     if result.target.deployer or not isinstance(result.target.spec, Overlay):
         return False
-    return any(failure.reason is UnreadReason.RENDER_FAILED for failure in result.failures)
+    return any(failure.reason is Cause.RENDER_FAILED for failure in result.failures)
 
 
 def list_target_inputs(target: RenderTarget, checkout: Checkout) -> Collection[str]:
@@ -119,7 +121,7 @@ class _FailurePolicy:
             return True
         if self.is_requested(target):
             return False
-        is_error = failure.reason is UnreadReason.RENDER_FAILED
+        is_error = failure.reason is Cause.RENDER_FAILED
         if is_error and self._is_environment_overlay(target):
             return False
         if graph.evidence:
@@ -162,7 +164,7 @@ class ClassifiedFailures(NamedTuple):
     unresolved: tuple[UnresolvedTarget, ...]
     failures: tuple[InvalidDocument, ...]
     missing_sources: Mapping[RemoteSource, FileLine]
-    raw_inputs: Mapping[str, UnreadReason]
+    raw_inputs: Mapping[str, StrEnum]
 
 
 def classify_failures(
@@ -218,7 +220,7 @@ def _find_pinned_targets(outcomes: TargetOutcomes) -> set[str]:
     reported = {
         (item.name, item.route)
         for item in outcomes.unresolved
-        if item.failure_kind is UnreadReason.OTHER_REVISION
+        if item.failure_kind is Cause.OTHER_REVISION
     }
     targets = (result.target for result in outcomes.results)
     return {
@@ -257,12 +259,12 @@ def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tupl
     return (*files, *target.found_paths, *chart)
 
 
-def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[str, UnreadReason]:
+def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[str, StrEnum]:
     """Return, for each input of a failed target, the reason not to check the file as written."""
-    reasons = {}
+    reasons: dict[str, StrEnum] = {}
     for file, readers in failed.readers.items():
         is_needed = not policy.graph.evidence or any(map(policy.is_requested, readers))
-        reasons[file] = UnreadReason.RAW_INPUT if is_needed else UnreadReason.UNREACHED
+        reasons[file] = Cause.RAW_INPUT if is_needed else UnreadReason.UNREACHED
     return reasons
 
 
@@ -301,7 +303,7 @@ def _confirm_errors(
             # A path that is missing here may be meant for elsewhere, unless the object is deployed.
             may_differ |= bool(item.missing_paths) and graph.is_unreached(item.route)
         if item.is_certain and may_differ:
-            yield item._replace(failure_kind=UnreadReason.UNSUPPORTED)
+            yield item._replace(failure_kind=Cause.UNSUPPORTED)
         else:
             yield item
 
@@ -415,8 +417,8 @@ def downgrade_failures(result: RenderResult, suffix: str = "") -> RenderResult:
     """Turn failures into warnings, for a target that may never be rendered in this way."""
     failures = []
     for failure in result.failures:
-        if failure.reason is UnreadReason.RENDER_FAILED:
+        if failure.reason is Cause.RENDER_FAILED:
             message = failure.message + suffix
-            failure = replace(failure, reason=UnreadReason.UNSUPPORTED, message=message)
+            failure = replace(failure, reason=Cause.UNSUPPORTED, message=message)
         failures.append(failure)
     return result._replace(failures=tuple(failures))

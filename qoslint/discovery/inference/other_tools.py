@@ -37,8 +37,8 @@ from qoslint.source.recorder import RecordingTree
 from qoslint.source.text_fields import find_kinds
 from qoslint.source.worktree import SkipReason, WorkTree
 
-EXCLUSION = "{exclusion}"
-_LAST_STEP = f" for each profile or environment, then pass `{EXCLUSION}`."
+_EXCLUSION = "{exclude}"
+_LAST_STEP = f" for each profile or environment, then pass `{_EXCLUSION}`."
 _EXPRESSION = re.compile(r"\{\{[^{}\n]{0,999}\}\}|\$\{[^{}\n]{0,999}\}|%s")
 _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
@@ -55,7 +55,7 @@ class ToolFile(NamedTuple):
 
     tool: str
     remedy: str
-    """The advice, in which `EXCLUSION` stands for the options that exclude the file."""
+    """The advice, in which `_EXCLUSION` stands for the options that exclude the file."""
     named: frozenset[Route] = frozenset()
     """The targets whose chart or values the file names."""
     guessed: frozenset[Route] = frozenset()
@@ -177,7 +177,7 @@ def find_tool_files(files: Mapping[str, ParsedFile], checked: CheckedInput) -> d
                 continue
             text, project = read_text(checked.tree, file), projects[file]
             if _is_unreadable(tool, text, files[file]):
-                remedy = f"It cannot be read. Fix it, or pass `{EXCLUSION}`."
+                remedy = f"It cannot be read. Fix it, or pass `{_EXCLUSION}`."
                 found[file] = ToolFile(tool.name, remedy)
             elif gap := _examine_file(tool, file, text or "", project, checked):
                 found[file] = gap

@@ -23,6 +23,7 @@ from functools import partial
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
+from qoslint.core.gaps import Cause
 from qoslint.core.span import format_field_path
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.other_tools import is_other_format
@@ -74,7 +75,7 @@ _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
 class FileGaps(NamedTuple):
     """The files that may size pods, and that no target checks."""
 
-    unchecked: Mapping[str, UnreadReason]
+    unchecked: Mapping[str, Cause]
     left_out: Sequence[LeftOut]
     """The files that are only counted, because the path suggests that nobody applies them."""
 
@@ -100,8 +101,8 @@ class FileAccounts:
         used.update(data, self._iter_listed_inputs())
         unused = [file for file in files if file not in used and _is_unclaimed(file, files)]
         sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
-        gaps = dict.fromkeys(hidden, UnreadReason.ONLY_DATA)
-        gaps |= dict.fromkeys(self._find_shadowing(files, used), UnreadReason.SHADOWED)
+        gaps = dict.fromkeys(hidden, Cause.ONLY_DATA)
+        gaps |= dict.fromkeys(self._find_shadowing(files, used), Cause.SHADOWED)
         left_out = []
         for file in sizing:
             if self._is_accounted_for(file, files[file], used):
@@ -111,7 +112,7 @@ class FileAccounts:
             else:
                 gaps[file] = self._name_reason(file)
         # Other values than settings can add pods, and these files are meant for a local chart.
-        gaps |= dict.fromkeys(files.keys() & self.batch.pairings, UnreadReason.UNPAIRED)
+        gaps |= dict.fromkeys(files.keys() & self.batch.pairings, Cause.UNPAIRED)
         return FileGaps(gaps, left_out)
 
     def find_excluded_inputs(self, files: Iterable[str]) -> Iterator[LeftOut]:
@@ -136,13 +137,13 @@ class FileAccounts:
         found = self.tree.search_texts("shadowed", candidates, format_shadowing_advice)
         return [file for file in found if not self._find_unused_role(file)]
 
-    def _name_reason(self, file: str) -> UnreadReason:
+    def _name_reason(self, file: str) -> Cause:
         if file in self.layout.kustomization_files:
-            return UnreadReason.KUSTOMIZATION
+            return Cause.KUSTOMIZATION
         if file in self.layout.references.patches:
-            return UnreadReason.PATCH
+            return Cause.PATCH
         is_patch = self.tree.search_texts("JSON patch", [file], _is_json_patch)
-        return UnreadReason.JSON_PATCH if is_patch else UnreadReason.NO_TARGET
+        return Cause.JSON_PATCH if is_patch else Cause.NO_TARGET
 
     def _split_inputs(self) -> tuple[set[str], set[str]]:
         """Return the inputs that count as checked, and the inputs that are only read as data."""

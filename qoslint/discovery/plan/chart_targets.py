@@ -7,6 +7,7 @@ import re
 from collections.abc import Container, Iterator, Mapping
 
 from qoslint.core.errors import UsageError
+from qoslint.core.gaps import Cause
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.gitops.repository import (
     LocalRepository,
@@ -16,7 +17,6 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.render.options import ChartEnvironment, RemoteRelease, RenderOptions
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, ValuesLayer, build_chart_remote
 from qoslint.render.target import MissingPath, RenderTarget, UnresolvedTarget
 
@@ -90,7 +90,7 @@ def _describe_missing_chart(
         parameters=target.spec.parameters,
         parent_file="" if file == target.file else target.file,
         variant=target.variant,
-        failure_kind=UnreadReason.REMOTE,
+        failure_kind=Cause.REMOTE,
         is_configured=True,
     )
 

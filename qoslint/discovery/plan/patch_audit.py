@@ -8,13 +8,13 @@ So if a patch selects nothing in a selected build, its other users are built too
 from __future__ import annotations
 
 import posixpath
-from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
 from qoslint.core.fields import as_list
-from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
+from qoslint.core.findings import FieldPart, Location
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.span import FieldPath, FileLine, get_line_span
 from qoslint.discovery.result import PatchAudit, PatchUse
 from qoslint.discovery.targets import TargetStatus
@@ -54,7 +54,7 @@ class PatchAuditor:
 
     def run(self, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets, with notices for unknown effects."""
-        unmatched, dropping, undetermined = [], [], defaultdict(list)
+        unmatched, dropping, undetermined = [], [], []
         for status in selected:
             for patch in status.patches:
                 for dropped in patch.dropped:
@@ -67,11 +67,11 @@ class PatchAuditor:
                     if selects is False:
                         unmatched.append(use)
                     elif _is_editable(use):
-                        undetermined[use.location.file].append(use)
+                        undetermined.append(use)
         return PatchAudit(
             tuple(filter(_is_editable, unmatched)),
             tuple(filter(_is_editable, dropping)),
-            tuple(map(_report_undetermined, undetermined.values())),
+            tuple(dict.fromkeys(map(_report_undetermined, undetermined))),
         )
 
     def _selects_anywhere(self, status: TargetStatus, patch: PatchResult) -> bool | None:
@@ -226,15 +226,7 @@ def _may_differ(target: RenderTarget, patch: PatchResult) -> bool:
     return bool(target.caveat)
 
 
-def _report_undetermined(uses: Sequence[PatchUse]) -> Notice:
-    """Return one notice for the patches of a file."""
-    first = uses[0].location
-    subjects = tuple(dict.fromkeys(f"patch for {use.patch.target}" for use in uses))
-    count = "this patch" if len(subjects) == 1 else f"{len(subjects)} patches"
-    return Notice(
-        f"The effect of {count} is unknown: no object is selected, but a build is incomplete.",
-        first.file,
-        first.span.start.line,
-        NoticeKind.UNCHECKED,
-        subjects,
-    )
+def _report_undetermined(use: PatchUse) -> Gap:
+    file, line = use.location.file, use.location.span.start.line
+    subject = f"patch for {use.patch.target}"
+    return Gap(Cause.UNDETERMINED_PATCH, subject, file, line, digest=use.patch.digest)

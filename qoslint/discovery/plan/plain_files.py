@@ -10,6 +10,7 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from qoslint.core.fields import get_field
+from qoslint.core.gaps import Cause
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.layout import RepositoryLayout, classify_by_path, read_kustomization
 from qoslint.discovery.plan.contents import (
@@ -49,7 +50,7 @@ from qoslint.source.worktree import (
 
 # These files can look like complete objects. Files with any other role are still read if they
 # contain a workload.
-NEVER_PARSED = (UnreadReason.PATCH, UnreadReason.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
+NEVER_PARSED = (Cause.PATCH, Cause.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
 
 _CONTEXT_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
 _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
@@ -58,7 +59,7 @@ _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
 class _Role(NamedTuple):
     """The facts of the layout that decide how a file is parsed."""
 
-    reason: UnreadReason | None
+    reason: UnreadReason | Cause | None
     is_release_file: bool
     is_kustomization: bool
     is_below_kustomization: bool
@@ -234,11 +235,11 @@ class PlainFiles:
         )
         if is_unlisted and _has_cluster_object(parsed_file, kind_filter.relevant):
             if _has_cluster_object(parsed_file, _CONTEXT_KINDS):
-                return ParsedFile(reason=UnreadReason.UNREFERENCED_CONTEXT)
+                return ParsedFile(reason=Cause.UNREFERENCED_CONTEXT)
             # The file is usually a disabled patch, which can look like a complete object.
-            return ParsedFile(reason=UnreadReason.UNREFERENCED)
+            return ParsedFile(reason=Cause.UNREFERENCED)
         if _is_patch(parsed_file):
-            return ParsedFile(reason=UnreadReason.PATCH)
+            return ParsedFile(reason=Cause.PATCH)
         return parsed_file
 
 

@@ -19,12 +19,14 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from enum import StrEnum
 from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, TypeAlias
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
+from qoslint.core.gaps import Cause
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
@@ -33,7 +35,6 @@ from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.other_tools import CheckedInput, ToolFile, find_tool_files
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.discovery.layout import (
-    CHART_FILE,
     RepositoryLayout,
     classify_by_path,
     iter_ancestor_files,
@@ -71,7 +72,6 @@ from qoslint.source.path_roles import iter_default_exclusions
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import PlanStore, Recorder, RecordingTree
 from qoslint.source.worktree import (
-    KUSTOMIZATION_FILE_NAMES,
     MANIFEST_SUFFIXES,
     STDIN,
     TEMPLATE_SUFFIXES,
@@ -88,7 +88,7 @@ if TYPE_CHECKING:
 _Entry: TypeAlias = ManifestFile | SkippedFile
 
 _NEVER_FOR_A_TOOL = frozenset({*NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
-_UNUSED_IF_UNREACHED = (UnreadReason.INVALID, UnreadReason.KUSTOMIZATION, UnreadReason.PATCH)
+_UNUSED_IF_UNREACHED = (Cause.INVALID, Cause.KUSTOMIZATION, Cause.PATCH)
 
 
 class Scanner:
@@ -210,28 +210,18 @@ class Scanner:
         ]
         tools = _find_other_tools(tree, entries, layout, files, batch)
         for file in tools:
-            files[file] = files[file]._replace(invalid=(), reason=UnreadReason.OTHER_TOOL)
+            files[file] = files[file]._replace(invalid=(), reason=Cause.OTHER_TOOL)
         gaps = self._find_unaccounted_files(files, batch)
         for file, reason in gaps.unchecked.items():
             files[file] = ParsedFile(reason=reason)
 
-        walked = {item.path.rpartition("/")[0] for item in entries}
-        charts = _find_unrendered_directories(layout.charts, (CHART_FILE,), rendered)
-        kustomizations = _find_unrendered_directories(
-            layout.kustomizations, KUSTOMIZATION_FILE_NAMES, {*rendered, *batch.raw_inputs, *unused}
-        )
-        discovery = build_discovery(
-            [(item.path, files[item.path]) for item in entries],
-            layout,
-            charts=charts & walked,
-            kustomizations=kustomizations & walked,
-        )
-        unread = discovery.not_understood.get(UnreadReason.NO_TARGET, ())
+        discovery = build_discovery([(item.path, files[item.path]) for item in entries], layout)
+        unread = discovery.not_understood.get(Cause.NO_TARGET, ())
         values = tree.recorder.search_files(
             "values", unread, lambda file: may_be_values(file, read_text(tree, file) or "")
         )
         enclosing = self._work_list.find_enclosing_charts(values) if self._work_list else {}
-        shadowed = discovery.not_understood.get(UnreadReason.SHADOWED, ())
+        shadowed = discovery.not_understood.get(Cause.SHADOWED, ())
         advice = {file: format_shadowing_advice(read_text(tree, file) or "") for file in shadowed}
         return discovery._replace(
             possible_values={file: enclosing.get(file) for file in values},
@@ -416,7 +406,7 @@ def _iter_needed_paths(batch: RenderBatch, named: frozenset[str]) -> Iterator[st
             yield layer.file
 
 
-def _withhold_objects(parsed_file: ParsedFile, reason: UnreadReason) -> ParsedFile:
+def _withhold_objects(parsed_file: ParsedFile, reason: StrEnum) -> ParsedFile:
     """Drop the objects of a failed target's input, which a build could change in any way."""
     if reason is UnreadReason.UNREACHED:
         invalid = tuple(replace(item, is_optional=True) for item in parsed_file.invalid)
@@ -435,14 +425,3 @@ def _collect_render_inputs(results: Sequence[RenderResult]) -> Mapping[str, Pars
             inputs[file] = ParsedFile(reason=reason)
     inputs.pop(STDIN, None)
     return inputs
-
-
-def _find_unrendered_directories(
-    directories: Iterable[str], names: Iterable[str], rendered: Container[str]
-) -> set[str]:
-    """Return the directories in which no file with one of `names` was a render input."""
-    return {
-        directory
-        for directory in directories
-        if not any(posixpath.join(directory, name) in rendered for name in names)
-    }

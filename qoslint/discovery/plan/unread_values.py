@@ -19,6 +19,7 @@ from typing import NamedTuple
 from qoslint.core.cache import Cache
 from qoslint.core.fields import get_str
 from qoslint.core.findings import Location, Notice, NoticeKind
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, format_field_path, get_line_span, walk_fields
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery, UnreadValue
@@ -29,7 +30,7 @@ from qoslint.render.helm.value_use.settings import Setting, iter_layer_settings,
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.options import RenderOptions
-from qoslint.render.parsing import UnreadReason, get_kind
+from qoslint.render.parsing import get_kind
 from qoslint.render.records import ChartSpec, HelmParameter, Overlay, UnreadKey, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, LocationQuery, Route
@@ -42,7 +43,7 @@ from qoslint.targets.runner import RenderRunner
 from qoslint.targets.source_maps import follow_layer
 from qoslint.targets.value_use import ValueUse, ValueUseFinder
 
-_RENDERED = (None, UnreadReason.REMOTE, UnreadReason.FETCH_FAILED)
+_RENDERED = (None, Cause.REMOTE, Cause.FETCH_FAILED)
 """The states of a target that may have output, even if a dependency is missing."""
 
 

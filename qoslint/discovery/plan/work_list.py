@@ -23,7 +23,8 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.cache import Cache
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, Remark
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.inference.chart_values import StandaloneCharts
 from qoslint.discovery.inference.failures import (
@@ -322,7 +323,8 @@ class WorkList:
             if rounds_left == 0:
                 self._is_too_deep = True
                 last = (current or previous)[-1].target
-                return current, [*plan.resolutions, Notice(_TOO_DEEP, last.file, last.line)]
+                gap = Gap(Cause.NESTED_TOO_DEEP, last.name, last.file, last.line, _TOO_DEEP)
+                return current, [*plan.resolutions, gap]
             rounds_left -= 1
             history.append(current)
             previous, plan = current, next_plan
@@ -385,7 +387,7 @@ class WorkList:
         completed = dict(zip(map(id, loaded), self._gitops.rows.complete(loaded), strict=True))
         results = [self._report_stubbed_files(result, graph) for result in results]
         notices = self._collect_notices(results)
-        notices += (item for item in self._resolutions if isinstance(item, Notice))
+        notices += (item for item in self._resolutions if isinstance(item, Remark))
         unresolved = [completed.get(id(target), target) for target in outlines]
         outcomes = TargetOutcomes(drop_overridden_objects(results), unresolved, graph)
         context = self._runner.context._replace(fetch_errors=self._options.mounts.errors)
@@ -510,9 +512,9 @@ class WorkList:
             completed.append(status)
         return completed
 
-    def _collect_notices(self, results: Iterable[RenderResult]) -> list[Notice]:
+    def _collect_notices(self, results: Iterable[RenderResult]) -> list[Remark]:
         """Return each notice once, even if many releases use the same remote chart."""
-        first_targets: dict[Notice, RenderTarget] = {}
+        first_targets: dict[Remark, RenderTarget] = {}
         for result in results:
             for notice in result.notices:
                 first_targets.setdefault(notice, result.target)

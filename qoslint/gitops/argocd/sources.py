@@ -31,6 +31,7 @@ from qoslint.core.fields import (
     iter_strings,
 )
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.gitops.argocd.application import (
     Application,
@@ -80,7 +81,6 @@ from qoslint.remote.references import (
     normalize_repo_url,
 )
 from qoslint.render.helm.resource_settings import iter_nulls
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
@@ -635,7 +635,7 @@ def _check_override(
         file = GitOpsObject(document, override.data, ())
         for item in check_fields(file, "ApplicationSource", override.data, title=source.title):
             if isinstance(item, UnresolvedTarget):
-                kind = item.failure_kind if is_exact else UnreadReason.UNSUPPORTED
+                kind = item.failure_kind if is_exact else Cause.UNSUPPORTED
                 item = item._replace(parent_file=owner.file, failure_kind=kind)
             yield item
 

@@ -4,7 +4,7 @@ import re
 
 HELMFILE = re.compile(r"(?:^|/)(?:helmfile|helmfile\.d/[^/]+)\.ya?ml(?:\.gotmpl)?$")
 
-EXEC_FETCH_COMMAND = "`qoslint fetch --allow-exec`"
+EXEC_FETCH_COMMAND = "qoslint fetch --allow-exec"
 """The command that downloads the charts of a templated helmfile."""
 
 FLEET_FILES = ("fleet.yaml", "fleet.yml")

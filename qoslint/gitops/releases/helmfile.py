@@ -429,7 +429,7 @@ def _add_exec_option(item: TargetResolution) -> TargetResolution:
     """Add --allow-exec to the advice to fetch, since only helmfile can list the remote charts."""
     if not (isinstance(item, UnresolvedTarget) and item.remote):
         return item
-    message = item.message.replace("`qoslint fetch`", EXEC_FETCH_COMMAND)
+    message = item.message.replace("qoslint fetch", EXEC_FETCH_COMMAND)
     return item._replace(message=message, needs_program=True)
 
 

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Location, Notice
+from qoslint.core.findings import Location, Notice, Remark
+from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, Position, Span, get_at_path
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
 from qoslint.gitops.repository import (
@@ -17,7 +18,6 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.remote.references import RemoteChart, build_chart_source
-from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import RenderTarget, UnresolvedTarget
@@ -68,7 +68,7 @@ def read_values_file(
 
 def describe_syntax_error(name: str, document: InvalidDocument) -> UnresolvedTarget:
     """Describe a helmfile or `fleet.yaml` that does not parse. A template is only unsupported."""
-    kind = UnreadReason.UNSUPPORTED if document.reason else UnreadReason.RENDER_FAILED
+    kind = Cause.UNSUPPORTED if document.reason else Cause.RENDER_FAILED
     file, line = document.source.path, document.span.start.line
     return UnresolvedTarget(name, file, line, document.message, failure_kind=kind)
 
@@ -166,6 +166,6 @@ def label_targets(
     for item in items:
         if isinstance(item, RenderTarget):
             item = item._replace(apply_method=ApplyMethod.VERBATIM)
-        if not isinstance(item, Notice):
+        if not isinstance(item, Remark):
             item = item._replace(name=title, deployer=deployer, variant=variant)
         yield item

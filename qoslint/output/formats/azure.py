@@ -11,7 +11,8 @@ from qoslint.output.formats.findings import (
     format_message_with_related,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.summary import format_unchecked_lines, omit_summarized_findings
+from qoslint.output.formats.gaps import omit_summarized_findings
+from qoslint.output.formats.summary import format_unchecked_lines
 
 # Azure has no level below warning.
 _ISSUE_TYPES = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "warning"}

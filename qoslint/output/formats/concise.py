@@ -6,7 +6,8 @@ from qoslint.core.escaping import escape_ci_commands, sanitize_text
 from qoslint.core.findings import Finding, Report, SourceTextLookup
 from qoslint.core.style import Style
 from qoslint.output.formats.findings import format_location, format_message, prepare_findings
-from qoslint.output.formats.summary import format_unchecked_lines, omit_summarized_findings
+from qoslint.output.formats.gaps import omit_summarized_findings
+from qoslint.output.formats.summary import format_unchecked_lines
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:

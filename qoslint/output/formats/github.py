@@ -17,7 +17,8 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.summary import format_unchecked_lines, omit_summarized_findings
+from qoslint.output.formats.gaps import omit_summarized_findings
+from qoslint.output.formats.summary import format_unchecked_lines
 
 MAX_ANNOTATIONS = 10
 """GitHub shows only this many annotations per severity and step."""

@@ -345,7 +345,7 @@ def _summarize_notes(findings: Sequence[Finding], report: Report) -> FindingGrou
     if len(findings) == len(located) == 1:
         title = f"{format_location(first.location)}: {first.message}"
         is_minor = any(item.severity > Severity.NOTE for item in report.findings)
-        advice = "" if is_minor and report.new_gaps is None else first.help
+        advice = "" if is_minor and not report.is_change else first.help
     return FindingGroup(first.rule, first.severity, title, help=advice, short_title=short_title)
 
 

@@ -18,9 +18,9 @@ from qoslint.core.findings import (
     Coverage,
     Finding,
     Location,
-    Notice,
     PodSummary,
     RelatedLocation,
+    Remark,
     Replacement,
     Report,
     RuleInfo,
@@ -106,9 +106,11 @@ class _PodJson(TypedDict):
 
 
 class _UncheckedJson(TypedDict):
-    kind: Annotated[str, Choices("target", "file", "object", "setting", "pod")]
+    kind: Annotated[str, Choices("target", "file", "object", "setting", "pod", "input")]
     cause: str
     names: list[str]
+    details: list[_NoticeJson]
+    """For each of the names, its location and what went wrong. The message may be empty."""
     remedy: str
     setting: str
     """The YAML that the remedy asks to add to the configuration; empty if there is none."""
@@ -182,7 +184,7 @@ class ReportDocument(TypedDict):
     coverage: _CoverageJson
     """Counts of checked and unchecked input; files = read + skipped + notUnderstood."""
     notices: list[_NoticeJson]
-    """Coverage gaps and assumptions."""
+    """Assumptions and hints."""
     failedChecks: list[str]
     """A line for each check that raised an error; the exit status is then 2."""
     rules: list[_RuleJson]
@@ -308,8 +310,9 @@ def _serialize_coverage(coverage: Coverage) -> _CoverageJson:
         "unchecked": [
             {
                 "kind": item.kind,
-                "cause": item.cause,
+                "cause": item.wording,
                 "names": [*item.names],
+                "details": [_serialize_notice(gap) for gap in item.gaps],
                 "remedy": item.remedy,
                 "setting": "\n".join(iter_block_lines(item.setting)),
             }
@@ -322,10 +325,10 @@ def _serialize_coverage(coverage: Coverage) -> _CoverageJson:
 
 
 def _sort_by_key(counts: Mapping[str, int]) -> dict[str, int]:
-    return dict(sorted(counts.items()))
+    return {str(key): counts[key] for key in sorted(counts)}
 
 
-def _serialize_notice(notice: Notice) -> _NoticeJson:
+def _serialize_notice(notice: Remark) -> _NoticeJson:
     return {"message": notice.message, "file": notice.file, "line": notice.line}
 
 

@@ -25,12 +25,12 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
+from qoslint.output.formats.gaps import omit_summarized_findings
 from qoslint.output.formats.grouping import FindingGroup, group_findings
 from qoslint.output.formats.summary import (
     format_details,
     format_settings,
     format_summary,
-    omit_summarized_findings,
 )
 from qoslint.output.formats.text import build_excerpt
 from qoslint.output.markdown_blocks import render_markdown

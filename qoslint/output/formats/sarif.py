@@ -27,6 +27,7 @@ from qoslint.core.findings import (
     Severity,
     SourceTextLookup,
 )
+from qoslint.core.gaps import GapGroup
 from qoslint.core.span import Span
 from qoslint.core.style import Style
 from qoslint.core.text import join_truncated
@@ -352,7 +353,7 @@ def _build_logical_locations(objects: Sequence[str]) -> list[object] | None:
         om.LogicalLocation(fully_qualified_name=name, kind="object")
         for name in objects[:MAX_RELATED_LOCATIONS]
     ]
-    return locations or None
+    return [_build_notice_location(first.file, first.line)] if first.file else None
 
 
 def _build_related_location(number: int, related: RelatedLocation) -> object:
@@ -376,12 +377,27 @@ def _build_notifications(report: Report, dropped: int) -> Iterator[object]:
         yield om.Notification(
             level="error", message=om.Message(text=_escape_links(sanitize_text(line)))
         )
+    yield from map(_build_gap_notification, report.coverage.unchecked)
     for notice in report.notices:
         yield om.Notification(
             level="note",
             message=om.Message(text=_escape_links(sanitize_text(notice.message))),
             locations=[_build_notice_location(notice.file, notice.line)] if notice.file else None,
         )
+
+
+def _build_gap_notification(group: GapGroup) -> object:
+    subjects = []
+    for gap in group.gaps:
+        subjects.append(f"{gap.subject} ({gap.message})" if gap.message else gap.subject)
+    listed = join_truncated(dict.fromkeys(subjects), limit=_MAX_NOTIFICATIONS)
+    text = f"Not checked ({group.wording}): {listed}. {group.remedy}"
+    first = group.gaps[0]
+    return om.Notification(
+        level="warning",
+        message=om.Message(text=_escape_links(sanitize_text(text))),
+        locations=[_build_notice_location(first.file, first.line)] if first.file else None,
+    )
 
 
 def _truncate_notifications(notifications: Iterator[object]) -> list[object]:

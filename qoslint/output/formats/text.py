@@ -25,13 +25,13 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
+from qoslint.output.formats.gaps import omit_summarized_findings
 from qoslint.output.formats.grouping import FindingGroup, describe_other_objects, group_findings
 from qoslint.output.formats.summary import (
     SEVERITY_ROLES,
     format_details,
     format_settings,
     format_summary,
-    omit_summarized_findings,
 )
 
 _TAB = "    "

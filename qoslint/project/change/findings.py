@@ -11,6 +11,7 @@ from itertools import chain, product
 
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FindingKey, Severity
+from qoslint.core.gaps import Cause
 from qoslint.diff.matching import pair_clusters
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
 from qoslint.engine.kinds import Input
@@ -18,7 +19,6 @@ from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.state import ProjectState
-from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -114,7 +114,7 @@ class RepairedInput:
 def _iter_broken(state: ProjectState) -> Iterator[InvalidDocument]:
     """Yield the failures that are not merely unsupported. A syntax error has no reason."""
     for item in state.discovery.invalid:
-        if item.missing_paths or item.reason in (None, UnreadReason.RENDER_FAILED):
+        if item.missing_paths or item.reason in (None, Cause.RENDER_FAILED):
             yield item
 
 

@@ -4,53 +4,70 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Hashable, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
-from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
+from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind, select_notices
+from qoslint.core.gaps import Cause, Gap
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
 from qoslint.diff.records import Comparison
 from qoslint.discovery.targets import TargetStatus
 from qoslint.project.change.files import ChangedFiles
+from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
-from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import Document, InvalidDocument, parse_valid_documents
 from qoslint.source.locations import locate_field
 
-_TOLERATED = (UnreadReason.STANDALONE, UnreadReason.UNSUPPORTED, UnreadReason.FETCH_FAILED)
+_TOLERATED = (Cause.STANDALONE, Cause.UNSUPPORTED, Cause.FETCH_FAILED)
+_CONTEXT_CAUSES = (Cause.BROKEN_CONTEXT, Cause.MISSING_CONTEXT, Cause.INVALID_SNAPSHOT)
 _LINE_NUMBER = re.compile(r"(?<![\w/-])\d+")
 
 
-def list_new_gaps(
+def select_change_gaps(
     base: ProjectState, head: ProjectState, losses: Iterable[CoverageLoss]
-) -> tuple[str, ...]:
-    """Describe what is unchecked at `head` and was absent, different or checked at `base`."""
-    known = Counter(key for key, _ in _iter_gaps(base))
-    new = []
-    for key, description in _iter_gaps(head):
-        known[key] -= 1
-        if known[key] < 0:
-            new.append(description)
-    for notice in _list_new_assumptions(base, head):
-        message = notice.message.rstrip(".")
-        new.append(f"{notice.file}: {message}" if notice.file else message)
-    new += _iter_reassigned_entries(base, head)
-    # An unknown pod is already listed with its cause.
-    new += (
-        f"{loss.label} (no longer in {loss.old_cluster})"
-        for loss in losses
-        if loss.entry_point or not loss.after
-    )
-    return tuple(dict.fromkeys(new))
+) -> list[Gap]:
+    """Return the gaps that a change adds or edits, or that may hide context of what it affects."""
+    context_causes = set(_CONTEXT_CAUSES)
+    if head.selection.change:  # These are then selected only with a target that they concern.
+        context_causes |= {Cause.OTHER_TOOL, Cause.GENERATED_POLICY}
+    # Each old gap excuses one gap at the head, so a second copy is new.
+    known = Counter(gap.identity for gap in _iter_gaps(base))
+    gaps = []
+    for gap in _iter_gaps(head):
+        known[gap.identity] -= 1
+        if known[gap.identity] < 0 or gap.cause in context_causes:
+            gaps.append(gap)
+    for loss in losses:
+        if loss.entry_point or not loss.after:  # An unknown pod already has a gap.
+            message = f"it is no longer in {loss.old_cluster}"
+            gaps.append(Gap(Cause.LOST, loss.label, loss.before.file, message=message))
+    return [*gaps, *_iter_reassigned_entries(base, head)]
+
+
+def _iter_gaps(state: ProjectState) -> Iterator[Gap]:
+    yield from state.gaps
+    yield from state.patches.gaps
+    # A full run lists only the main file of a tool, but an edit to a library is unchecked too.
+    listed = {path for gap in state.gaps for path in (gap.subject, *gap.inputs)}
+    for file in state.selected.tool_files:
+        if file not in listed:
+            yield build_file_gap(Cause.OTHER_TOOL, file, state.loader.tree)
 
 
 def list_uncompared_input(base: ProjectState, head: ProjectState) -> list[str]:
     """Name the changed targets, files and submodules whose pods one of the revisions lacks."""
     before, after = set(_iter_unread_input(base)), set(_iter_unread_input(head))
     return sorted({name for name, _ in before ^ after})
+
+
+def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, str]]:
+    """Yield the name and digest of each unread target, file and submodule."""
+    for gap in state.build_coverage(_iter_gaps(state)).gaps:
+        if gap.cause.kind in ("target", "file") or gap.cause is Cause.CHANGED_SUBMODULE:
+            yield gap.subject, gap.digest
 
 
 def drop_uncompared_workloads(
@@ -89,26 +106,6 @@ def _iter_parts(document: Document, state: ProjectState) -> Iterator[TargetName 
         current = state.documents.get(parent) if parent else None
 
 
-def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, Hashable]]:
-    """Yield the name of each unread target or file, and a value that changes with its content."""
-    selected, identify = state.selected, state.loader.tree.identify
-    declarations = {(item.source.id, item.number): item for item in state.discovery.documents}
-    explained: set[str] = set()
-    for target in selected.plan.unrendered:
-        # The digest of a failed target covers neither its parameters nor its missing source.
-        declaration = declarations.get(target.declared_by) if target.declared_by else None
-        texts = declaration and declaration.text, *(item.text for item in target.values_layers)
-        inputs = tuple(map(identify, target.inputs))
-        yield target.name, (target.route, target.digest, target.failure, texts, inputs)
-        explained.update(target.inputs)
-    for file in chain(selected.tool_files, *selected.not_understood.values()):
-        if file not in explained:
-            yield file, identify(file)
-    for notice in selected.assumptions:
-        if notice.kind is NoticeKind.UNCHECKED:
-            yield from ((subject, None) for subject in notice.subjects)
-
-
 def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
     """Yield the objects that `head` checks less, if selected at either revision."""
     plan = head.discovery.plan
@@ -143,8 +140,8 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
             yield loss
 
 
-def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[str]:
-    """Describe each entry point that still exists, but has left a cluster of `base`.
+def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[Gap]:
+    """Yield each entry point that still exists, but has left a cluster of `base`.
 
     Clusters are detected from all files, so a new file could otherwise separate existing pods from
     their LimitRanges, quotas and configured nodes.
@@ -162,7 +159,8 @@ def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator
                 if route.file in (*item.files, *item.inputs)
             ]
         if routes and (lost := before.difference(*map(graph.find_clusters, routes))):
-            yield f"{route.file} (no longer in cluster {min(lost)})"
+            message = f"This entry point is no longer in cluster {min(lost)}."
+            yield Gap(Cause.LEFT_CLUSTER, route.file, route.file, message=message)
 
 
 def promote_new_failures(
@@ -177,15 +175,13 @@ def promote_new_failures(
     for item in head.discovery.invalid:
         if item in leftovers:
             advice = "GitOps does not deploy it. Delete its remaining files."
-            invalid.append(
-                replace(item, reason=UnreadReason.UNSUPPORTED, is_optional=False, help=advice)
-            )
+            invalid.append(replace(item, reason=Cause.UNSUPPORTED, is_optional=False, help=advice))
         else:
             invalid.append(_promote_to_error(item) if item in broken else item)
     invalid += _iter_new_missing_values(base, head, files)
     failed = set(map(name_target, broken))
     statuses = tuple(
-        item._replace(reason=UnreadReason.RENDER_FAILED)
+        item._replace(reason=Cause.RENDER_FAILED)
         if item.reason in _TOLERATED and (item.name, item.route) in failed
         else item
         for item in head.discovery.plan.targets
@@ -200,12 +196,12 @@ def _iter_new_failures(
 ) -> Iterator[InvalidDocument]:
     known = {(item.source.path, _describe_cause(item)) for item in base.discovery.invalid}
     # A file that does not parse also fails the build that reads it. One finding is enough.
-    builds = (item for item in head.discovery.invalid if item.reason is UnreadReason.RENDER_FAILED)
+    builds = (item for item in head.discovery.invalid if item.reason is Cause.RENDER_FAILED)
     explained = {
         file for item in builds if item.source.rendered for file in item.source.rendered.inputs
     }
     for item in head.discovery.invalid:
-        is_broken = item.reason is UnreadReason.RENDER_FAILED or (
+        is_broken = item.reason is Cause.RENDER_FAILED or (
             item.reason is None and item.source.path not in explained
         )
         if is_broken:
@@ -272,7 +268,7 @@ def _has_unknown_path(target: TargetStatus) -> bool:
 
 def _promote_to_error(failure: InvalidDocument) -> InvalidDocument:
     """Make a failure an error. A syntax error has no reason, and keeps none."""
-    reason = UnreadReason.RENDER_FAILED if failure.reason else None
+    reason = Cause.RENDER_FAILED if failure.reason else None
     return replace(failure, reason=reason, is_optional=False)
 
 
@@ -308,54 +304,22 @@ def select_change_notices(
     new = _list_new_assumptions(base, head)
     for notice in notices:
         if notice in new:
-            yield replace(notice, kind=NoticeKind.UNCHECKED)
+            yield replace(notice, kind=NoticeKind.HINT)
         elif notice.kind is not NoticeKind.HINT or notice not in base.discovery.assumptions:
             yield notice
 
 
 def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice]:
-    """Return the rendering assumptions that a change adds, which count as gaps of the change.
-
-    A condition that only the cluster can answer, for example, may hide a pod.
-    """
-    known = Counter(item.message for item in base.discovery.assumptions)
-    old = {(item.message, item.file) for item in base.discovery.assumptions}
-    added = Counter(item.message for item in head.discovery.assumptions) - known
-    shown = set(head.notices)
-    return [
-        item
-        for item in head.discovery.assumptions
-        if item.kind is NoticeKind.ASSUMPTION and item in shown
-        if item.message in added and (item.message, item.file) not in old
-    ]
-
-
-def _iter_gaps(state: ProjectState) -> Iterator[tuple[Hashable, str]]:
-    """Yield the identity and description of each unchecked target, file and pod."""
-    discovery, coverage = state.selected, state.coverage
-    # The message names the missing source, so a second source in the same target is a new gap.
-    for invalid in discovery.invalid:
-        if rendered := invalid.source.rendered:
-            yield (rendered.target, invalid.message), rendered.target
-    # The files of a withheld target count as read, so an edit shows only in its content.
-    for target in discovery.plan.targets:
-        if target.blocked_by:
-            yield (target.name, target.digest), target.name
-    files = {
-        **discovery.not_understood,
-        "in no cluster": coverage.unassigned_files,
-        "needs another tool": discovery.tool_files,
-    }
-    # A file is identified by its content: an edit is unchecked too, but a move adds nothing.
-    for cause, paths in files.items():
-        for path in dict.fromkeys(paths):
-            yield (cause, state.read_text(path) or path), f"{path} ({cause})"
-    for group in coverage.unchecked:
-        if group.kind in ("object", "setting", "pod"):
-            for name in group.names:
-                yield (group.cause, name), f"{name} ({group.cause})"
-    tool_files = set(discovery.tool_files)
-    for notice in (*state.notices, *state.patches.notices):
-        if notice.kind is NoticeKind.UNCHECKED and notice.file not in tool_files:
-            for subject in notice.subjects or [notice.message]:
-                yield subject, subject.rstrip(".")
+    """Return the assumptions that a change adds, and does not merely move to another file."""
+    before = select_notices(base.discovery.assumptions)
+    after = select_notices(head.discovery.assumptions)
+    added = Counter(notice.message for notice in after) - Counter(
+        notice.message for notice in before
+    )
+    old_places = {(notice.message, notice.file) for notice in before}
+    new = []
+    for notice in after:
+        is_new = notice.message in added and (notice.message, notice.file) not in old_places
+        if is_new and notice.kind is NoticeKind.ASSUMPTION:
+            new.append(notice)
+    return new

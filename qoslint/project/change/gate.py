@@ -15,14 +15,21 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.errors import QoslintError
-from qoslint.core.findings import Finding, Notice, Report, Severity, fold_chart_defaults
+from qoslint.core.findings import (
+    Finding,
+    Notice,
+    Report,
+    Severity,
+    fold_chart_defaults,
+    select_gaps,
+)
 from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.kinds import Input
 from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.project.change.comparison import ComparedRevisions, compare_revisions
 from qoslint.project.change.findings import RepairedInput, is_touched, list_new_groups
-from qoslint.project.change.gaps import list_new_gaps, select_change_notices
+from qoslint.project.change.gaps import select_change_gaps, select_change_notices
 from qoslint.project.change.overlap import list_explained_groups
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
@@ -61,7 +68,7 @@ def check_change(revisions: Revisions, cluster: str, needs: Needs) -> ChangeChec
     except QoslintError as error:
         report = replace(checked.result.report, config_error=f"at the change: {error}")
         return checked._replace(result=replace(checked.result, report=report))
-    return checked._replace(result=_combine(checked.result, own.result, revisions.config_from))
+    return checked._replace(result=_combine(checked, own.result, revisions.config_from))
 
 
 def _check_against_parents(
@@ -72,10 +79,12 @@ def _check_against_parents(
     report = first.result.report
     for other in (item.result.report for item in others):
         keys = {key for finding in other.findings for key in finding.occurrences}
+        identities = {gap.identity for gap in other.coverage.gaps}
+        gaps = [gap for gap in report.coverage.gaps if gap.identity in identities]
         report = replace(
             report,
             findings=tuple(item for item in report.findings if keys.intersection(item.occurrences)),
-            new_gaps=tuple(gap for gap in report.new_gaps or () if gap in (other.new_gaps or ())),
+            coverage=first.compared.head.build_coverage(gaps),
         )
     return first._replace(result=replace(first.result, report=report))
 
@@ -90,15 +99,17 @@ def _check_against(
     run = run_rules(head, head.request.rules, compared.build_check_input(), skipped)
     result = build_report(run, head)
     findings, omissions = _select_findings(result.report.findings, run, compared, skipped)
+    gaps = select_change_gaps(base, head, compared.losses)
+    gaps += (*report_uncompared_upgrades(base, head), *select_gaps(run.remarks))
     report = replace(
         result.report,
         findings=_drop_superseded(findings, _list_change_rules(run)),
         notices=(
             *omissions,
-            *report_uncompared_upgrades(base, head),
             *select_change_notices(result.report.notices, base, head),
         ),
-        new_gaps=list_new_gaps(base, head, compared.losses),
+        coverage=head.build_coverage(gaps),
+        is_change=True,
         config_error=pair.head.config_error,
     )
 
@@ -207,9 +218,9 @@ def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tup
     )
 
 
-def _combine(trusted: CheckResult, own: CheckResult, config_from: str) -> CheckResult:
+def _combine(trusted: ChangeCheckResult, own: CheckResult, config_from: str) -> CheckResult:
     """Join the results under both configurations, and mark the findings of only one."""
-    first, second = trusted.report, own.report
+    first, second = trusted.result.report, own.report
     rules = {rule.code: rule for rule in (*second.rules, *first.rules)}
 
     def mark(finding: Finding, remark: str) -> Finding:
@@ -225,14 +236,16 @@ def _combine(trusted: CheckResult, own: CheckResult, config_from: str) -> CheckR
     for item in second.findings:
         if _identify(item) not in in_first:
             findings.append(mark(item, "Found only with this change's configuration and context."))
+    known_gaps = {gap.identity for gap in first.coverage.gaps}
+    added_gaps = [gap for gap in second.coverage.gaps if gap.identity not in known_gaps]
     report = replace(
         first,
         findings=tuple(findings),
         rules=tuple(rules[code] for code in sorted(rules)),
         failed_checks=(*first.failed_checks, *second.failed_checks),
-        new_gaps=tuple(dict.fromkeys((*(first.new_gaps or ()), *(second.new_gaps or ())))),
+        coverage=trusted.compared.head.build_coverage([*first.coverage.gaps, *added_gaps]),
     )
-    return CheckResult(report, {**trusted.texts, **own.texts})
+    return CheckResult(report, {**trusted.result.texts, **own.texts})
 
 
 def _identify(finding: Finding) -> object:

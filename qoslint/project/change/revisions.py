@@ -35,7 +35,7 @@ from qoslint.config.plugins import PluginRegistry
 from qoslint.config.snapshot import is_default_name
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Baseline, Notice
+from qoslint.core.findings import Baseline, Notice, Remark
 from qoslint.core.text import join_truncated
 from qoslint.engine.registry import select_rules
 from qoslint.git.process import Git, find_git
@@ -205,7 +205,7 @@ def check_out_revisions(
         yield Revisions(pairs, edited, arguments.config_from or "")
 
 
-def _replace_notices(revision: RevisionInput, notices: tuple[Notice, ...]) -> RevisionInput:
+def _replace_notices(revision: RevisionInput, notices: tuple[Remark, ...]) -> RevisionInput:
     return revision._replace(config=revision.config._replace(notices=notices))
 
 

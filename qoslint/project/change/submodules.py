@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.gaps import Cause, Gap
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.globs import get_literal_prefix
 from qoslint.project.state import ProjectState
@@ -22,7 +22,7 @@ _GENERATOR_PATH = re.compile(r"""\bpath["']?: *["']?([\w.*][^\s"',}]*)""")
 
 def report_changed_submodules(
     before: Mapping[str, str], after: Mapping[str, str], head: ProjectState
-) -> Iterator[Notice]:
+) -> Iterator[Gap]:
     """Yield a gap for each changed submodule in use. The mappings have commits by directory."""
     changed = sorted({path for path, _ in before.items() ^ after.items()})
     used = PathSet.from_paths(_iter_used_paths(head) if changed else ())
@@ -30,11 +30,8 @@ def report_changed_submodules(
         is_selected = _has_overlap(head.selector.paths, path)
         is_used = _has_overlap(used, path) or (is_selected and _is_deployed_by_pattern(path, head))
         if is_used:
-            message = (
-                f"Submodule {path} changed, and its files cannot be compared. "
-                "Check it out, and run qoslint without --since or --staged."
-            )
-            yield Notice(message, kind=NoticeKind.UNCHECKED, subjects=(f"submodule {path}",))
+            message = f"Submodule {path} changed, and its files cannot be compared."
+            yield Gap(Cause.CHANGED_SUBMODULE, f"submodule {path}", message=message)
 
 
 def _has_overlap(paths: PathSet, directory: str) -> bool:

@@ -22,6 +22,7 @@ from typing import TypeAlias, TypeVar
 from qoslint.analysis.priorities import iter_priorities
 from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.config.loader import Config
+from qoslint.core.gaps import Cause
 from qoslint.core.progress import stage
 from qoslint.core.span import split_lines
 from qoslint.discovery.inference.left_out import LeftOutKind
@@ -251,7 +252,7 @@ def _index_unread_files(revision: RevisionLoader) -> dict[Hashable, str]:
         "left out": [item.file for item in discovery.left_out if item.kind is LeftOutKind.FILE],
         UnreadReason.VALUES: discovery.skipped.get(UnreadReason.VALUES, ()),
         UnreadReason.CONFIG: discovery.skipped.get(UnreadReason.CONFIG, ()),
-        UnreadReason.UNSUPPORTED: discovery.tool_files,
+        Cause.UNSUPPORTED: discovery.tool_files,
     }
     return {
         (reason, file, revision.tree.identify(file)): file

@@ -15,16 +15,15 @@ Its three parts narrow each other. `check apps/web --cluster prod --since main` 
 
 from __future__ import annotations
 
-import posixpath
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache, cached_property
-from itertools import chain
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
-from qoslint.core.findings import OBJECT, Notice, NoticeKind
+from qoslint.core.findings import OBJECT, Remark
+from qoslint.core.gaps import Cause, Gap
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part, TargetStatus
@@ -40,7 +39,7 @@ from qoslint.source.paths import PathSet
 from qoslint.source.text_fields import find_kinds
 
 _CONTEXT_KINDS = frozenset({*SCOPE_KINDS, "Namespace", "ClusterPolicy"})
-_BROKEN = (None, UnreadReason.RENDER_FAILED, UnreadReason.UNREACHED)
+_BROKEN = (None, Cause.RENDER_FAILED, UnreadReason.UNREACHED)
 """The reasons of documents that are invalid, not merely unsupported. None is a syntax error."""
 
 
@@ -169,7 +168,7 @@ class Selector:
 
     def _iter_tool_files(self, discovery: Discovery, routes: set[Route]) -> Iterator[str]:
         """Yield the files of other tools that are gaps in the selection, even outside its paths."""
-        templates = discovery.not_understood.get(UnreadReason.CHART_TEMPLATE, ())
+        templates = discovery.not_understood.get(Cause.CHART_TEMPLATE, ())
         has_unrendered_chart = any(map(self._has_file, templates))
         for file, gap in discovery.tools.items():
             is_named = gap.named & routes or any(map(self._has_file, gap.bases))
@@ -209,8 +208,8 @@ class Selector:
         inputs = {file for target in targets for file in target.inputs}
         declaring_files = {file for target in targets for file in target.files}
 
-        def has_notice(notice: Notice) -> bool:
-            if notice.kind is NoticeKind.UNCHECKED and notice.file in declaring_files:
+        def has_notice(notice: Remark) -> bool:
+            if isinstance(notice, Gap) and notice.file in declaring_files:
                 return True
             return not notice.file or notice.file in inputs or self._has_file(notice.file)
 
@@ -219,9 +218,8 @@ class Selector:
             discovery.not_understood, lambda file: file in tool_files or self._has_file(file)
         )
         if self._is_release:  # The chart's other values files are not asked for.
-            for reason in (UnreadReason.NO_TARGET, UnreadReason.UNPAIRED):
+            for reason in (Cause.NO_TARGET, Cause.UNPAIRED):
                 not_understood.pop(reason, None)
-        directories = {posixpath.dirname(file) or "." for file in chain(*not_understood.values())}
         return discovery._replace(
             documents=tuple(filter(has_document, discovery.documents)),
             invalid=tuple(filter(has_document, discovery.invalid)),
@@ -231,8 +229,6 @@ class Selector:
             read=tuple(filter(self._has_file, discovery.read)),
             skipped=_filter_files(discovery.skipped, self._has_file),
             not_understood=not_understood,
-            charts=tuple(filter(self.paths.contains, discovery.charts)),
-            kustomizations=tuple(item for item in discovery.kustomizations if item in directories),
             assumptions=tuple(filter(has_notice, discovery.assumptions)),
             left_out=tuple(item for item in discovery.left_out if self._has_file(item.file)),
         )
@@ -262,7 +258,7 @@ class Selector:
             if is_context or (has_standalone and _has_mention(item, find_deploying_kinds, read)):
                 problem = item.message if item.route else f"Cannot parse {OBJECT}: {item.message}"
                 message = f"{problem}. It is not selected, but may affect the selected pods"
-                yield replace(item, message=message, reason=UnreadReason.UNSUPPORTED)
+                yield replace(item, message=message, reason=Cause.UNSUPPORTED)
 
     def _may_apply_in(self, route: Route, clusters: set[str]) -> bool:
         graph = self._discovery.plan.graph
@@ -271,9 +267,9 @@ class Selector:
             return True
         return not clusters.isdisjoint(self.router.find_names(route))
 
-    def has_cluster_notice(self, notice: Notice) -> bool:
+    def has_cluster_notice(self, notice: Remark) -> bool:
         """Return whether a notice of a selected cluster is a gap, or concerns a selected file."""
-        return not notice.file or notice.kind is NoticeKind.UNCHECKED or self.has_path(notice.file)
+        return not notice.file or isinstance(notice, Gap) or self.has_path(notice.file)
 
 
 def _has_context(text: str) -> bool:

@@ -6,13 +6,15 @@ import base64
 import hashlib
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from string import Template
 
-from qoslint.core.escaping import escape_hidden_multiline
+from qoslint.core.escaping import escape_hidden_multiline, sanitize_text
 from qoslint.core.fields import map_leaves
 from qoslint.core.findings import Location, Report
+from qoslint.core.gaps import GapGroup
+from qoslint.core.text import join_with_and
 from qoslint.output.formats.findings import (
     LineLookup,
     describe_affected,
@@ -22,7 +24,7 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.summary import describe_unchecked
+from qoslint.output.formats.gaps import describe_groups
 from qoslint.reports.html.document import ExplorerDocument
 
 _STATIC = Path(__file__).with_name("static")
@@ -53,7 +55,7 @@ def render_html(
         "arguments": arguments,
         "findings": list(_serialize_findings(report, make_line_lookup(texts.get))),
         "unchecked": [
-            *(join_sentences(*gap) for gap in describe_unchecked(report, is_shortened=False)),
+            *_describe_gaps(report.coverage.unchecked),
             *report.failed_checks,
         ],
     }
@@ -108,3 +110,11 @@ def _format_excerpt(location: Location, lines: LineLookup) -> Iterator[str]:
                 yield f"{number} | {public}…"
             return
         yield f"{number} | {line}"
+
+
+def _describe_gaps(groups: Sequence[GapGroup]) -> Iterator[str]:
+    for group, entry in zip(groups, describe_groups(groups), strict=True):
+        text = join_sentences(*entry)
+        if len(group.gaps) > 1:  # The reader of a page cannot pass -v to list them.
+            text += sanitize_text(f" This concerns {join_with_and(dict.fromkeys(group.names))}.")
+        yield text

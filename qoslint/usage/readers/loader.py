@@ -13,7 +13,8 @@ from qoslint.config.file import ConfigFile, parse_config_text, read_input_text
 from qoslint.config.snapshot import Snapshot
 from qoslint.core.errors import ConfigError, format_suggestion_sentence
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.findings import Notice, NoticeKind, Remark
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.span import FieldPath
 from qoslint.core.text import format_count, join_truncated
@@ -106,7 +107,7 @@ class LoadedUsage(NamedTuple):
     """Measured usage by cluster name, and notices about unused measurements."""
 
     by_cluster: Mapping[str, ClusterMeasurements]
-    notices: tuple[Notice, ...]
+    notices: tuple[Remark, ...]
 
     def for_cluster(self, cluster: EvaluatedCluster) -> ClusterMeasurements:
         """Return the measured usage of a cluster's pods."""
@@ -190,12 +191,12 @@ def _select_live_usages(
 
 def _read_arguments(
     arguments: Iterable[str], clusters: Sequence[EvaluatedCluster], workloads: ProjectWorkloads
-) -> tuple[dict[str, UsageFile], dict[str, set[str]], list[Notice]]:
+) -> tuple[dict[str, UsageFile], dict[str, set[str]], list[Remark]]:
     """Return the files of --usage and their clusters by name, with notices about ambiguity."""
     names = {evaluated.cluster.name for evaluated in clusters}
     files: dict[str, UsageFile] = {}
     targets: dict[str, set[str]] = {}
-    notices = []
+    notices: list[Remark] = []
     for argument in dict.fromkeys(arguments):
         cluster, _, name = argument.partition("=")
         if name and cluster in names:
@@ -206,14 +207,22 @@ def _read_arguments(
         kept, ambiguous = workloads.drop_ambiguous(file.usages)
         files[argument], targets[argument] = file._replace(usages=kept), set(names)
         if ambiguous:
-            message = f"{ambiguous}; name its cluster with --usage NAME={argument}."
-            notices.append(Notice(message, argument, kind=NoticeKind.UNCHECKED))
+            remedy = f"Name its cluster with --usage NAME={argument}."
+            notices.append(
+                Gap(
+                    Cause.UNMATCHED_USAGE,
+                    argument,
+                    argument,
+                    message=f"{ambiguous}.",
+                    remedy=remedy,
+                )
+            )
     return files, targets, notices
 
 
 def _report_unmeasured(
     snapshot: Snapshot, owners: Collection[PodOwner], *, is_explained: bool
-) -> Iterator[Notice]:
+) -> Iterator[Remark]:
     """Report workloads without usage: prominently if none has any, and nothing says why."""
     if not owners:
         return
@@ -229,7 +238,7 @@ def _suggest_namespace(
     clusters: Sequence[EvaluatedCluster],
     by_cluster: Mapping[str, ClusterMeasurements],
     all_owners: Iterable[PodOwner],
-) -> Iterator[Notice]:
+) -> Iterator[Remark]:
     """Give the setting that matches usage to a workload whose namespace is not in Git.
 
     Matching by name alone could size production from the usage of staging.
@@ -261,11 +270,13 @@ def _suggest_namespace(
             environments = f"{{{name}: {{namespace: {namespace}}}}}"
             setting = f"charts: [{{path: {chart}, environments: {environments}}}]"
             choices += ", and list all of the chart's environments there, with their `values`"
-        yield Notice(
-            f"The usage of {owners[0].kind} {owners[0].name} is in namespace {namespace}, but its "
-            f"manifest names none. To match them, put `{setting}` in .qoslint.yaml{choices}.",
-            file,
-            # If other workloads match, this one may only have the name of another team's.
-            kind=NoticeKind.INFO if has_matches else NoticeKind.UNCHECKED,
+        subject = f"{owners[0].kind} {owners[0].name}"
+        message = (
+            f"The usage of {subject} is in namespace {namespace}, but its manifest names none."
         )
+        remedy = f"To match them, put `{setting}` in .qoslint.yaml{choices}."
+        if has_matches:  # This workload may only have the name of another team's.
+            yield Notice(f"{message} {remedy}", file)
+        else:
+            yield Gap(Cause.UNMATCHED_USAGE, subject, file, message=message, remedy=remedy)
         return

@@ -114,7 +114,9 @@ def test_require_complete_fails_on_unparsed_file(qoslint, repository):
     result = qoslint("check", "--require-complete", "--format", "concise")
     assert result.returncode == 1
     assert result.stdout.startswith("Not checked: more.yaml")
-    assert result.stderr == "qoslint: --require-complete: not checked: 1 file not understood.\n"
+    assert result.stderr == (
+        "qoslint: --require-complete: not checked: more.yaml (a template, not plain YAML).\n"
+    )
 
 
 def test_require_current_baseline_lists_stale_entries(qoslint, repository):

@@ -14,8 +14,8 @@ from qoslint.core.findings import (
     Report,
     RuleInfo,
     Severity,
-    UncheckedGroup,
 )
+from qoslint.core.gaps import Cause, Gap, GapGroup
 from qoslint.core.span import Position, Span
 
 API_MANIFEST = """\
@@ -142,8 +142,16 @@ COVERAGE = Coverage(
     pods={"Burstable": 1, "Guaranteed": 1, "BestEffort": 1, "rejected": 1, "unknown": 1},
     other_kinds={"Service": 4, "LimitRange": 1, "ConfigMap\x1b[2J": 1},
     unchecked=(
-        UncheckedGroup("file", "template", ("a.yaml", HOSTILE_FILE), "Render it."),
-        UncheckedGroup("pod", "QoS class unknown", ("Deployment shop/api",), "Explain it."),
+        GapGroup(
+            gaps=tuple(Gap(Cause.TEMPLATE, file, file) for file in ("a.yaml", HOSTILE_FILE)),
+            wording="template",
+            remedy="Render it.",
+        ),
+        GapGroup(
+            gaps=(Gap(Cause.UNKNOWN_CLASS, "Deployment shop/api"),),
+            wording="QoS class unknown",
+            remedy="Explain it.",
+        ),
     ),
 )
 

@@ -297,7 +297,7 @@ def test_built_in_and_plugin_formats_include_every_finding(report, texts, format
         for severity in Severity
         for number in range(severity * 100, severity * 100 + MAX_ANNOTATIONS)
     )
-    changed = replace(report, findings=findings)
+    changed = replace(report, findings=findings, coverage=replace(report.coverage, unchecked=()))
     expected = {f"number-{entry.location.span.start.line:04}" for entry in findings}
     assert "csv" in formats
     for name in formats:

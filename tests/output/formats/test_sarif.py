@@ -252,7 +252,7 @@ def test_notifications_are_truncated(report, texts):
     noisy = replace(report, notices=tuple(Notice(f"Notice {n}.") for n in range(1500)))
     log = json.loads(render_report("sarif", noisy, texts))
     notifications = log["runs"][0]["invocations"][0]["toolExecutionNotifications"]
-    assert notifications[-1]["message"]["text"] == "There are 501 more notifications."
+    assert notifications[-1]["message"]["text"] == "There are 503 more notifications."
     assert list(validate_json(log, "sarif-profile")) == []
 
 

@@ -65,11 +65,10 @@ def test_output_fits_the_terminal(report, texts):
 @pytest.mark.parametrize(
     ("changes", "conclusion"),
     [
-        ({"not_understood": {}, "pods": {"Burstable": 3}}, "No findings"),
+        ({"unchecked": (), "pods": {"Burstable": 3}}, "No findings"),
         ({"pods": {"Burstable": 3}}, "No findings in the checked input"),
-        ({"not_understood": {}, "pods": {"unknown": 1}}, "No pods were checked: 1 pod unknown"),
-        ({"pods": {}, "unrendered": {"remote": 1}}, "No pods were checked: 1 target not rendered"),
-        ({"not_understood": {}, "pods": {}}, "No pods were checked: no workloads in 20 files"),
+        ({"pods": {"unknown": 1}}, "No pods were checked: 2 files, 1 pod unchecked"),
+        ({"unchecked": (), "pods": {}}, "No pods were checked: no workloads in 20 files"),
     ],
 )
 def test_conclusion_distinguishes_clean_from_unchecked(report, texts, changes, conclusion):

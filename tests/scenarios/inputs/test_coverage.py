@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import pytest
+
+from qoslint.core.gaps import Cause
 
 POD = """
 apiVersion: v1
@@ -15,7 +19,7 @@ CHART = {"c/Chart.yaml": "name: c\n", "c/templates/a.yaml": "kind: {{ .x }}\n"}
 
 
 def collect_gaps(repository, files):
-    return dict(repository.write(files).check().coverage.gaps)
+    return Counter(gap.cause for gap in repository.write(files).check().coverage.gaps)
 
 
 def test_fully_checked_repository_has_no_gaps(repository):
@@ -25,12 +29,12 @@ def test_fully_checked_repository_has_no_gaps(repository):
 @pytest.mark.slow
 def test_render_failures_are_gaps(repository):
     files = CHART | {"k/kustomization.yaml": "resources: [none.yaml]\n"}
-    assert collect_gaps(repository, files) == {"file not understood": 2, "target not rendered": 2}
+    assert collect_gaps(repository, files) == {Cause.RENDER_FAILED: 2}
 
 
 def test_unrendered_application_is_a_gap(repository):
     text = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: a}\n"
-    assert collect_gaps(repository, {"a.yaml": text}) == {"target not rendered": 1}
+    assert collect_gaps(repository, {"a.yaml": text}) == {Cause.UNSUPPORTED: 1}
 
 
 def test_workload_outside_clusters_is_a_gap(repository):
@@ -39,7 +43,7 @@ def test_workload_outside_clusters_is_a_gap(repository):
         "a/a.yaml": POD.format(name="a"),
         "b/b.yaml": POD.format(name="b"),
     }
-    assert collect_gaps(repository, files) == {"workload in no cluster": 1}
+    assert collect_gaps(repository, files) == {Cause.NO_CLUSTER: 1}
 
 
 def test_duplicate_workload_is_not_a_gap(repository):
@@ -49,7 +53,7 @@ def test_duplicate_workload_is_not_a_gap(repository):
 
 def test_placeholder_makes_pod_unknown(repository):
     text = POD.format(name="a").replace("64Mi", '"${MEMORY}"')
-    assert collect_gaps(repository, {"a.yaml": text}) == {"pod unknown": 1}
+    assert collect_gaps(repository, {"a.yaml": text}) == {Cause.UNKNOWN_CLASS: 1}
 
 
 def test_counts_requested_paths_with_cluster_as_context(repository):

@@ -248,7 +248,7 @@ def test_context_applies_to_detected_cluster_in_partial_run(repository):
 
 def test_misspelled_cluster_is_reported(repository):
     report = repository.write({**FLEET, ".qoslint.yaml": "clusters: [{name: easst}]"}).check()
-    assert any("did you mean 'east'" in notice.message for notice in report.notices)
+    assert any("did you mean 'east'" in gap.message for gap in report.coverage.gaps)
 
 
 @slow

@@ -2,9 +2,9 @@
 
 import pytest
 
-from qoslint.core.findings import NoticeKind
+from qoslint.core.gaps import Cause
 from qoslint.discovery.plan.accounting import format_shadowing_advice, may_be_values
-from qoslint.render.parsing import UnreadReason, has_setting
+from qoslint.render.parsing import has_setting
 from tests.project import sources
 
 SIZED = "agent:\n  resources:\n    limits: {memory: 1Gi}\n"
@@ -31,7 +31,7 @@ HELMFILE = "releases: [{name: web, chart: charts/web, values: [k8s/miner.yaml]}]
 
 def list_gaps(repository, files):
     groups = repository.write(files).check().coverage.unchecked
-    return {name: group.cause for group in groups for name in group.names}
+    return {name: group.wording for group in groups for name in group.names}
 
 
 @pytest.mark.parametrize(
@@ -68,7 +68,7 @@ def test_setting_is_recognized_without_parsing(text, expected):
     ],
 )
 def test_file_that_no_target_reads_is_listed(repository, file, text):
-    assert list_gaps(repository, {"web.yaml": WEB, file: text}) == {file: UnreadReason.NO_TARGET}
+    assert list_gaps(repository, {"web.yaml": WEB, file: text}) == {file: Cause.NO_TARGET}
 
 
 @pytest.mark.parametrize(
@@ -139,7 +139,7 @@ def test_patch_that_an_own_kustomization_drops_is_listed(repository, directory, 
         file: f"resources: [web.yaml]\n---\npatches:\n- patch: |\n    {RAISE}",
         f"{directory}/web.yaml": WEB,
     }
-    assert list_gaps(repository, files) == ({file: UnreadReason.SHADOWED} if is_listed else {})
+    assert list_gaps(repository, files) == ({file: Cause.SHADOWED} if is_listed else {})
 
 
 def test_unused_component_is_listed_with_its_own_cause(repository):
@@ -151,8 +151,8 @@ def test_unused_component_is_listed_with_its_own_cause(repository):
         "raise.yaml": RAISE,
     }
     assert list_gaps(repository, files) == {
-        "large/kustomization.yaml": UnreadReason.KUSTOMIZATION,
-        "raise.yaml": UnreadReason.PATCH,
+        "large/kustomization.yaml": Cause.KUSTOMIZATION,
+        "raise.yaml": Cause.PATCH,
     }
 
 
@@ -171,7 +171,7 @@ def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
         "charts/web/ci/large-values.yaml": f"{SIZED}agent: {{}}",
         "charts/web/files/agent.yaml": SIZED,
     }
-    assert list_gaps(repository, files) == {"charts/web/values-qa.yaml": UnreadReason.NO_TARGET}
+    assert list_gaps(repository, files) == {"charts/web/values-qa.yaml": Cause.NO_TARGET}
 
 
 @pytest.mark.slow
@@ -180,7 +180,7 @@ def test_values_of_a_failed_chart_are_not_listed_again(repository):
         "web/templates/broken.yaml": '{{ fail "no" }}',
         "web/values-qa.yaml": SIZED,
     }
-    assert UnreadReason.NO_TARGET not in list_gaps(repository, files).values()
+    assert Cause.NO_TARGET not in list_gaps(repository, files).values()
 
 
 @pytest.mark.slow
@@ -236,7 +236,7 @@ def test_data_is_no_gap(repository, files):
 def test_custom_resource_read_as_data_is_listed_if_it_has_settings(repository, spec, is_listed):
     cache = sources.manifest("example.com/v1", "Cache", "miner", "shop", spec=spec)
     gaps = list_gaps(repository, {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": cache})
-    assert (gaps.get("k8s/miner.yaml") == UnreadReason.ONLY_DATA) == is_listed
+    assert (gaps.get("k8s/miner.yaml") == Cause.ONLY_DATA) == is_listed
 
 
 @pytest.mark.slow
@@ -343,7 +343,7 @@ SERVICE = "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: []}
 
 @pytest.mark.parametrize(("text", "is_listed"), [(POD + SERVICE, True), (SERVICE + POD, False)])
 def test_workload_that_a_missing_separator_hides_is_listed(repository, text, is_listed):
-    expected = {"a.yaml": UnreadReason.JOINED} if is_listed else {}
+    expected = {"a.yaml": Cause.JOINED} if is_listed else {}
     assert list_gaps(repository, {"a.yaml": text}) == expected
 
 
@@ -366,8 +366,7 @@ def test_template_that_lacks_a_separator_is_listed(repository, text, is_listed):
     files = {"web/templates/a.yaml": text, "web/values-prod.yaml": "workers: [a, b]"}
     repository.write(sources.chart("web") | files)
     for _ in ("cold", "warm"):
-        notices = repository.check().notices
-        gaps = [item.file for item in notices if item.kind is NoticeKind.UNCHECKED]
+        gaps = [gap.file for gap in repository.check().coverage.gaps]
         assert gaps == (["web/templates/a.yaml"] if is_listed else [])
 
 
@@ -400,7 +399,7 @@ def test_value_that_joins_workloads_is_a_new_gap(history):
 def test_setting_that_a_values_file_drops_is_listed(repository, text, lines):
     repository.write(sources.chart("web") | {"web/values-prod.yaml": text})
     groups = repository.check().coverage.unchecked
-    assert [group.cause for group in groups] == [UnreadReason.SHADOWED] * len(lines)
+    assert [group.cause for group in groups] == [Cause.SHADOWED] * len(lines)
     for group, line in zip(groups, lines, strict=True):
         assert f" at line {line} " in group.remedy
 
@@ -428,13 +427,13 @@ RAISE = "- {op: add, path: /spec/template/spec/containers/0/resources/limits/cpu
 
 def test_json_patch_is_not_taken_for_values(repository):
     gaps = list_gaps(repository, {"web.yaml": WEB, "raise.yaml": f"# More CPU\n---\n{RAISE}"})
-    assert gaps == {"raise.yaml": UnreadReason.JSON_PATCH}
+    assert gaps == {"raise.yaml": Cause.JSON_PATCH}
 
 
 @pytest.mark.parametrize(("rest", "is_listed"), [(SIZED, True), ("owner: shop", False)])
 def test_document_without_a_kind_is_listed_if_it_has_settings(repository, rest, is_listed):
     gaps = list_gaps(repository, {"web.yaml": f"{WEB}\n---\n{rest}"})
-    assert gaps == ({"web.yaml": UnreadReason.FRAGMENT} if is_listed else {})
+    assert gaps == ({"web.yaml": Cause.FRAGMENT} if is_listed else {})
     assert sum(repository.check().coverage.pods.values()) == 1
 
 
@@ -541,7 +540,7 @@ def test_patch_for_a_namespace_that_is_set_later(repository, base, namespace, is
 def test_manifest_that_kustomize_passes_to_helm_is_listed(repository):
     inflation = "helmCharts: [{name: web, releaseName: web, valuesFile: miner.yaml}]"
     files = sources.chart("charts/web") | {"kustomization.yaml": inflation, "miner.yaml": MINER}
-    assert list_gaps(repository, files) == {"miner.yaml": UnreadReason.ONLY_DATA}
+    assert list_gaps(repository, files) == {"miner.yaml": Cause.ONLY_DATA}
 
 
 @pytest.mark.slow
@@ -551,7 +550,7 @@ def test_computed_file_name_does_not_account_for_values(repository):
         "web/templates/notes.yaml": "{{ $_ := .Files.Get .Release.Name }}",
         "web/values-qa.yaml": SIZED,
     }
-    assert list_gaps(repository, files) == {"web/values-qa.yaml": UnreadReason.NO_TARGET}
+    assert list_gaps(repository, files) == {"web/values-qa.yaml": Cause.NO_TARGET}
 
 
 def test_installed_packages_are_not_counted_as_left_out(repository):
@@ -564,13 +563,13 @@ def test_project_inside_an_examples_directory_has_gaps(repository):
     files = {".qoslint.yaml": "{}", "web.yaml": WEB, "agent.yaml": SIZED}
     repository.write({f"examples/shop/{name}": text for name, text in files.items()}).commit()
     [group] = repository.check("examples/shop").coverage.unchecked
-    assert group.cause == UnreadReason.NO_TARGET
+    assert group.cause == Cause.NO_TARGET
 
 
 def test_broken_manifest_outside_gitops_is_listed_once(repository):
     files = {"root.yaml": sources.application("web", "web"), "web/web.yaml": WEB}
     files["miner.yaml"] = f"apiVersion: v1\nkind: Pod\n{SIZED}\t- ["
-    assert UnreadReason.NO_TARGET not in list_gaps(repository, files).values()
+    assert Cause.NO_TARGET not in list_gaps(repository, files).values()
 
 
 @pytest.mark.slow

@@ -112,8 +112,7 @@ def test_clusters_can_reuse_application_name(run_check):
 def test_counts_unrendered_targets_with_same_name(run_check):
     missing = make_application("web", "web").replace("path: web", "chart: web")
     report = run_check({f"clusters/{name}/app.yaml": missing for name in "abc"})
-    assert report.coverage.gaps == {"target not rendered": 3}
-    assert any("3 of 3 targets not checked" in entry.message for entry in report.notices)
+    assert [gap.cause.kind for gap in report.coverage.gaps] == ["target"] * 3
 
 
 def test_reports_duplicate_generated_application_name(run_check):
@@ -138,7 +137,7 @@ def test_reports_duplicate_generated_application_name(run_check):
     )
     assert "prod/a" in list_pods(report)
     assert "set.yaml declares the same name" in report.findings[-1].message
-    assert report.coverage.gaps == {"target not rendered": 1}
+    assert [gap.cause.kind for gap in report.coverage.gaps] == ["target"]
 
 
 @pytest.mark.slow

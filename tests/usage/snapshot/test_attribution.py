@@ -22,7 +22,7 @@ def project(repository):
 
 @pytest.fixture
 def check(project, qoslint):
-    """Return the rule and environment of each finding, and the notices."""
+    """Return the rule and environment of each finding, and the notices and gaps."""
 
     def run(files, *options):
         project.write(files)
@@ -30,7 +30,7 @@ def check(project, qoslint):
         assert result.returncode < 2, result.stderr
         report = json.loads(result.stdout)
         found = {(item["rule"], item["at"]["file"].split("/")[1]) for item in report["findings"]}
-        return found, " ".join(notice["message"] for notice in report["notices"])
+        return found, json.dumps([report["notices"], report["coverage"]["unchecked"]])
 
     return run
 

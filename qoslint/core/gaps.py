@@ -1,0 +1,313 @@
+"""Gaps: the input that was not checked.
+
+The code that meets such input records a `Gap`. `Cause` is the table of wordings, remedies, rules
+and ranks. `project.gaps` groups the gaps into `Coverage.unchecked`, which is all that the output
+formats and `--require-complete` read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import TypeAlias
+
+from qoslint.core.serialization import register_types
+
+SEE_FINDINGS = "Fix what `qoslint check -v --select {rule}` reports."
+OR_EXCLUDE = ", or pass `{exclude}`."
+_IGNORE_FIELDS = "configure `ignoreFields: {fields}`."
+_CHECK_LIVE_PODS = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
+
+
+class Cause(StrEnum):
+    """Why input was not checked. The value is the wording, and the order is the rank."""
+
+    kind: str
+    """What the subjects are: `target`, `file`, `object`, `setting` or `pod`.
+
+    Anything else is `input`. Such a gap has a message that can be read on its own.
+    """
+    remedy: str
+    """The advice. A name in braces stands for `Gap.arguments`; see `project.gaps.grouping`."""
+    rule: str
+    """The code of the rule that can also report the gap as a finding, or ""."""
+
+    def __new__(cls, wording: str, kind: str = "", remedy: str = "", rule: str = "") -> Cause:
+        """Create a member from a row of the table."""
+        member = str.__new__(cls, wording)
+        member._value_ = wording
+        member.kind, member.remedy, member.rule = kind, remedy, rule
+        return member
+
+    # Likely mistakes: something was meant to be deployed, and is not.
+    LOST = "no longer checked as deployed", "object", SEE_FINDINGS, "QOS008"
+    LEFT_CLUSTER = "left its cluster", "input", "State the cluster's `paths` under `clusters`."
+    MISSPELLED_FIELD = "misspelled field", "input"
+    UNREFERENCED_CONTEXT = (
+        "LimitRange, quota or class not listed in a kustomization",
+        "file",
+        "Add it to `resources` and check again for rejected pods" + OR_EXCLUDE,
+    )
+    SHADOWED = "pod settings under a repeated key or after `---`", "file"
+    JOINED = (
+        "objects without `---` between them",
+        "file",
+        "Add a line with `---` before each further `apiVersion`" + OR_EXCLUDE,
+    )
+    JOINED_OUTPUT = (
+        "output without `---` between objects",
+        "input",
+        "Add a line with `---` before each `apiVersion`.",
+    )
+    FRAGMENT = (
+        "document with pod settings but no kind",
+        "file",
+        "Give the document a `kind`, or remove the `---` before it" + OR_EXCLUDE,
+    )
+    UNREFERENCED = (
+        "not listed in a kustomization",
+        "file",
+        "If it should apply, add it to `resources` or `patches`" + OR_EXCLUDE,
+    )
+    JSON_PATCH = (
+        "JSON patch that nothing applies",
+        "file",
+        "Add it to `patches` of a kustomization, with a `target`" + OR_EXCLUDE,
+    )
+    NO_CLUSTER = "in no cluster", "file", "Add it to a cluster's `paths`" + OR_EXCLUDE
+    HASH_SUFFIX = (
+        "Flux expects no hash suffix",
+        "setting",
+        "Give its generator in {names} `options: {disableNameSuffixHash: true}`.",
+    )
+    UNNAMED_KEY = (
+        "no `valuesKey` names it",
+        "setting",
+        f"Name it in `valuesFrom`, or {_IGNORE_FIELDS}",
+    )
+    STRAY_SETTING = (
+        "reaches no known pod",
+        "setting",
+        "Move it unless `{command}` knows the field. If so, " + _IGNORE_FIELDS,
+    )
+    RENDER_FAILED = "rendering failed", "target", SEE_FINDINGS, "QOS901"
+    INVALID_OUTPUT = (
+        "output does not parse",
+        "target",
+        "Fix what `qoslint check {paths}` reports.",
+        "QOS901",
+    )
+    EMPTY_CLUSTER = "empty cluster", "input", "Correct its name, or give it `paths`."
+
+    # Missing context, which can change the result of any pod.
+    BROKEN_CONTEXT = "context cannot be read", "input", "Fix what `qoslint check {paths}` reports."
+    MISSING_CONTEXT = "context is unavailable", "input"
+    INVALID_SNAPSHOT = (
+        "invalid snapshot",
+        "input",
+        "Run `qoslint snapshot` again, or delete the file.",
+    )
+    UNMATCHED_USAGE = "usage matches no workload", "input"
+    GENERATED_POLICY = (
+        "generated LimitRange or quota",
+        "input",
+        "Correct the policy, or add what it generates to a `context` file.",
+    )
+
+    # The limits of qoslint. An unknown pod is certain to run, unlike an unread file or setting.
+    UNKNOWN_FIELD = "unsupported field", "input", f"If it does not affect pods, {_IGNORE_FIELDS}"
+    UNDETERMINED_PATCH = (
+        "selects no object, but a build is incomplete",
+        "setting",
+        "Correct its target, or make the missing parts of the build available.",
+    )
+    CHANGED_SUBMODULE = (
+        "submodule changed",
+        "input",
+        "Check it out, and run qoslint without --since or --staged.",
+    )
+    UNCOMPARED_UPGRADE = (
+        "base revision is not fetched",
+        "input",
+        "Review them with `qoslint pods -o wide`.",
+    )
+    NESTED_TOO_DEEP = "nested too deeply", "input", "Look for an object that deploys itself."
+    RENDERING_DISABLED = "rendering is disabled", "input", "Choose another renderer than `none`."
+    UNKNOWN_CLASS = "QoS class unknown", "pod", "The result depends on {unknown}; see `{command}`."
+    UNKNOWN_ADMISSION = (
+        "admission unknown",
+        "pod",
+        "The result depends on {unknown}; see `{command}`.",
+    )
+    RUN_TEMPLATE = (
+        "template that each run completes",
+        "pod",
+        "Check the runs that use it instead, and skip with `kinds: {kinds}`.",
+    )
+    OTHER_TOOL = (
+        "for a tool that qoslint does not run",
+        "file",
+        "Pipe the output of the tool to `qoslint check -`" + OR_EXCLUDE,
+    )
+    TEMPLATE = (
+        "a template, not plain YAML",
+        "file",
+        "Pipe its output to `qoslint check -`" + OR_EXCLUDE,
+    )
+    INVALID = "does not parse", "file", "Fix it" + OR_EXCLUDE, "QOS901"
+    UNREADABLE = "cannot be read", "file", "Fix it" + OR_EXCLUDE
+    SOPS = "encrypted with SOPS", "file", "Run `sops -d {file} | qoslint check -`" + OR_EXCLUDE
+    GIT_CRYPT = "encrypted with git-crypt", "file", "Run `git-crypt unlock`" + OR_EXCLUDE
+    RAW_INPUT = (
+        "input of a target that did not render",
+        "file",
+        "Make its target render" + OR_EXCLUDE,
+    )
+    KUSTOMIZATION = (
+        "kustomization that is not built",
+        "file",
+        "Include it in a kustomization that builds" + OR_EXCLUDE,
+    )
+    ONLY_DATA = (
+        "manifest that is read only as data or values",
+        "file",
+        "If it is applied too, run `qoslint check - < {file}`" + OR_EXCLUDE,
+    )
+    PATCH = (
+        "patch of a kustomization that is not built",
+        "file",
+        "Use it in a kustomization that builds" + OR_EXCLUDE,
+    )
+    NO_TARGET = (
+        "pod settings that no target reads",
+        "file",
+        "If a program makes pods from it, pipe them to `qoslint check -`" + OR_EXCLUDE,
+    )
+    CHART_TEMPLATE = (
+        "template of a chart that is not rendered",
+        "file",
+        "Use it in a chart that renders" + OR_EXCLUDE,
+    )
+    UNPAIRED = (
+        "values whose chart is unclear",
+        "file",
+        "Copy the `charts` setting from `qoslint check -v`" + OR_EXCLUDE,
+    )
+    STANDALONE = "does not render on its own", "target", "Fix what `qoslint check {paths}` reports."
+    WITHHELD = (
+        "part of a target that does not render",
+        "target",
+        "Fix what `qoslint check {paths}` reports.",
+    )
+    UNSUPPORTED = "unsupported feature or missing input", "target", SEE_FINDINGS, "QOS901"
+    OTHER_REVISION = (
+        "another Git revision",
+        "target",
+        "Check out that revision, or configure `revisions: {revisions}`.",
+        "QOS901",
+    )
+    ENCRYPTED_OUTPUT = (
+        "has objects encrypted with SOPS",
+        "target",
+        "Decrypt them with `sops -d`, and pipe them to `qoslint check -`.",
+    )
+    NO_RENDERER = (
+        "no renderer",
+        "target",
+        "Run `qoslint fetch`, put helm and kustomize on the PATH, or install qoslint[embedded].",
+        "QOS901",
+    )
+    FETCH_FAILED = "fetch failed", "target", "Run `{fetch}` to list the errors.", "QOS902"
+    TEXT_SETTING = "in the text of a field", "setting", f"{_CHECK_LIVE_PODS}, and {_IGNORE_FIELDS}"
+    DATA_SETTING = (
+        "read by an unknown program",
+        "setting",
+        f"{_CHECK_LIVE_PODS}, and {_IGNORE_FIELDS}",
+    )
+    EXTERNAL_PODS = (
+        "pods not in Git",
+        "object",
+        "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`, "
+        "then skip with `kinds: {kinds}`.",
+    )
+    NO_MODEL = (
+        "no operator model",
+        "object",
+        "Describe {names} under `kinds`, or skip with `kinds: {kinds}`.",
+    )
+
+    # Nothing is wrong with these. They only need a permission or a download.
+    NEEDS_PROGRAM = "needs a program", "target", "", "QOS901"
+    REMOTE = "remote source", "target", "Run `{fetch}`.", "QOS902"
+
+
+GapKey: TypeAlias = tuple[Cause, str]
+"""The cause and the subject, by which a finding refers to a gap."""
+
+
+@dataclass(frozen=True, slots=True)
+class Gap:
+    """One piece of input that was not checked."""
+
+    cause: Cause
+    subject: str
+    """The name of the input, such as `overlays/prod` or `Deployment shop/api`."""
+    file: str | None = None
+    line: int | None = None
+    message: str = ""
+    """What went wrong. For a failure, this has the words of the program that failed."""
+    remedy: str = ""
+    """Advice that replaces `Cause.remedy`, with the same syntax."""
+    wording: str = ""
+    """A more precise wording than that of the cause, with the syntax of a remedy."""
+    arguments: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """What this gap contributes to the remedy, such as `{"exclude": "jobs/old.yaml"}`."""
+    setting: Mapping[str, object] = field(default_factory=dict, hash=False)
+    """What the remedy asks to add to the configuration, if it is too long to quote there."""
+    digest: str = ""
+    """A value that changes when the subject is edited."""
+    inputs: tuple[str, ...] = ()
+    """The files and directories that are unchecked because the subject is."""
+
+    @property
+    def identity(self) -> Hashable:
+        """What is equal at two revisions if a change neither adds nor edits the gap."""
+        if self.cause.kind == "file" and self.digest:  # Moving a file adds nothing.
+            return self.cause, self.digest
+        return self.cause, self.subject, self.digest
+
+
+register_types(Cause, Gap)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GapGroup:
+    """The gaps that have one cause, and that one remedy removes."""
+
+    gaps: tuple[Gap, ...]
+    wording: str
+    remedy: str
+    setting: Mapping[str, object] = field(default_factory=dict, hash=False)
+    """The `Gap.setting` of all gaps together."""
+
+    @property
+    def cause(self) -> Cause:
+        """The cause of all gaps."""
+        return self.gaps[0].cause
+
+    @property
+    def kind(self) -> str:
+        """What the subjects are, such as `target`, `file` or `pod`."""
+        return self.cause.kind
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The subjects. A name repeats if its subject is in several clusters."""
+        return tuple(gap.subject for gap in self.gaps)
+
+    @property
+    def is_routine(self) -> bool:
+        """Whether nothing is wrong with the subjects, which need a download or a permission."""
+        has_plain_remedy = self.gaps[0].remedy != SEE_FINDINGS
+        return self.cause in (Cause.NEEDS_PROGRAM, Cause.REMOTE) and has_plain_remedy

@@ -1,0 +1,160 @@
+"""The entries for unchecked input, which all formats share.
+
+A gap can also be a finding, such as a chart that does not render. The text shows only one of the
+two: the finding if something must be fixed, and otherwise the entry.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from qoslint.core.escaping import sanitize_text, take_fitting_lines
+from qoslint.core.findings import (
+    Finding,
+    Remark,
+    Report,
+    Severity,
+)
+from qoslint.core.gaps import Cause, Gap, GapGroup
+from qoslint.core.style import Style
+from qoslint.core.text import format_count
+
+_MAX_LISTED = 3
+_MAX_NAMED_FILES = 5
+_MAX_NAMES_LENGTH = 60
+_MAX_REMEDY_LENGTH = 320
+_WORDED_BY_ENTRY = (Cause.FETCH_FAILED, Cause.OTHER_REVISION)
+"""The causes whose entry says all that the warnings would."""
+
+
+class GapEntry(NamedTuple):
+    """A sanitized description of unchecked input, and its remedy, which may be empty."""
+
+    text: str
+    remedy: str
+
+    def __str__(self) -> str:
+        """Put both on one line."""
+        return f"{self.text} - {self.remedy}" if self.remedy else self.text
+
+
+def omit_summarized_findings(report: Report, style: Style) -> Report:
+    """Drop the findings that the entry of their gap replaces, except with `-v`."""
+    if style.verbosity > 0:
+        return report
+    omitted: set[Finding] = set()
+    for group in report.coverage.unchecked:
+        findings = _select_findings(group, report.findings)
+        warnings = [finding for finding in findings if finding.severity is Severity.WARNING]
+        omitted.update(finding for finding in findings if finding.severity is Severity.NOTE)
+        # A failure is worth reading even if there are many, unlike a limit of qoslint.
+        is_limit = group.cause in (Cause.UNSUPPORTED, Cause.REMOTE)
+        is_repetitive = is_limit and len(warnings) > _MAX_LISTED
+        if is_repetitive or group.is_routine or group.cause in _WORDED_BY_ENTRY:
+            omitted.update(warnings)
+    return replace(report, findings=tuple(item for item in report.findings if item not in omitted))
+
+
+def _select_findings(group: GapGroup, findings: Iterable[Finding]) -> list[Finding]:
+    """Return the findings that report gaps of a group."""
+    keys = {(gap.cause, gap.subject) for gap in group.gaps}
+    return [finding for finding in findings if not keys.isdisjoint(finding.gaps)]
+
+
+def list_unreported_groups(report: Report, style: Style) -> list[GapGroup]:
+    """Return the groups without the gaps that are printed as findings in this style."""
+    printed = omit_summarized_findings(report, style).findings
+    reported = {key for finding in printed for key in finding.gaps}
+    groups = []
+    for group in report.coverage.unchecked:
+        if gaps := tuple(gap for gap in group.gaps if (gap.cause, gap.subject) not in reported):
+            groups.append(replace(group, gaps=gaps))
+    return groups
+
+
+def describe_groups(groups: Iterable[GapGroup]) -> list[GapEntry]:
+    """Return a complete entry for each group."""
+    return [
+        GapEntry(sanitize_text(_describe_group(group)), sanitize_text(group.remedy))
+        for group in groups
+    ]
+
+
+def summarize_groups(groups: Sequence[GapGroup], limit: int) -> list[GapEntry]:
+    """Return at most `limit` entries, of which the last may count the remaining groups."""
+    shown = list(groups)
+    if len(groups) > limit:
+        # A download is the least suspicious cause, but the easiest to remove.
+        routine = [group for group in groups if group.is_routine][-1:]
+        shown = [*groups[: limit - 1 - len(routine)], *routine]
+    entries = []
+    for group, entry in zip(shown, describe_groups(shown), strict=True):
+        # A command is never cut, and one that lists dozens of files would drown the report.
+        if len(entry.remedy) > _MAX_REMEDY_LENGTH and len(group.gaps) > _MAX_LISTED:
+            entry = entry._replace(remedy="Add -v to see the remedy, which names each of them.")
+        entries.append(entry)
+    if rest := [group for group in groups if group not in shown]:
+        entries.append(GapEntry(f"{count_gaps(rest)} for other reasons (list: -v)", ""))
+    return entries
+
+
+def count_gaps(groups: Iterable[GapGroup]) -> str:
+    """Return a text such as `2 targets, 1 pod`, or "" if there are no gaps."""
+    counts = Counter(gap.cause.kind for group in groups for gap in group.gaps)
+    return ", ".join(format_count(count, kind) for kind, count in counts.items())
+
+
+def _describe_group(group: GapGroup) -> str:
+    """Describe the gaps by their number or name, their cause and their place."""
+    first = group.gaps[0]
+    if group.kind == "input":
+        return format_remark(first)
+    if len(group.gaps) == 1:
+        return _describe_single_gap(first, group.wording)
+    text = f"{format_count(len(group.gaps), group.kind)} ({group.wording})"
+    files = list(dict.fromkeys(gap.file or gap.subject for gap in group.gaps))
+    directory = posixpath.commonpath([posixpath.dirname(file).lstrip("/") for file in files])
+    if directory and len(files) > (_MAX_NAMED_FILES if group.kind == "file" else 1):
+        return f"{text} in {directory}/"
+    if group.kind == "file":
+        return f"{text}: {_join_fitting(files)}"
+    if len(files) > 1:  # They have nothing in common, so the top directories say the most.
+        files = list(dict.fromkeys("".join(file.partition("/")[:2]) for file in files))
+    return f"{text} in {_join_fitting(files)}"
+
+
+def _describe_single_gap(gap: Gap, wording: str) -> str:
+    text = f"{gap.subject} ({wording})"
+    if gap.file and not gap.file.startswith(gap.subject):
+        text += f" in {gap.file}"
+    return text + _quote_failure(gap)
+
+
+def _quote_failure(gap: Gap) -> str:
+    """Return the program's message, if no printed finding has it."""
+    return f": {gap.message}" if gap.cause in (Cause.STANDALONE, Cause.FETCH_FAILED) else ""
+
+
+def _join_fitting(names: Sequence[str]) -> str:
+    shown = list(take_fitting_lines(_MAX_NAMES_LENGTH, names[:_MAX_LISTED])) or names[:1]
+    omitted = len(names) - len(shown)
+    return ", ".join(shown) + (f" and {omitted} more" if omitted else "")
+
+
+def format_unchecked_names(groups: Iterable[GapGroup]) -> Iterator[str]:
+    """Yield all subjects of each group that has several."""
+    for group in groups:
+        if len(group.gaps) > 1:
+            yield sanitize_text(f"Unchecked {group.kind}s ({group.wording}):")
+            for line in dict.fromkeys(gap.subject + _quote_failure(gap) for gap in group.gaps):
+                yield f"  - {sanitize_text(line)}"
+
+
+def format_remark(remark: Remark) -> str:
+    """Format the message of a notice or gap, prefixed with its file and line if it has them."""
+    location = [str(part) for part in (remark.file, remark.line) if part is not None]
+    return sanitize_text(": ".join(filter(None, [":".join(location), remark.message])))

@@ -1,0 +1,1 @@
+"""The gaps of a project: finding them, and grouping them by remedy."""

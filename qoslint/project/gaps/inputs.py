@@ -1,0 +1,214 @@
+"""The gaps that discovery leaves: targets that did not render, and files that were not read."""
+
+from __future__ import annotations
+
+import posixpath
+import shlex
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Cause, Gap
+from qoslint.core.serialization import compute_digest
+from qoslint.discovery.inference.other_tools import get_tool_advice
+from qoslint.discovery.inference.variants import is_production
+from qoslint.discovery.layout import CHART_FILE
+from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import TargetStatus
+from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
+from qoslint.remote.store import FetchFailure
+from qoslint.source.document import Document
+from qoslint.source.locations import DocumentIndex
+from qoslint.source.paths import find_enclosing, iter_parents
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTree
+
+_REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
+_VALUES_REMEDY = (
+    "If it has Helm values, run `qoslint check {chart} -f {file}` and list it under `charts`"
+)
+_SKIP_CAUSES: Mapping[str, Cause] = {
+    SkipReason.TEMPLATE: Cause.TEMPLATE,
+    SkipReason.SOPS: Cause.SOPS,
+    SkipReason.GIT_CRYPT: Cause.GIT_CRYPT,
+}
+"""The reasons for skipping a file that have a remedy of their own."""
+
+
+def iter_target_gaps(
+    selected: Discovery,
+    documents: DocumentIndex,
+    tree: WorkTree,
+    fetch_errors: Mapping[str, FetchFailure],
+) -> Iterator[Gap]:
+    """Yield a gap for each selected target that did not render, or only in part."""
+    has_untried_source = _has_untried_source(selected)
+    used_directories = {""}
+    for target in selected.plan.targets:
+        if target.reason is None:
+            used_directories.update(iter_parents(target.files[-1]))
+
+    failures = {(failure.gap_key, failure.route): failure for failure in reversed(selected.invalid)}
+    for target in selected.plan.unrendered:
+        gap = _build_target_gap(target, _digest_target(target, documents, tree))
+        failure = failures.get(((gap.cause, gap.subject), target.route))
+        if (
+            failure and not target.blocked_by
+        ):  # Its line is traced through a parent that renders it.
+            gap = replace(gap, file=failure.file, line=failure.span.start.line)
+        directory, name = posixpath.split(target.files[-1])
+        is_root = name in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES) and not target.declared_by
+        if target.needs_program and not target.is_remote:
+            yield replace(gap, cause=Cause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
+        elif (
+            gap.cause is Cause.FETCH_FAILED and failure and failure.remote and failure.remote.source
+        ):
+            yield _explain_download(gap, fetch_errors[failure.remote.source.id])
+        elif gap.cause is Cause.REMOTE and not has_untried_source:
+            yield replace(gap, remedy=SEE_FINDINGS)
+        elif gap.cause is Cause.STANDALONE and is_root and directory not in used_directories:
+            remedy = "Fix what `qoslint check {paths}` reports" + OR_EXCLUDE
+            yield replace(
+                gap, remedy=remedy, arguments={**gap.arguments, "exclude": f"{directory}/"}
+            )
+        else:
+            yield gap
+
+
+def _build_target_gap(target: TargetStatus, digest: str) -> Gap:
+    assert target.reason is not None
+    directories = [posixpath.dirname(file) or "." for file in target.files]
+    return Gap(
+        target.reason,
+        target.name,
+        target.definition.declared_at.file if target.definition else target.files[-1],
+        message=target.failure,
+        arguments={
+            "paths": target.blocked_by or target.files[-1],
+            "fetch": EXEC_FETCH_COMMAND if target.needs_program else "qoslint fetch",
+            "revisions": target.revision,
+        },
+        digest=digest,
+        inputs=(*directories, *target.inputs),
+    )
+
+
+def _explain_download(gap: Gap, failure: FetchFailure) -> Gap:
+    """Word a gap so that all downloads with the same cause and remedy share an entry."""
+    return replace(
+        gap,
+        message=failure.problem,
+        wording=f"fetch from {{names}} failed: {failure.cause}",
+        remedy=f"{failure.remedy[:1].upper()}{failure.remedy[1:]}.",
+        arguments={"names": failure.host},
+    )
+
+
+def _digest_target(target: TargetStatus, documents: DocumentIndex, tree: WorkTree) -> str:
+    """Cover all that a failed target would read. Its own digest lacks parameters and sources."""
+    texts = [layer.text for layer in target.values_layers]
+    declaration = documents.get(target.declared_by) if target.declared_by else None
+    if isinstance(declaration, Document):
+        texts.append(declaration.text)
+    contents = [tree.identify(file) for file in target.inputs]
+    return compute_digest(target.digest, target.failure, texts, contents)
+
+
+def _has_untried_source(discovery: Discovery) -> bool:
+    """Return whether `qoslint fetch` would download a source that has not failed already."""
+    untried = set(discovery.plan.missing_sources)
+    for document in discovery.invalid:
+        if document.remote and document.reason is not Cause.REMOTE:
+            untried.discard(document.remote.source)
+    return bool(untried)
+
+
+def iter_output_gaps(selected: Discovery) -> Iterator[Gap]:
+    """Yield a gap for each target that rendered, but whose output does not all parse."""
+    failures = {failure.gap_key: failure for failure in reversed(selected.invalid)}
+    for (cause, name), failure in reversed(failures.items()):
+        if cause is Cause.INVALID_OUTPUT:
+            file, digest = failure.source.path, compute_digest(failure.source.text)
+            yield Gap(
+                cause, name, file, message=failure.message, arguments={"paths": file}, digest=digest
+            )
+
+
+def iter_file_gaps(selected: Discovery, tree: WorkTree) -> Iterator[Gap]:
+    """Yield a gap for each selected file that was not fully read, those for production first."""
+    tool_files = selected.not_understood.get(Cause.OTHER_TOOL, ())
+    helmfiles = {posixpath.dirname(file): file for file in filter(HELMFILE.search, tool_files)}
+    failed_helmfiles = _find_failed_helmfiles(selected)
+    for reason, files in selected.not_understood.items():
+        for file in sorted(files, key=lambda file: not is_production(file)):
+            gap = build_file_gap(reason, file, tree)
+            # Only helmfile can evaluate its templates for values.
+            is_values_template = gap.cause is Cause.NO_TARGET and file.endswith(".gotmpl")
+            if gap.cause is Cause.OTHER_TOOL:
+                yield _attribute_to_tool(gap, file, selected)
+            elif is_values_template and (root := find_enclosing(file, helmfiles)) is not None:
+                yield _attribute_to_tool(gap, helmfiles[root], selected)
+            elif is_values_template and find_enclosing(file, failed_helmfiles) is not None:
+                yield replace(gap, cause=Cause.RAW_INPUT)
+            else:
+                yield _refine_remedy(gap, selected)
+
+
+def build_file_gap(reason: str, file: str, tree: WorkTree) -> Gap:
+    """Return the gap of a file. `reason` is a `Cause` or a `SkipReason`."""
+    cause = reason if isinstance(reason, Cause) else _SKIP_CAUSES.get(reason, Cause.UNREADABLE)
+    directory = posixpath.dirname(file)
+    return Gap(
+        cause,
+        file,
+        file,
+        wording=str(reason) if cause is Cause.UNREADABLE else "",
+        arguments={"file": shlex.quote(file), "exclude": _find_path_to_exclude(cause, file)},
+        digest=tree.identify(file),
+        inputs=(directory,) if cause is Cause.KUSTOMIZATION and directory else (),
+    )
+
+
+def _find_path_to_exclude(cause: str, file: str) -> str:
+    """Return the file, or its directory if its neighbors make no sense without it."""
+    if cause == Cause.CHART_TEMPLATE:
+        return f"{file.rpartition('templates/')[0]}templates/"
+    if cause == Cause.KUSTOMIZATION and "/" in file:
+        return f"{posixpath.dirname(file)}/"
+    return file
+
+
+def _find_failed_helmfiles(discovery: Discovery) -> set[str]:
+    """Return the directories of the helmfiles that could not be evaluated."""
+    directories = set()
+    for target in discovery.plan.unrendered:
+        if not (target.definition or target.is_remote) and HELMFILE.search(target.files[-1]):
+            directories.add(posixpath.dirname(target.files[-1]))
+    return directories
+
+
+def _attribute_to_tool(gap: Gap, tool_file: str, discovery: Discovery) -> Gap:
+    tool = discovery.tools[tool_file]
+    templates = discovery.not_understood.get(Cause.CHART_TEMPLATE, ())
+    return replace(
+        gap,
+        cause=Cause.OTHER_TOOL,
+        wording="qoslint does not run {tools}",
+        remedy=tool.remedy,
+        arguments={**gap.arguments, "tools": tool.tool},
+        setting=tool.setting,
+        # The entry of a helmfile covers the charts that it may render.
+        inputs=templates if HELMFILE.search(gap.subject) else (),
+    )
+
+
+def _refine_remedy(gap: Gap, discovery: Discovery) -> Gap:
+    """Use what discovery knows about the content of a file."""
+    file = gap.subject
+    gap = replace(gap, setting=discovery.pairings.get(file, {}))
+    if advice := discovery.advice.get(file):
+        return replace(gap, remedy=advice + OR_EXCLUDE)
+    if file in discovery.possible_values:
+        directory = discovery.possible_values[file]
+        chart = _REMOTE_CHART if directory is None else shlex.quote(directory or ".")
+        arguments = {**gap.arguments, "chart": chart}
+        return replace(gap, remedy=_VALUES_REMEDY + OR_EXCLUDE, arguments=arguments)
+    return gap

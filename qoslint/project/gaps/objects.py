@@ -1,0 +1,180 @@
+"""The gaps in objects that were read: unknown pods, and settings that reach no known pod."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+import shlex
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
+from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.manifests.objects import KubeObject, truncate_label
+from qoslint.cluster.manifests.stray_settings import find_stray_settings
+from qoslint.core.gaps import Cause, Gap
+from qoslint.core.grouping import group_by
+from qoslint.core.serialization import compute_digest
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.discovery.result import Discovery
+from qoslint.gitops.objects import DataReference, list_data_objects
+from qoslint.render.parsing import find_data_settings
+from qoslint.source.remote import is_mounted
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+
+_HASH_SUFFIX = re.compile(r"-[a-z0-9]{10}$")
+_EXCLUSION_REMEDIES = {
+    Cause.EXTERNAL_PODS: (
+        "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`, then pass `{exclude}`."
+    ),
+    Cause.RUN_TEMPLATE: "Check the runs that use it instead, and pass `{exclude}`.",
+}
+"""The remedies for plain manifests. They fail for others, because renderers read excluded files."""
+
+
+def iter_workload_gaps(clusters: Sequence[EvaluatedCluster]) -> Iterator[Gap]:
+    """Yield a gap for each workload whose pods, QoS class or admission are unknown."""
+    has_several_clusters = sum(bool(cluster.workloads) for cluster in clusters) > 1
+    for cluster in clusters:
+        options = ("--cluster", cluster.cluster.name) if has_several_clusters else ()
+        for evaluated in cluster.workloads:
+            if cause := _find_workload_cause(evaluated):
+                yield _build_workload_gap(cause, evaluated, options)
+
+
+def _find_workload_cause(evaluated: EvaluatedWorkload) -> Cause | None:
+    workload = evaluated.workload
+    if workload.unknown_pods and workload.unknown_pods.is_external:
+        return Cause.EXTERNAL_PODS
+    if workload.is_unmodeled:
+        return Cause.NO_MODEL
+    is_class_known = get_pod_status(evaluated) != UNKNOWN
+    if is_class_known and evaluated.admitted is not None:
+        return None
+    if workload.is_run_template:
+        return Cause.RUN_TEMPLATE
+    return Cause.UNKNOWN_ADMISSION if is_class_known else Cause.UNKNOWN_CLASS
+
+
+def _build_workload_gap(
+    cause: Cause, evaluated: EvaluatedWorkload, explain_options: Sequence[str]
+) -> Gap:
+    obj = evaluated.workload.object
+    if cause in (Cause.UNKNOWN_CLASS, Cause.UNKNOWN_ADMISSION):
+        remedy = _find_pod_remedy(evaluated)
+    else:
+        remedy = "" if obj.is_rendered else _EXCLUSION_REMEDIES.get(cause, "")
+    name = f"{evaluated.namespace}/{obj.kind.lower()}/{evaluated.workload.name}"
+    return Gap(
+        cause,
+        evaluated.label,
+        _find_file(obj),
+        remedy=remedy,
+        arguments={
+            "command": shlex.join(("qoslint", "explain", name, *explain_options)),
+            "exclude": obj.file,
+            "kinds": f"{obj.group}/{obj.kind}",
+            "names": obj.kind,
+            "namespaces": evaluated.namespace,
+            "unknown": next(iter(evaluated.unknowns), "the admission order"),
+        },
+        digest=compute_digest(obj.data),
+    )
+
+
+def _find_pod_remedy(item: EvaluatedWorkload) -> str:
+    """Return what makes an unknown pod known, or "" if only `explain` can tell."""
+    for_operator = [gap.remedy for gap in item.workload.gaps]
+    if not all(for_operator):
+        for_operator = []
+    if item.effective is None:
+        return " ".join(for_operator)
+    remedies = [mutation.remedy for mutation in item.effective.injection.unknown]
+    remedies += for_operator
+    for unknown in item.effective.primary_outcome.unknowns:
+        if unknown.kind in ("PriorityClass", "RuntimeClass"):
+            remedies.append(f"Add each missing {unknown.kind} to Git, or to a `context` file.")
+        elif not (item.effective.injection.unknown or for_operator):
+            return ""
+    return " ".join(dict.fromkeys(remedies)) if all(remedies) else ""
+
+
+def iter_stray_setting_gaps(clusters: Iterable[EvaluatedCluster]) -> Iterator[Gap]:
+    """Yield the settings of custom resources that no model reads, and that have no other place."""
+    for cluster in (evaluated.cluster for evaluated in clusters):
+        workloads = group_by(cluster.workloads, lambda workload: workload.object)
+        for obj in cluster.objects:
+            for stray in find_stray_settings(obj, cluster.kinds.get(obj), workloads.get(obj, [])):
+                if not stray.destinations:
+                    cause = Cause.TEXT_SETTING if stray.is_text else Cause.STRAY_SETTING
+                    yield _build_setting_gap(cause, obj, stray.path, cluster.qualified_name(obj))
+
+
+def iter_data_setting_gaps(
+    selected: Discovery, inventory: Inventory, clusters: Iterable[EvaluatedCluster]
+) -> Iterator[Gap]:
+    """Yield the settings in the data of ConfigMaps, from which a program may build pods."""
+    read_by_injectors: set[KubeObject] = set()
+    for evaluated in clusters:
+        read_by_injectors.update(*evaluated.cluster.webhooks.size_objects.values())
+    documents = frozenset(selected.documents)
+    for obj in inventory.iter_opaque_config_maps():
+        if obj.document in documents and obj not in read_by_injectors:
+            yield from _iter_config_map_gaps(obj, selected.plan.data_references)
+
+
+def _iter_config_map_gaps(obj: KubeObject, references: Collection[DataReference]) -> Iterator[Gap]:
+    is_generated = posixpath.basename(obj.origin_file) in KUSTOMIZATION_FILE_NAMES
+    # With the hash, any edit to the ConfigMap would look like a new gap.
+    stem = _HASH_SUFFIX.sub("", obj.name) if is_generated else obj.name
+    name = f"{obj.namespace}/{stem}" if obj.namespace else stem
+    for key, is_workload in find_data_settings(obj.data).items():
+        readers = DataReference(obj.kind, obj.name, key), DataReference(obj.kind, obj.name)
+        if any(reader in references for reader in readers):
+            continue
+        if is_generated and is_workload:
+            continue  # `discovery.plan.accounting` decides about the file that was copied.
+        referenced = list_data_objects(references)
+        if (obj.kind, obj.name) in referenced:
+            cause = Cause.UNNAMED_KEY
+        elif (obj.kind, stem) in referenced:
+            cause = Cause.HASH_SUFFIX
+        else:
+            cause = Cause.DATA_SETTING
+        gap = _build_setting_gap(cause, obj, ("data", key), name)
+        # The render cache does not store the data, so a cold and a warm run would differ.
+        yield replace(gap, digest="") if obj.is_rendered else gap
+
+
+def _build_setting_gap(cause: Cause, obj: KubeObject, path: FieldPath, object_name: str) -> Gap:
+    field = ".".join(step for step in path if isinstance(step, str))
+    explain = (
+        "kubectl",
+        "explain",
+        f"{obj.kind.lower()}.{field}",
+        f"--api-version={obj.api_version}",
+    )
+    if cause is Cause.HASH_SUFFIX:
+        arguments = {"names": obj.origin_file}
+    else:
+        arguments = {"fields": f"{obj.kind}.{field}", "command": shlex.join(explain)}
+    return Gap(
+        cause,
+        truncate_label(f"{format_field_path(path)} of {obj.kind} {object_name}"),
+        _find_file(obj),
+        arguments=arguments,
+        digest=compute_digest(get_at_path(obj.data, path)),
+    )
+
+
+def _find_file(obj: KubeObject) -> str:
+    """Return the file of the repository that has an object, or else the one that deploys it."""
+    source = obj.document.source
+    inputs = source.rendered.inputs if source.rendered else ()
+    candidates = [obj.origin_file] if obj.origin_file in inputs else []
+    if source.rendered and source.rendered.declared_at:
+        candidates.append(source.rendered.declared_at.file)
+    candidates += (obj.file, obj.route.file)
+    return next((file for file in candidates if not is_mounted(file)), obj.route.file)

@@ -77,19 +77,21 @@ class ClusterRouter:
         self.find_configured = cache(self._find_configured)
         self._find_listed = cache(self._match_paths)
         self.find_detected = cache(self._find_detected)
+        self.find_placements = cache(self._find_placements)
 
     def _find_names(self, route: Route) -> frozenset[str]:
         """Return the names under which the objects of a route are reported."""
         names = self.find_configured(route) | {*map(self.name_cluster, self.find_detected(route))}
         return names or frozenset([self.name_variant(self._graph.variants.find(route))])
 
-    def list_placements(self, route: Route) -> list[Placement]:
+    def _find_placements(self, route: Route) -> frozenset[Placement]:
         """Return the keys under which the objects of a route are indexed."""
         if self.is_standalone(route):
             words = split_variant(self._graph.variants.find(route))
-            return [Placement("standalone"), Placement("variant", words)]
+            return frozenset([Placement("standalone"), Placement("variant", words)])
         configured = [Placement("configured", name) for name in self.find_configured(route)]
-        return configured + [Placement("detected", name) for name in self.find_detected(route)]
+        detected = [Placement("detected", name) for name in self.find_detected(route)]
+        return frozenset(configured + detected)
 
     def find_spec(self, name: str) -> ClusterSpec | None:
         """Return the settings of a cluster or variant, or None if it is not checked."""
@@ -251,14 +253,11 @@ def _collect_by_paths(
             for item in by_name[spec.name]
             if item.object.file == STDIN or not context.contains(item.object.file)
         ]
-        members = collect_members(
-            spec, checked, lambda route: spec.name in router.find_configured(route)
-        )
+        members = _place(collect_members(spec, checked), router, Placement("configured", spec.name))
         text = f"configured paths {join_truncated(spec.paths)}"
         return members._replace(
             evidence=ClusterEvidence(text, _CONFIGURATION),
             is_guessed=router.has_guessed_members(spec.name),
-            placements=(Placement("configured", spec.name),),
         )
 
     return ((spec, collect(spec)) for spec in specs if spec.declared and spec.paths)
@@ -337,23 +336,29 @@ def _collect_cluster(
     graph: DeploymentGraph,
 ) -> ClusterMembers:
     """Collect a cluster of the graph. Those of environments relate to the hub as variants do."""
-    members = collect_members(
-        spec, by_cluster.get(cluster, ()), lambda route: cluster in router.find_detected(route)
-    )._replace(
-        evidence=graph.evidence[cluster],
-        is_guessed=cluster in graph.guessed,
-        placements=(Placement("detected", cluster),),
+    members = collect_members(spec, by_cluster.get(cluster, ()))._replace(
+        evidence=graph.evidence[cluster], is_guessed=cluster in graph.guessed
     )
+    own = Placement("detected", cluster)
     if cluster in graph.environments:
-        visible = {cluster, graph.hub}
-        return add_context(members, by_cluster.get(graph.hub, ()), spec.namespace)._replace(
-            is_shared=lambda obj: not visible.isdisjoint(router.find_detected(obj.route)),
-            placements=tuple(Placement("detected", name) for name in visible),
-        )
+        members = add_context(members, by_cluster.get(graph.hub, ()), spec.namespace)
+        return _place(members, router, own, Placement("detected", graph.hub))
     if cluster == graph.hub:
         others = (item for name in sorted(graph.environments) for item in by_cluster.get(name, ()))
-        return members._replace(possible=(*members.possible, *(item.object for item in others)))
-    return members
+        members = members._replace(possible=(*members.possible, *(item.object for item in others)))
+    return _place(members, router, own)
+
+
+def _place(
+    members: ClusterMembers, router: ClusterRouter, own: Placement, *shared: Placement
+) -> ClusterMembers:
+    """Give a cluster the routes that end in `own`, and the objects in `shared` as context."""
+    visible = own, *shared
+    return members._replace(
+        placements=visible,
+        contains=lambda route: own in router.find_placements(route),
+        is_shared=lambda obj: not router.find_placements(obj.route).isdisjoint(visible),
+    )
 
 
 def _is_default_render(route: Route) -> bool:

@@ -54,6 +54,7 @@ from qoslint.cluster.mutation.webhooks import Webhooks
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.fields import Fields
 from qoslint.core.findings import FieldRef, Notice, NoticeKind, Remark
+from qoslint.core.grouping import group_by
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.roots import ClusterEvidence
@@ -211,7 +212,7 @@ class Cluster:
 
     def list_named(self, name: str, user: KubeObject) -> list[KubeObject]:
         """Return the objects of any kind and namespace with a name that are applied with `user`."""
-        present = filter(self._finder.is_present, self.inventory.by_name.get(name, ()))
+        present = self._finder.list_named(name)
         return [obj for obj in present if self.is_applied_with(obj, user)]
 
     def find_scalers(self, workload: KubeObject) -> tuple[HorizontalAutoscaler, ...]:
@@ -234,12 +235,11 @@ class Cluster:
 
     def find_config_maps(self, workload: KubeObject, name: str) -> ConfigMapMatch:
         """Return the ConfigMaps with a name in a workload's target, or else in its namespace."""
-        by_target = self._finder.inventory.config_maps.get(name, {})
+        by_target = self._finder.group_config_maps(name)
         namespace = self.resolve_namespace(workload)
 
         def select(objects: Iterable[KubeObject]) -> list[KubeObject]:
-            in_namespace = (obj for obj in objects if self.resolve_namespace(obj) == namespace)
-            return list(filter(self._finder.is_present, in_namespace))
+            return [obj for obj in objects if self.resolve_namespace(obj) == namespace]
 
         own = select(by_target.get(workload.target, ()))
         # Collections of examples reuse names in every file.
@@ -379,14 +379,15 @@ def assemble_clusters(
     clusters = []
     base_keys = {cluster.name: cluster.git_keys for cluster in base}
     router = ClusterRouter(specs, inventory.graph, inventory.detected_variants)
-    index = ObjectIndex(inventory.by_kind, router.list_placements)
+    by_kind = ObjectIndex(inventory.by_kind, router.find_placements)
+    by_name = ObjectIndex(inventory.by_name, router.find_placements)
     groups = list(assign_members(specs, inventory, router, context_paths))
     has_several = sum(spec.declared or members.variant is None for spec, members in groups) > 1
     for configured, assigned in groups:
         spec = configured.drop_unnamed_snapshot() if has_several else configured
         members = add_snapshot(assigned, spec, inventory, base_keys.get(assigned.name, ()))
         finder = _ObjectFinder(
-            inventory, index, members, PathSet.from_paths((*spec.context, *named))
+            inventory, by_kind, by_name, members, PathSet.from_paths((*spec.context, *named))
         )
         cluster = _build_cluster(spec, members, finder, loader, base_context)
         clusters.append(replace(cluster, is_one_of_several=has_several))
@@ -409,10 +410,12 @@ class _ObjectFinder:
     """A lookup of the objects of any kind that are present in a cluster."""
 
     inventory: Inventory
-    index: ObjectIndex
+    by_kind: ObjectIndex[tuple[str, str]]
+    by_name: ObjectIndex[str]
     members: ClusterMembers
     context_paths: PathSet
     _present: dict[tuple[str, str], list[KubeObject]] = field(default_factory=dict)
+    _config_maps: dict[str, Mapping[TargetKey, list[KubeObject]]] = field(default_factory=dict)
 
     @cached_property
     def workload_names(self) -> set[tuple[TargetKey, str, str]]:
@@ -428,9 +431,30 @@ class _ObjectFinder:
     def list_present(self, *kinds: tuple[str, str]) -> tuple[KubeObject, ...]:
         for kind in kinds:
             if kind not in self._present:
-                objects = self.index.select(kind, self.members.placements, self.context_paths)
+                objects = self.by_kind.select(kind, self.members.placements, self.context_paths)
                 self._present[kind] = list(filter(self.is_present, objects))
         return tuple(chain.from_iterable(self._present[kind] for kind in kinds))
+
+    def list_named(self, name: str) -> list[KubeObject]:
+        objects = self.by_name.select(name, self.members.placements, self.context_paths)
+        return list(filter(self.is_present, objects))
+
+    def group_config_maps(self, name: str) -> Mapping[TargetKey, list[KubeObject]]:
+        if name not in self._config_maps:
+            named = (
+                obj for obj in self.list_named(name) if (obj.group, obj.kind) == ("", "ConfigMap")
+            )
+            self._config_maps[name] = group_by(named, lambda obj: obj.target)
+        return self._config_maps[name]
+
+    def search(self, qualified_kind: str, text: str) -> list[KubeObject]:
+        """Return the objects of a kind, such as `Job.batch`, whose manifest contains `text`."""
+        kind, _, group = qualified_kind.partition(".")
+        found: list[KubeObject] = []
+        for document, objects in groupby(self.list_present((group, kind)), attrgetter("document")):
+            if text in document.text:
+                found += objects
+        return found
 
     def list_visible(
         self, target: TargetKey | None, kind: tuple[str, str]
@@ -534,10 +558,7 @@ def _iter_workloads(
     items: Iterable[InventoryItem], cluster: Cluster, finder: _ObjectFinder
 ) -> Iterator[Workload]:
     """Yield the workloads, evaluating operator models with the cluster's other objects."""
-
-    @cache
-    def search(kind: str, text: str) -> list[KubeObject]:
-        return [obj for obj in finder.inventory.search(kind, text) if finder.is_present(obj)]
+    search = cache(finder.search)
 
     def find_objects(owner: KubeObject, kind: str, text: str, any_namespace: bool) -> list[Fields]:
         if kind == "LimitRange" and not any_namespace:  # the same ones that admission applies

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import bisect
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain, groupby
@@ -176,14 +176,6 @@ class Inventory:
         """All parsed objects by their target and its route."""
         return group_by(chain(*self.by_kind.values()), lambda obj: (obj.target, obj.route))
 
-    @cached_property
-    def config_maps(self) -> Mapping[str, Mapping[TargetKey, Sequence[KubeObject]]]:
-        """The ConfigMaps by name and target."""
-        index: dict[str, dict[TargetKey, list[KubeObject]]] = {}
-        for obj in self.by_kind.get(("", "ConfigMap"), ()):
-            index.setdefault(obj.name, {}).setdefault(obj.target, []).append(obj)
-        return index
-
     def iter_opaque_config_maps(self) -> Iterator[KubeObject]:
         """Yield the ConfigMaps that no operator model reads, except examples."""
         for obj in self.by_kind.get(("", "ConfigMap"), ()):
@@ -195,13 +187,6 @@ class Inventory:
         """Return an item for an object from outside the repository, without indexing it."""
         workloads = tuple(extract_workloads(obj, self._kinds))
         return InventoryItem(obj, workloads, self._interner, self._kinds.find(obj.group, obj.kind))
-
-    def search(self, qualified_kind: str, text: str) -> Iterator[KubeObject]:
-        """Yield the objects of a kind, such as `Job.batch`, whose manifest contains `text`."""
-        kind, _, group = qualified_kind.partition(".")
-        for parsed, objects in groupby(self.by_kind.get((group, kind), ()), attrgetter("document")):
-            if text in parsed.text:
-                yield from objects
 
     def iter_under(self, paths: Iterable[str]) -> Iterator[InventoryItem]:
         """Yield each item under `paths` once, in order. "." matches every file."""

@@ -70,9 +70,7 @@ class ClusterMembers(NamedTuple):
     """Each object that `contains` or `is_shared` accepts must have one of these."""
 
 
-def collect_members(
-    spec: ClusterSpec, items: Sequence[InventoryItem], contains: Callable[[Route], bool]
-) -> ClusterMembers:
+def collect_members(spec: ClusterSpec, items: Sequence[InventoryItem]) -> ClusterMembers:
     """Return the members of a cluster that `items` are applied to.
 
     Conflicting workloads are all evaluated. Of conflicting supporting objects under configured
@@ -108,8 +106,6 @@ def collect_members(
         conflicts=tuple(conflicts),
         possible=tuple(possible),
         originals=originals,
-        contains=contains,
-        is_shared=lambda obj: contains(obj.route),
     )
 
 

@@ -137,3 +137,7 @@ def test_variant_does_not_scan_the_objects_of_the_others(repository, monkeypatch
     clusters, _ = repository.assemble()
     assert [len(cluster.disruption_budgets) for cluster in clusters.values()] == [1] * 20
     assert is_present.call_count == 20
+    for cluster in clusters.values():
+        (workload,) = cluster.objects
+        assert len(cluster.list_named("web", workload)) == 2
+    assert is_present.call_count == 60

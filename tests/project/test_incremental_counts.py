@@ -8,6 +8,7 @@ import pytest
 
 from tests.conftest import Repository
 from tests.project import sources
+from tests.scenarios.operators.helpers import make, make_prometheus_operator
 
 pytestmark = pytest.mark.slow
 
@@ -302,3 +303,21 @@ def test_a_crd_selects_its_cluster_only_if_its_apis_change(repository, old, new,
     before = generate_applications(2, "256Mi") | {"platform/crd.yaml": CRD}
     _, report = check_edit(repository, before, {"platform/crd.yaml": CRD.replace(old, new)})
     assert len(report["pods"]) == pods
+
+
+@pytest.mark.parametrize(
+    ("flag", "status"),
+    [("--prometheus-config-reloader=image:2", 0), ("--config-reloader-memory-limit=2Gi", 1)],
+)
+def test_edit_of_an_operator_loads_only_the_resources_that_it_configures(repository, flag, status):
+    def build_operator(*flags):
+        text = make_prometheus_operator(*flags).replace("namespace: shop", "namespace: operators")
+        return {"operator/deployment.yaml": text}
+
+    files = generate_releases(3, "256Mi") | build_operator()
+    files["metrics/prometheus.yaml"] = make("Prometheus", "{resources: EQUAL}", name="metrics")
+    for name in ("operator", "metrics"):
+        files[f"clusters/prod/{name}.yaml"] = sources.flux_kustomization(name, name)
+    counts, report = check_edit(repository, files, build_operator(flag))
+    assert {pod["name"] for pod in report["pods"]} == {"operator", "metrics"}
+    assert counts["status"] == status

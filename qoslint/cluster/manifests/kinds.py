@@ -186,6 +186,14 @@ class KindRegistry:
         releases = (text.split("', '") for text in self._search_models([_RELEASE_LOOKUP]))
         return self._search_models(_LOOKUP_PATTERNS).union(starmap(name_values_kind, releases))
 
+    def find_readers(self, keywords: frozenset[str]) -> set[str]:
+        """Return the kinds whose models find objects by any of these `lookup_keywords`."""
+        return {
+            kind.kind
+            for key, kind in self.table.items()
+            if kind.roles and keywords & KindRegistry({key: kind}).lookup_keywords
+        }
+
     @functools.cached_property
     def data_keys(self) -> frozenset[str]:
         """The keys that operator models may read in the data of a ConfigMap, among other names."""

@@ -8,7 +8,8 @@ directory that a glob now matches. Suppose that a commit edits one tag in an app
     objects     that Application, and its Deployment
     footprints  their names in their namespaces, which the Deployment's autoscaler reads
 
-A new LimitRange would select its whole namespace, and a new PriorityClass its cluster.
+A new LimitRange would select its whole namespace, and a new PriorityClass its cluster. An
+operator's Deployment or configuration selects the custom resources whose model reads it.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from qoslint.analysis.priorities import iter_priorities
 from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.config.loader import Config
 from qoslint.core.gaps import Cause
+from qoslint.core.grouping import group_by
 from qoslint.core.progress import stage
 from qoslint.core.span import split_lines
 from qoslint.discovery.inference.left_out import LeftOutKind
@@ -194,12 +196,51 @@ def _find_change(before: RevisionLoader, after: RevisionLoader) -> Change:
     targets -= unedited.difference(name_target(document) for document in selected)
     targets |= _find_blockers(after.discovery.plan, targets)
 
-    footprints = own_footprints = frozenset(footprint for _, footprint in differing)
+    footprints = own_footprints = _narrow_to_readers(revisions, {item for _, item in differing})
     clusters = _widen_to_clusters(footprints, targets, selectors[-1])
     if max(_find_extent(item, clusters, Extent.CLUSTER) for item in revisions) >= Extent.CLUSTER:
         footprints = frozenset([clusters])
     identities = frozenset(map(identify_document, selected))
     return Change(targets, unedited, files, identities, footprints, own_footprints)
+
+
+def _narrow_to_readers(
+    revisions: Sequence[RevisionLoader], changed: set[Footprint]
+) -> frozenset[Footprint]:
+    """Replace the cluster of each changed operator by the custom resources that it configures.
+
+    Every upgrade edits an operator's Deployment. At worst, that has the effect of editing each
+    custom resource whose model reads the Deployment.
+    """
+    operators = {item for item in changed if item.operator_keywords}
+    footprints = changed - operators
+    footprints.update(replace(item, is_cluster_wide=False) for item in operators)
+    for keywords, group in group_by(operators, lambda item: item.operator_keywords).items():
+        clusters = frozenset(name for item in group for name in item.clusters)
+        for revision in revisions:
+            kinds = revision.request.config.plugins.kinds.find_readers(keywords)
+            footprints.update(_load_kinds(revision, kinds, clusters))
+    return frozenset(footprints)
+
+
+def _load_kinds(
+    revision: RevisionLoader, kinds: set[str], clusters: frozenset[str]
+) -> list[Footprint]:
+    """Load the objects of some kinds in some clusters, and return their footprints."""
+    router = _build_selector(revision).router
+
+    def is_in_clusters(route: Route) -> bool:
+        return may_overlap(clusters, router.find_names(route))
+
+    skipped = (part for part in revision.discovery.plan.skipped if is_in_clusters(part.route))
+    if parts := [part for part in skipped if part.summary.has_any_kind(kinds)]:
+        revision.load_parts(parts)
+    reader = _build_selector(revision).reader
+    return [
+        reader.read_effect(document)
+        for document in revision.discovery.documents
+        if is_in_clusters(document.source.route) and reader.has_any_kind(document, kinds)
+    ]
 
 
 def _load_changed_parts(before: RevisionLoader, after: RevisionLoader) -> set[_PartName]:

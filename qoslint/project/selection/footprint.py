@@ -154,13 +154,13 @@ class FootprintReader:
         """Return whether a document can change the admission of other objects' pods."""
         summary = _summarize(document, self._kind_filter)
         is_scope = summary.has_any_kind((*SCOPE_KINDS, "Namespace"))
-        return is_scope or self._is_wide(summary, self._wide_kinds)
+        has_operator_settings = bool(summary.keywords & self.operator_keywords)
+        return is_scope or has_operator_settings or self._is_wide(summary, self._wide_kinds)
 
     def _is_wide(self, summary: TargetSummary, wide_kinds: Iterable[str]) -> bool:
-        has_operator_settings = bool(summary.keywords & self.operator_keywords)
         if summary.keywords & self._size_config_maps and summary.has_any_kind(["ConfigMap"]):
             return True
-        return has_operator_settings or summary.has_any_kind(wide_kinds)
+        return summary.has_any_kind(wide_kinds)
 
     def has_operator_pods(self, namespaces: frozenset[str]) -> bool:
         """Return whether an operator builds the pods of a loaded object in the namespaces."""
@@ -215,13 +215,15 @@ class FootprintReader:
             has_policy = summary.has_any_kind(("LimitRange", "ResourceQuota"))
             is_wide |= has_policy and not namespace and not is_independent
         provides, reads = self._link_kinds(summary.kinds)
+        keywords = frozenset() if is_wide else summary.keywords & self.operator_keywords
         return Footprint(
             self.router.find_names(route),
             namespaces,
-            is_wide,
+            is_wide or bool(keywords),
             is_independent,
             provides.union(summary.provides),
             reads.union(summary.reads),
+            keywords,
         )
 
     def _compute_kind_links(self, kinds: frozenset[str]) -> tuple[frozenset[int], frozenset[int]]:

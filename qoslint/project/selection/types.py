@@ -29,6 +29,8 @@ class Footprint:
     provides: frozenset[int] = frozenset()
     reads: frozenset[int] = frozenset()
     """With `provides`, the links to other objects in the namespaces; see `TargetSummary`."""
+    operator_keywords: frozenset[str] = frozenset()
+    """The texts by which operator models find the objects, if only that makes them cluster-wide."""
 
     def shares_namespace(self, other: Footprint) -> bool:
         """Return whether both footprints may have an object in the same namespace."""

@@ -158,6 +158,8 @@ class Location:
     """The Helm value that controls the field, whether it is set or not; empty if there is none."""
     cause: str = ""
     """Why the field is missing or misplaced although an input sets it correctly, and the fix."""
+    is_provisional: bool = False
+    """Whether a trial timed out or crashed, so that another run may find the exact line."""
 
 
 def describe_values_keys(location: Location, keys: Sequence[FieldPath]) -> str:

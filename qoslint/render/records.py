@@ -12,6 +12,7 @@ from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.remote.references import normalize_repo_url
 from qoslint.render.errors import RenderError
+from qoslint.render.parsing import ResourceId
 from qoslint.source.document import Document, RemoteDependency
 from qoslint.source.remote import RemoteSource
 
@@ -204,12 +205,26 @@ class PatchResult(NamedTuple):
 register_types(DroppedSettings, FileLine, PatchResult)
 
 
+class ChartOrigin(NamedTuple):
+    """The source of an object that a build takes from a chart in `helmCharts`."""
+
+    kustomization: str
+    release: str
+    """The name of the entry's target; see `kustomize.chart_releases`."""
+    template: str
+    """Helm's name for the template."""
+    identity: ResourceId
+    """The object as the template names it."""
+
+
 class BuiltOverlay(NamedTuple):
     """The YAML output of a build, the origin of each document, and what its patches did."""
 
     text: str
     origins: tuple[DocumentOrigin, ...]
     patches: tuple[PatchResult, ...] = ()
+    chart_origins: Mapping[int, ChartOrigin] = MappingProxyType({})
+    """By the index of the document."""
 
 
 def build_chart_remote(

@@ -18,16 +18,16 @@ import posixpath
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, cached_property
+from functools import cached_property
 from itertools import chain, islice
 from operator import itemgetter
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.findings import Location
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap.value_keys import parse_parameter_path
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
-from qoslint.render.kustomize.origins import match_identities
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.render.parsing import get_kind, get_resource_id
 from qoslint.render.records import ChartSpec, ValuesLayer
@@ -66,7 +66,6 @@ class FieldSources:
         self._files = files
         self._can_edit = can_edit
         self._vendored = set(vendored)
-        self._find_inflated = cache(self._render_inflated)
 
     def find(self, queries: Iterable[LocationQuery]) -> dict[LocationQuery, list[SourceField]]:
         """Return the fields that can set each scalar, narrowest first. This may render again."""
@@ -79,7 +78,7 @@ class FieldSources:
                 sources[query] = _list_found(self._files.descend(root, query.path))
             else:
                 rendered.append(query)
-        in_charts = {query: own for query in rendered if (own := self._translate_to_chart(query))}
+        in_charts = self._translate_to_charts(rendered)
         in_values = self._find_rendered(list(in_charts.values()))
         sources.update((query, in_values[own]) for query, own in in_charts.items())
         sources.update(self._find_rendered([query for query in rendered if not sources.get(query)]))
@@ -149,46 +148,19 @@ class FieldSources:
                 return field if isinstance(field, SourceField) else None
         return None
 
-    def _translate_to_chart(self, query: LocationQuery) -> LocationQuery | None:
-        """Return the field as a chart in `helmCharts` renders it, or None if patched."""
-        assert isinstance(query.document, Document), "only a valid document has fields"
-        original = self._find_inflated(query.document)
-        built_value = get_at_path(query.data, query.path)
-        if original and get_at_path(original.data, query.path) == built_value:
-            return query._replace(document=original)
-        return None
-
-    def _render_inflated(self, built: Document) -> Document | None:
-        info = built.source.rendered
-        if not (info and info.origins and isinstance(info.source_map, CachedSourceMap)):
-            return None
-        origin = info.origins[built.number]
-        if "/templates/" not in origin and not origin.endswith(".tgz"):
-            return None
-        releases = [
-            release
-            for release in iter_chart_releases(info.inputs, self._files.read_text)
-            if origin.startswith(f"{release.directory}/")
-        ]
-        self._vendored.update(release.directory for release in releases)
-        inflated: list[Document] = []
-        for result in info.source_map.render(releases):
-            inflated += chain(*(parsed.documents for parsed in result.parsed_files))
-        # The other objects of the chart show which prefix and suffix the build adds to names.
-        directories = tuple(f"{release.directory}/" for release in releases)
-        built_ids = {}
-        for number, file in enumerate(info.origins):
-            document = self._documents.get((built.source.id, number))
-            if document and file.startswith(directories):
-                built_ids[number] = get_resource_id(document.data)
-        inflated_ids = [get_resource_id(item.data) for item in inflated]
-        index = match_identities(built_ids, inflated_ids).get(built.number)
-        if index is None:
-            return None
-        # A match by kind or by order alone could send an edit to another release.
-        own = inflated_ids[index]
-        is_certain = own.name in built_ids[built.number].name and inflated_ids.count(own) == 1
-        return inflated[index] if is_certain else None
+    def _translate_to_charts(
+        self, queries: Iterable[LocationQuery]
+    ) -> dict[LocationQuery, LocationQuery]:
+        """Return the fields that charts in `helmCharts` control, as those charts render them."""
+        translated = {}
+        for fields in group_by(queries, lambda query: query.document.source.id).values():
+            info = fields[0].document.source.rendered
+            if not (info and info.origins and isinstance(info.source_map, CachedSourceMap)):
+                continue
+            if releases := list(iter_chart_releases(info.inputs, self._files.read_text)):
+                self._vendored.update(release.directory for release in releases)
+                translated.update(info.source_map.translate_to_charts(fields))
+        return translated
 
     def _find_rendered(
         self, queries: list[LocationQuery]

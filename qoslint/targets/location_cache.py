@@ -13,6 +13,7 @@ from qoslint.core.span import FILE_START, Position, Span
 from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
 from qoslint.targets.shared_renders import RenderKey
+from qoslint.targets.source_maps import OverlaySourceMap, move_to_release_values
 
 _Precision: TypeAlias = Literal["exact", "likely"]
 _RenderInFull: TypeAlias = Callable[
@@ -78,17 +79,41 @@ class CachedSourceMap:
         [location] = self._look_up([query], "likely")
         return location
 
+    def translate_to_charts(
+        self, queries: Sequence[LocationQuery]
+    ) -> dict[LocationQuery, LocationQuery]:
+        """Map each field that a chart in `helmCharts` controls to the field in that release."""
+        translated = {}
+        for source_map, fields in self._group_by_source_map(queries).items():
+            if isinstance(source_map, OverlaySourceMap):
+                in_charts = source_map.translate_to_charts(list(fields.values()), self.render)
+                for query, field in fields.items():
+                    if field in in_charts:
+                        translated[query] = in_charts[field]
+        return translated
+
     def save(self) -> None:
         """Write newly found locations to the cache."""
         for key in sorted(self._dirty_keys):
             encoded = {
                 field: _encode_location(location)
                 for field, location in self._locations[key].items()
+                if not location.is_provisional
             }
             self._cache.put(f"{key.digest} locations", encoded)
         self._dirty_keys.clear()
 
     def _look_up(self, queries: Sequence[LocationQuery], precision: _Precision) -> list[Location]:
+        locations = self._find_locations(queries, precision)
+        return [
+            self._relocate(self.get_text_ref(document).target, location, part is FieldPart.VERSION)
+            for (document, _, part), location in zip(queries, locations, strict=True)
+        ]
+
+    def _find_locations(
+        self, queries: Sequence[LocationQuery], precision: _Precision
+    ) -> list[Location]:
+        """Return the locations as they are cached, which may be in remote sources."""
         missing = [
             query
             for query in queries
@@ -96,13 +121,9 @@ class CachedSourceMap:
         ]
         if missing:
             self._locate_missing(missing, precision)
-        locations = [
+        return [
             self._load_locations(query, precision)[self._build_field_key(query, precision)]
             for query in queries
-        ]
-        return [
-            self._relocate(self.get_text_ref(document).target, location, part is FieldPart.VERSION)
-            for (document, _, part), location in zip(queries, locations, strict=True)
         ]
 
     def _get_key(self, query: LocationQuery, precision: _Precision) -> RenderKey:
@@ -124,28 +145,38 @@ class CachedSourceMap:
         return json.dumps([precision, name, query.document.number, query.path, query.part])
 
     def _locate_missing(self, missing: Sequence[LocationQuery], precision: _Precision) -> None:
-        text_refs = [self.get_text_ref(item.document) for item in missing]
-        results = self._render_in_full({item.key: item.target for item in text_refs})
-        by_source_map: defaultdict[SourceMap, list[tuple[LocationQuery, LocationQuery]]] = (
-            defaultdict(list)
-        )
-        for query, (key, target, name) in zip(missing, text_refs, strict=True):
-            result = results.get(key)
-            translated = result and _translate_query(query, name, result)
-            if result is None or result.source_map is None or translated is None:
-                # The cached render can no longer be reproduced.
-                self._record(query, precision, Location(target.file, FILE_START, exact=False))
-            else:
-                by_source_map[result.source_map].append((query, translated))
-        for source_map, pairs in by_source_map.items():
-            queries = [item for _, item in pairs]
+        in_charts = self.translate_to_charts(missing) if precision == "exact" else {}
+        traced = self._find_locations(list(in_charts.values()), precision)
+        found = {}
+        for (query, field), location in zip(in_charts.items(), traced, strict=True):
+            release = self.get_text_ref(field.document).target
+            found[query] = move_to_release_values(location, field, release)
+        others = [query for query in missing if query not in found]
+        for source_map, fields in self._group_by_source_map(others).items():
             locations = (
-                source_map.locate(queries)
+                source_map.locate(list(fields.values()))
                 if precision == "exact"
-                else map(source_map.guess_location, queries)
+                else map(source_map.guess_location, fields.values())
             )
-            for (query, _), location in zip(pairs, locations, strict=True):
-                self._record(query, precision, location)
+            found.update(zip(fields, locations, strict=True))
+        for query in missing:
+            file = self.get_text_ref(query.document).target.file
+            self._record(
+                query, precision, found.get(query) or Location(file, FILE_START, exact=False)
+            )
+
+    def _group_by_source_map(
+        self, queries: Sequence[LocationQuery]
+    ) -> Mapping[SourceMap, Mapping[LocationQuery, LocationQuery]]:
+        """Pair each field with that of the unredacted render, if the render can be reproduced."""
+        text_refs = [self.get_text_ref(item.document) for item in queries]
+        results = self._render_in_full({item.key: item.target for item in text_refs})
+        groups: dict[SourceMap, dict[LocationQuery, LocationQuery]] = defaultdict(dict)
+        for query, (key, _, name) in zip(queries, text_refs, strict=True):
+            result = results.get(key)
+            if result and result.source_map and (field := _translate_query(query, name, result)):
+                groups[result.source_map][query] = field
+        return groups
 
     def _record(self, query: LocationQuery, precision: _Precision, location: Location) -> None:
         self._load_locations(query, precision)[self._build_field_key(query, precision)] = location

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from typing import NamedTuple
@@ -15,17 +15,22 @@ from qoslint.render.helm.sourcemap.locations import HelmFieldOrigin, trace_chart
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.helm.sourcemap.template_lines import guess_template_span
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.kustomize.documents import read_checkout_file
+from qoslint.render.kustomize.origins import match_identities
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.kustomize.sourcemap import locations as kustomize_locations
+from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import (
     BuiltOverlay,
+    ChartOrigin,
+    ChartSpec,
     HelmRenderer,
     Overlay,
     RenderedTemplate,
     ValuesLayer,
 )
-from qoslint.render.target import InlineManifest
+from qoslint.render.target import InlineManifest, RenderResult, RenderTarget
 from qoslint.source.document import Document, LocationQuery, parse_valid_documents
 from qoslint.source.locations import FileSourceMap, locate_field, locate_queries
 from qoslint.targets.checkout import Checkout
@@ -165,6 +170,41 @@ class OverlaySourceMap:
         }
         return [next(iterators[query.document.source.id]) for query in queries]
 
+    def translate_to_charts(
+        self,
+        queries: Sequence[LocationQuery],
+        render: Callable[[Sequence[RenderTarget]], Sequence[RenderResult]],
+    ) -> dict[LocationQuery, LocationQuery]:
+        """Map each field that a chart in `helmCharts` controls to the field in that release.
+
+        `render` renders the releases on their own, which gives each a source map.
+        """
+        origins, releases = {}, {}
+        for query in queries:
+            _, built = self.builds[query.document.source.id]
+            if origin := built.chart_origins.get(query.document.number):
+                origins[query] = origin
+        names = {origin.release for origin in origins.values()}
+        files = sorted({origin.kustomization for origin in origins.values()})
+        for target in iter_chart_releases(files, lambda file: self.checkout.read_text(file) or ""):
+            if target.name in names:
+                releases[target.name] = target
+        if not releases:
+            return {}
+        results = dict(zip(releases, render(list(releases.values())), strict=True))
+
+        translated = {}
+        for query, origin in origins.items():
+            original = _find_chart_document(results.get(origin.release), origin)
+            if original and (field := kustomize_locations.translate_chart_field(query, original)):
+                translated[query] = field
+        for source, fields in group_by(translated, lambda query: query.document.source.id).items():
+            for patched in kustomize_locations.list_patched_fields(
+                self.checkout.directory, *self.builds[source], fields, self.renderer
+            ):
+                del translated[patched]
+        return translated
+
     def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:
         overlay, output = self.builds[source]
         return kustomize_locations.locate_overlay_fields(
@@ -186,3 +226,29 @@ class OverlaySourceMap:
         return Location(
             origin.file, *locate_field(authored, (*origin.root, *query.path), query.part)
         )
+
+
+def _find_chart_document(release: RenderResult | None, origin: ChartOrigin) -> Document | None:
+    if release is None:
+        return None
+    documents = chain.from_iterable(parsed.documents for parsed in release.parsed_files)
+    candidates = [item for item in documents if item.source.name == origin.template]
+    identities = [get_resource_id(item.data) for item in candidates]
+    matches = match_identities({0: origin.identity}, identities)
+    return candidates[matches[0]] if matches else None
+
+
+def move_to_release_values(
+    location: Location, field: LocationQuery, release: RenderTarget
+) -> Location:
+    """Point an unset value of a `helmCharts` entry at the entry's values, instead of its chart.
+
+    Kustomize pulls charts into the chart home, so a chart there is not the place to add a value.
+    """
+    assert isinstance(release.spec, ChartSpec), "an entry is a chart"
+    is_unset = get_at_path(field.data, field.path) in (None, {}, "")
+    is_in_chart = location.file.startswith(f"{release.directory}/")
+    if location.cause or not (location.values_key and is_unset and is_in_chart):
+        return location
+    _, in_values = locate_key_in_layers(release.spec.layers, location.values_key, field.part)
+    return replace(in_values, values_key=location.values_key)

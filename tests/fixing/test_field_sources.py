@@ -132,7 +132,7 @@ class TestInflatedCharts:
         """
         assert place(files) == ("app/a.yaml", KEY)
 
-    def test_indistinguishable_releases_get_no_values(self, place):
+    def test_releases_with_equal_output_get_their_own_values(self, place):
         files = {f"app/charts/{file}": text for file, text in chart().items()}
         files["app/kustomization.yaml"] = "resources: [z, x]"
         for name in "xz":
@@ -142,7 +142,11 @@ class TestInflatedCharts:
                 helmCharts: [{{name: web, releaseName: a, valuesFile: values.yaml}}]
             """
             files[f"app/{name}/values.yaml"] = "app: {resources: {}}"
-        assert place(files, "x-a") is None
+        for name in "xy":
+            assert place(files, f"{name}-a") == (
+                f"app/{name}/values.yaml",
+                "app.resources.requests.memory",
+            )
 
     def test_release_from_a_generator_does_not_get_the_values_of_another(self, place):
         files = {f"app/charts/{file}": text for file, text in chart().items()}

@@ -26,11 +26,13 @@ from typing import NamedTuple
 from qoslint.core.confinement import Confinement
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_str, iter_strings
+from qoslint.core.grouping import group_by
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult, run_process
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
+from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.kustomize.declared_objects import index_declared_objects, match_declared_objects
 from qoslint.render.kustomize.documents import read_checkout_file
 from qoslint.render.kustomize.helm_command import (
@@ -45,7 +47,12 @@ from qoslint.render.kustomize.inputs import (
     collect_build_inputs,
     find_value_line,
 )
-from qoslint.render.kustomize.kustomization import GENERATED_KINDS, InputRole, iter_path_references
+from qoslint.render.kustomize.kustomization import (
+    GENERATED_KINDS,
+    InputRole,
+    choose_kustomization_file,
+    iter_path_references,
+)
 from qoslint.render.kustomize.origins import (
     SourceObject,
     iter_source_objects,
@@ -75,11 +82,10 @@ from qoslint.render.kustomize.sandbox import (
     reject_alias_bombs,
     reject_symlinks,
 )
-from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
+from qoslint.render.records import BuiltOverlay, ChartOrigin, ChartSpec, DocumentOrigin, Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.paths import join_path
 from qoslint.source.stream import split_documents
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _MAX_MESSAGE_LENGTH = 400
 _RECURSION_CONTEXT = re.compile(r"recursed accumulation of path '([^']*)': ")
@@ -170,12 +176,8 @@ def _sanitize_stderr(result: ProcessResult) -> str:
 
 
 def find_kustomization_file(checkout: Path, directory: str) -> str:
-    """Return the path of a directory's kustomization, defaulting to kustomization.yaml."""
-    for name in KUSTOMIZATION_FILE_NAMES:
-        path = posixpath.join(directory, name)
-        if (checkout / path).is_file():
-            return path
-    return posixpath.join(directory, "kustomization.yaml")
+    """Return the path that a directory's kustomization has, or would have, in a checkout."""
+    return choose_kustomization_file(directory, lambda path: (checkout / path).is_file())
 
 
 def _make_relative(path: str, checkout: Path, default: str) -> str:
@@ -313,6 +315,8 @@ class _ChartObject(NamedTuple):
 
     template: InflatedTemplate
     source: SourceObject
+    kustomization: str
+    """The file that inflates the chart."""
 
 
 def build_overlay(
@@ -375,6 +379,7 @@ def build_overlay(
         kustomize_documents.DOCUMENT_SEPARATOR.join(map(remove_markers, texts)),
         origins,
         tuple(iter_patch_results(marked, verdicts, texts, read_source)),
+        dict(_iter_chart_origins(chart_objects, origins, lambda file: read(file) or "")),
     )
 
 
@@ -433,7 +438,7 @@ def _resolve_output(
         # A patch can forge the annotation to name any file, even outside the checkout.
         files.append(file if file in inputs.files else kustomization_file)
 
-    chart_objects = _match_chart_objects(documents, output.inflated)
+    chart_objects = _match_chart_objects(documents, files, output.inflated)
     origins = _find_origins(checkout, documents, files, chart_objects)
     return (
         [document.text for document in documents],
@@ -501,19 +506,52 @@ def _find_origins(
 
 
 def _match_chart_objects(
-    documents: Sequence[kustomize_documents.BuiltDocument], inflated: Iterable[InflatedTemplate]
+    documents: Sequence[kustomize_documents.BuiltDocument],
+    files: Sequence[str],
+    inflated: Iterable[InflatedTemplate],
 ) -> dict[int, _ChartObject]:
     """Return the source of each document that comes from a chart, by the document's index."""
-    objects: list[_ChartObject] = []
+    objects: list[tuple[InflatedTemplate, SourceObject]] = []
     for template in inflated:
-        objects += [_ChartObject(template, item) for item in iter_source_objects(template.text)]
+        objects += [(template, item) for item in iter_source_objects(template.text)]
     built = {
         index: kustomize_documents.scan_built_id(document.text)
         for index, document in enumerate(documents)
         if document.generator == HELM_GENERATOR
     }
-    matches = match_identities(built, [obj.source.identity for obj in objects])
-    return {index: objects[match] for index, match in matches.items()}
+    matches = match_identities(built, [source.identity for _, source in objects])
+    return {index: _ChartObject(*objects[match], files[index]) for index, match in matches.items()}
+
+
+def _iter_chart_origins(
+    objects: Mapping[int, _ChartObject],
+    origins: Sequence[DocumentOrigin],
+    read: Callable[[str], str],
+) -> Iterator[tuple[int, ChartOrigin]]:
+    """Yield the `helmCharts` entry of each object, by the document's index, where it is certain."""
+    entries = defaultdict(list)
+    for target in iter_chart_releases({obj.kustomization for obj in objects.values()}, read):
+        assert isinstance(target.spec, ChartSpec), "an entry is a chart"
+        entries[target.file, target.directory, target.spec.release].append(target.name)
+
+    def identify_entry(index: int) -> tuple[str, str, str]:
+        template, _, kustomization = objects[index]
+        return (
+            kustomization,
+            origins[index].file.removesuffix(template.file).rstrip("/"),
+            template.release,
+        )
+
+    for key, indexes in group_by(objects, identify_entry).items():
+        calls = sorted({objects[index].template.call for index in indexes})
+        # A base can be built several times. Entries with equal names are inflated in their order.
+        names = entries[key] * len(calls) if len(entries[key]) == 1 else entries[key]
+        if len(names) != len(calls):
+            continue
+        for index in indexes:
+            template, source, file = objects[index]
+            release = names[calls.index(template.call)]
+            yield index, ChartOrigin(file, release, template.name, source.identity)
 
 
 def _resolve_origin_file(

@@ -47,6 +47,10 @@ class InflatedTemplate(NamedTuple):
     chart: Path
     file: str
     text: str
+    name: str
+    release: str
+    call: int
+    """The number of the call to `helm template` within the build."""
 
 
 def write_helm_command(directory: Path, renderer: HelmRenderer, kubernetes: str) -> HelmCommand:
@@ -73,6 +77,7 @@ class ChartInflater:
         """Exchange files in `directory`. Only files in it and in `checkout` are read."""
         self._directory = directory
         self._checkout = checkout
+        self._calls = 0
         self.templates: list[InflatedTemplate] = []
         self.is_reproducible = True
         """False after a chart fails in a way that may not recur, such as a timeout."""
@@ -147,10 +152,13 @@ class ChartInflater:
             self.is_reproducible = error.cacheable
             position = f"{error.file}:{error.line}" if error.line else error.file
             raise ValueError(f"{chart.name}/{position}: {error.message}")
+        self._calls += 1
         output = []
         for name, file, _, original in result.templates:
             text = strip_hooks(original, only_tests=False) if arguments.no_hooks else original
-            self.templates.append(InflatedTemplate(chart, file, text))
+            self.templates.append(
+                InflatedTemplate(chart, file, text, name, spec.release, self._calls)
+            )
             output.append(f"---\n# Source: {name}\n{text.removeprefix('---')}\n")
         return "".join(output)
 

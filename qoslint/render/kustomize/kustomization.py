@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple, TypeGuard
 
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.span import FieldPath
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _MERGED_BY_NAME = frozenset({"images", "replicas"})
 
@@ -38,6 +39,12 @@ def merge_additions(
         else:
             result[key] = value
     return result
+
+
+def choose_kustomization_file(directory: str, exists: Callable[[str], object]) -> str:
+    """Return the path of a directory's kustomization, defaulting to kustomization.yaml."""
+    paths = (posixpath.join(directory, name) for name in KUSTOMIZATION_FILE_NAMES)
+    return next(filter(exists, paths), posixpath.join(directory, "kustomization.yaml"))
 
 
 def strip_affixes(name: str, kustomization: object) -> str:

@@ -11,6 +11,8 @@ import pytest
 from qoslint.core.errors import ResourceError
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import LineIndex, get_at_path
+from qoslint.fixing.draft import fix
+from qoslint.project.api import Project
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.renderers import find_helm_renderer
 from qoslint.render.kustomize.build import build_overlay, run_build
@@ -23,6 +25,8 @@ from qoslint.render.kustomize.sourcemap.locations import (
 )
 from qoslint.render.records import DocumentOrigin, Overlay
 from qoslint.source.document import LocationQuery, Source, parse_documents, parse_valid_documents
+from qoslint.source.locations import locate_queries
+from tests.usage.snapshot.manifests import deployment
 
 pytestmark = pytest.mark.slow
 
@@ -366,28 +370,145 @@ def test_inflated_chart_maps_to_values_templates_and_patches(kubectl, tmp_path):
     ]
 
 
+@pytest.fixture
+def trial(monkeypatch):
+    mock = Mock(wraps=run_build)
+    monkeypatch.setattr("qoslint.render.kustomize.sourcemap.trials.run_build", mock)
+    return mock
+
+
+def write_database(file, name, spec):
+    data = {"apiVersion": "example.com/v1", "kind": "Database", "metadata": {"name": name}}
+    file.write_text(json.dumps(data | {"spec": spec}))
+
+
+def locate_in_databases(directory, patches, path, kubectl):
+    manifests = [file.name for file in directory.glob("db*.json")]
+    (directory / "kustomization.yaml").write_text(
+        json.dumps({"resources": manifests, "patches": patches})
+    )
+    built = build_overlay(directory, Overlay(""), kubectl)
+    documents = parse_valid_documents("", built.text)
+    queries = [LocationQuery(item, path) for item in documents]
+    locations = locate_overlay_fields(directory, Overlay(""), built, queries, kubectl)
+    names = [item.data["metadata"]["name"] for item in documents]
+    return dict(zip(names, locations, strict=True))
+
+
 @pytest.mark.parametrize("count", [2, 40])
 @pytest.mark.parametrize(
     ("path", "file", "builds"),
-    [(("spec",), "db{}.json", 0), (("spec", "resources"), "patch.json", 1)],
+    [
+        (("spec",), "{}.json", 0),
+        (("spec", "resources"), "patch.json", 1),
+        (("spec", "enablePDB"), "patch.json", 1),
+    ],
 )
 def test_trial_builds_do_not_grow_with_findings(
-    kubectl, tmp_path, monkeypatch, count, path, file, builds
+    kubectl, tmp_path, trial, count, path, file, builds
 ):
     spec = {"enablePDB": True, "resources": {"limits": {"memory": "1Gi"}}}
-    manifests = [f"db{number}.json" for number in range(count)]
-    for name in (*manifests, "patch.json"):
-        data = {"apiVersion": "example.com/v1", "kind": "Database", "metadata": {"name": name}}
-        (tmp_path / name).write_text(json.dumps(data | {"spec": spec}))
+    names = [f"db{number}" for number in range(count)]
+    for name in (*names, "patch"):
+        write_database(tmp_path / f"{name}.json", name, spec)
     patches = [{"path": "patch.json", "target": {"kind": "Database"}}]
-    (tmp_path / "kustomization.yaml").write_text(
-        json.dumps({"resources": manifests, "patches": patches})
-    )
-    built = build_overlay(tmp_path, Overlay(""), kubectl)
-    trial = Mock(wraps=run_build)
-    monkeypatch.setattr("qoslint.render.kustomize.sourcemap.locations.run_build", trial)
-    queries = [LocationQuery(item, path) for item in parse_valid_documents("", built.text)]
-    locations = locate_overlay_fields(tmp_path, Overlay(""), built, queries, kubectl)
-    assert {item.file for item in locations} == set(map(file.format, range(count)))
-    assert all(item.exact for item in locations)
+    locations = locate_in_databases(tmp_path, patches, path, kubectl)
+    assert [locations[name].file for name in names] == list(map(file.format, names))
+    assert all(item.exact for item in locations.values())
     assert trial.call_count == builds
+
+
+@pytest.mark.parametrize("count", [2, 40])
+def test_trial_builds_do_not_grow_with_patches_that_drop_resources(kubectl, tmp_path, trial, count):
+    names, patches = [f"db{number}" for number in range(count)], []
+    for name in names:
+        container = {"name": "db", "resources": {"limits": {"memory": "1Gi"}}}
+        write_database(tmp_path / f"{name}.json", name, {"containers": [container]})
+        write_database(tmp_path / f"drop-{name}.json", name, {"containers": [{"name": "db"}]})
+        patches.append({"path": f"drop-{name}.json"})
+    harmless = [{"op": "add", "path": "/spec/containers/0/image", "value": "db:2"}]
+    patches.append({"target": {"kind": "Database"}, "patch": json.dumps(harmless)})
+    locations = locate_in_databases(
+        tmp_path, patches, ("spec", "containers", 0, "resources"), kubectl
+    )
+    assert [locations[name].file for name in names] == [f"drop-{name}.json" for name in names]
+    assert trial.call_count == 3
+
+
+@pytest.mark.usefixtures("cached")
+@pytest.mark.parametrize("is_timeout", [True, False])
+def test_failed_trial_leaves_an_inexact_finding_without_an_edit(repository, trial, is_timeout):
+    manifest = deployment("web", "{requests: {memory: 512m}}")
+    kustomization = "{resources: [web.yaml], patches: [{path: patch.yaml}]}"
+    repository.write(
+        {"kustomization.yaml": kustomization, "web.yaml": manifest, "patch.yaml": manifest}
+    )
+
+    def locate_mistake():
+        (finding,) = (item for item in repository.check().findings if "512m" in item.message)
+        return finding.location.file, finding.location.exact
+
+    trial.side_effect = RenderError("failed", "kustomization.yaml", cacheable=not is_timeout)
+    assert locate_mistake() == ("web.yaml", False)
+    assert (trial.call_count == 1) == is_timeout
+    assert not fix(repository.build_request()).rewrites
+    if is_timeout:  # The cache must not keep its result.
+        trial.side_effect = None
+        assert locate_mistake() == ("patch.yaml", True)
+        assert [item.path for item in fix(repository.build_request()).rewrites] == ["patch.yaml"]
+
+
+def locate_in_releases(repository, entries, path, **fields):
+    """Return the file and values key of a field of the last container, by Deployment."""
+    template = deployment("NAME", "{{ toJson .Values.server.resources }}")
+    repository.write(
+        {
+            "app/kustomization.yaml": json.dumps({"helmCharts": entries, **fields}),
+            "app/charts/web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+            "app/charts/web/values.yaml": "{name: web, server: {resources: {}}}",
+            "app/charts/web/templates/web.yaml": template.replace("NAME", "{{ .Values.name }}"),
+        }
+    )
+    queries = {}
+    for document in Project(repository.build_request()).state.discovery.documents:
+        last = len(get_at_path(document.data, (*POD, "containers"))) - 1
+        queries[document.data["metadata"]["name"]] = LocationQuery(
+            document, (*POD, "containers", last, *path)
+        )
+    found = locate_queries(queries.values())
+    return {
+        name: (found[query].file, ".".join(found[query].values_key))
+        for name, query in queries.items()
+    }
+
+
+def build_container_patch(pointer, value, name=".*"):
+    operation = {"op": "add", "path": f"/spec/template/spec/containers/{pointer}", "value": value}
+    return {"target": {"name": name}, "patch": json.dumps([operation])}
+
+
+def test_missing_resources_map_to_the_values_of_their_own_release(repository, trial):
+    repository.write({f"app/{name}.yaml": f"name: {name}" for name in "ab"})
+    entries = [{"name": "web", "valuesFile": f"{name}.yaml"} for name in "ba"]
+    patches = [build_container_patch("0", {"name": "proxy", "image": "proxy:1"})]
+    assert locate_in_releases(
+        repository, entries, ["resources"], namePrefix="p-", patches=patches
+    ) == {
+        "p-a": ("app/a.yaml", "server.resources"),
+        "p-b": ("app/b.yaml", "server.resources"),
+    }
+    trial.assert_not_called()
+
+
+@pytest.mark.parametrize("patched", ["1Gi", "2Gi"])
+def test_patch_wins_over_the_values_even_with_the_same_amount(repository, patched):
+    values = "server: {resources: {limits: {memory: 1Gi}}}"
+    repository.write({f"app/{name}.yaml": f"name: {name}\n{values}" for name in "ab"})
+    entries = [{"name": "web", "releaseName": name, "valuesFile": f"{name}.yaml"} for name in "ab"]
+    patches = [build_container_patch("0/resources/limits/memory", patched, "b")]
+    assert locate_in_releases(
+        repository, entries, ["resources", "limits", "memory"], patches=patches
+    ) == {
+        "a": ("app/a.yaml", "server.resources.limits.memory"),
+        "b": ("app/kustomization.yaml", ""),
+    }

@@ -41,11 +41,9 @@ _FIRST_NUMERIC_SENTINEL = 1_730_000_000
 def _create_sentinel(number: int, leaf: InputLeaf) -> EditValue:
     """Return a replacement value for `leaf` that encodes `number`.
 
-    A boolean can only be negated. An image keeps its name, which Kustomize matches on, and gets a
-    new tag.
+    An image keeps its name, which Kustomize matches on, and gets a new tag. A boolean becomes a
+    number, since Kustomize does not check the types in an object.
     """
-    if isinstance(leaf.value, bool):
-        return not leaf.value
     if isinstance(leaf.value, int | float):
         return _FIRST_NUMERIC_SENTINEL + number
     token = f"zq{number:05}x"
@@ -197,6 +195,7 @@ class LeafSearch:
             self._by_value[make_comparable(leaf.value)].append(leaf)
             self._by_key[leaf.key].append(leaf)
         self._asserted_values = frozenset(_iter_asserted_values(leaves))
+        self._untested: set[InputLeaf] = set()
         self.matches: dict[OutputLeaf, InputLeaf] = {}
 
     def run(self, targets: Mapping[OutputLeaf, object]) -> None:
@@ -209,6 +208,21 @@ class LeafSearch:
             self._try_candidates(self._list_safe_candidates(unresolved, find), unresolved)
         self._try_individually(self._get_unresolved(targets))
 
+    def run_on_equal_values(self, targets: Mapping[OutputLeaf, object]) -> None:
+        """Fill `matches` only from the leaves that have the value of a field."""
+        candidates = self._list_safe_candidates(
+            targets, lambda query: self._by_value[query.comparable]
+        )
+        self._try_candidates(candidates, targets)
+
+    def find_undecided(self, targets: Mapping[OutputLeaf, object]) -> set[OutputLeaf]:
+        """Return the unmatched fields with a candidate that no build could test."""
+        untested = {make_comparable(leaf.value) for leaf in self._untested}
+        unresolved = self._get_unresolved(targets)
+        return {
+            target for target, value in unresolved.items() if make_comparable(value) in untested
+        }
+
     def _list_safe_candidates(
         self, targets: Mapping[OutputLeaf, object], find: Callable[[_LeafQuery], list[InputLeaf]]
     ) -> list[InputLeaf]:
@@ -216,8 +230,6 @@ class LeafSearch:
         queries = {_build_query(target, value) for target, value in targets.items()}
         candidates: dict[InputLeaf, None] = {}
         for query in sorted(queries, key=repr):
-            if isinstance(query.value, bool):
-                continue
             for leaf in find(query):
                 is_asserted = make_comparable(leaf.value) in self._asserted_values
                 if not is_asserted and not leaf.is_structural:
@@ -251,8 +263,7 @@ class LeafSearch:
     def _try_individually(self, targets: Mapping[OutputLeaf, object]) -> None:
         """Try one candidate per field in each build, including structural leaves.
 
-        A unique match of key and value is accepted without a build. Booleans have no unique
-        sentinel, so each needs its own build.
+        A unique match of key and value is accepted without a build, unless its trial has failed.
         """
         queues: dict[_LeafQuery, list[InputLeaf]] = {}
         for target, value in targets.items():
@@ -260,7 +271,10 @@ class LeafSearch:
             if query not in queues:
                 queues[query] = self._rank_candidates(query)
             same_key = [leaf for leaf in queues[query] if leaf.key == query.key]
-            if len(same_key) == 1 and make_comparable(same_key[0].value) == query.comparable:
+            is_unique = (
+                len(same_key) == 1 and make_comparable(same_key[0].value) == query.comparable
+            )
+            if is_unique and same_key[0] not in self._untested:
                 self.matches[target] = same_key[0]
 
         for rank in range(_MAX_ROUNDS):
@@ -269,16 +283,10 @@ class LeafSearch:
                 queue = queues[_build_query(target, value)]
                 if rank < len(queue):
                     candidates[queue[rank]] = None
-            others = [leaf for leaf in candidates if not isinstance(leaf.value, bool)]
-            self._try_candidates(others, targets)
-            for leaf in candidates:
-                if isinstance(leaf.value, bool):
-                    self._try_candidates([leaf], targets)
+            self._try_candidates(list(candidates), targets)
 
     def _rank_candidates(self, query: _LeafQuery) -> list[InputLeaf]:
         candidates = [*self._find_by_key_and_value(query), *self._find_by_value(query)]
-        if isinstance(query.value, bool):
-            candidates += self._find_by_key(query)
         return sorted(dict.fromkeys(candidates), key=lambda leaf: leaf.key != query.key)
 
     def _try_candidates(
@@ -286,6 +294,7 @@ class LeafSearch:
     ) -> None:
         """Replace all candidates in one build, and bisect them if the build fails."""
         if not candidates or self._remaining_builds <= 0:
+            self._untested.update(candidates)
             return
         self._remaining_builds -= 1
         sentinels = {leaf: _create_sentinel(number, leaf) for number, leaf in enumerate(candidates)}
@@ -296,6 +305,8 @@ class LeafSearch:
             middle = len(candidates) // 2
             self._try_candidates(candidates[:middle], targets)
             self._try_candidates(candidates[middle:], targets)
+        else:
+            self._untested.update(candidates)
 
     def _record_matches(
         self,
@@ -306,22 +317,17 @@ class LeafSearch:
         """Match each field to the candidate whose sentinel it has in the rebuilt `documents`."""
         identities = [kustomize_documents.scan_built_id(document) for document in documents]
         indexes = _match_documents(self._identities, identities)
-        is_flip = len(candidates) == 1 and isinstance(candidates[0].value, bool)
 
         @cache
         def load_if_changed(index: int) -> object:
             text = documents[index]
-            return try_load_yaml(text) if is_flip or _has_sentinel(text) else None
+            return try_load_yaml(text) if _has_sentinel(text) else None
 
-        for target, before in targets.items():
+        for target in targets:
             index = indexes.get(target.document)
             if index is None or target in self.matches:
                 continue
             after = get_at_path(load_if_changed(index), target.path)
-            if is_flip:
-                if isinstance(before, bool) and isinstance(after, bool) and after is not before:
-                    self.matches[target] = candidates[0]
-                continue
             number = _find_sentinel_number(after)
             if number is not None and number < len(candidates):
                 self.matches[target] = candidates[number]

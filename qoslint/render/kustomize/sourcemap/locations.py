@@ -12,36 +12,32 @@ Three methods are tried in order:
 3. `_locate_by_structure`: no input was shown to set it, so its path is followed in the manifest.
 
 Missing resources that an input does set map to the patch that drops them; see `patch_removal`.
+If a trial build fails, the fields that it should have decided get an inexact location.
+Fields that come unchanged from a chart are left to Helm's source map; see `translate_chart_field`.
 """
 
 from __future__ import annotations
 
-import json
 import posixpath
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property, partial
+from functools import cached_property
 from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span, split_lines
-from qoslint.render.errors import RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
-from qoslint.render.kustomize.build import collect_overlay_inputs, run_build
+from qoslint.render.kustomize.build import collect_overlay_inputs
 from qoslint.render.kustomize.documents import read_checkout_file
-from qoslint.render.kustomize.inputs import BuildInputs
 from qoslint.render.kustomize.kustomization import InputRole
 from qoslint.render.kustomize.renderers import KustomizeRenderer
 from qoslint.render.kustomize.sandbox import BuildSandbox
 from qoslint.render.kustomize.sourcemap.leaf_search import (
-    LeafSearch,
     OutputLeaf,
-    insert_sentinels,
     make_comparable,
 )
 from qoslint.render.kustomize.sourcemap.leaves import (
@@ -53,13 +49,17 @@ from qoslint.render.kustomize.sourcemap.leaves import (
     iter_leaf_values,
     locate_input_field,
 )
-from qoslint.render.kustomize.sourcemap.patch_removal import rank_culprit, remove_patches
+from qoslint.render.kustomize.sourcemap.patch_removal import (
+    iter_removable_patches,
+    rank_culprit,
+    remove_patches,
+)
+from qoslint.render.kustomize.sourcemap.trials import TrialBuilds
 from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
 from qoslint.source.document import (
     Document,
     LocationQuery,
-    load_yaml,
     parse_valid_documents,
     try_load_yaml,
 )
@@ -121,7 +121,7 @@ def _find_source_index(built: list[object], step: int, source: list[object]) -> 
 
 
 _MAX_LEAVES_PER_FIELD = 40
-_MAX_REMOVED_PATCHES = 20
+_MAX_REMOVAL_ROUNDS = 20
 
 # Amounts, and collections that a patch replaces as a whole, often repeating some of their values.
 _SETTING_BLOCKS = frozenset(
@@ -158,37 +158,81 @@ def locate_overlay_fields(
 
     Fields with several possible sources are searched together, usually in one additional build.
     """
-    inputs = collect_overlay_inputs(checkout, overlay)
-    documents = [item.text for item in kustomize_documents.split_build_output(built.text)]
-    sources = _BuildSources(checkout, overlay, inputs, built, documents)
+    sources = _BuildSources(checkout, overlay, built)
     targets = {target: value for item in fields for target, value in sources.iter_targets(item)}
     matches = dict(sources.match_unambiguous(targets))
     ambiguous = {target: value for target, value in targets.items() if target not in matches}
     dropped = {item: source for item in fields if (source := sources.find_dropped_source(item))}
-    culprits: dict[LocationQuery, Location] = {}
-    if ambiguous or dropped:
-        with BuildSandbox(checkout, overlay, inputs) as sandbox:
-            rebuild = partial(_rebuild, sandbox, overlay, renderer)
-            if dropped:
-                culprits.update(sources.blame_patches(dropped, rebuild))
-            search = LeafSearch(
-                sources.leaves, documents, lambda new: rebuild(insert_sentinels(sources.texts, new))
-            )
-            search.run(ambiguous)
-        matches |= search.matches
-    return [culprits.get(item) or sources.locate(item, matches) for item in fields]
+    if not ambiguous and not dropped:
+        return [sources.locate(item, matches) for item in fields]
+
+    with BuildSandbox(checkout, overlay, sources.inputs) as sandbox:
+        trials = TrialBuilds(sandbox, overlay, renderer)
+        culprits = dict(sources.blame_patches(dropped, trials)) if dropped else {}
+        search = trials.create_search(sources.leaves, sources.documents)
+        search.run(ambiguous)
+    matches |= search.matches
+    undecided = search.find_undecided(ambiguous)
+    locations = []
+    for field in fields:
+        location = culprits.get(field) or sources.locate(field, matches)
+        own = dict(sources.iter_targets(field)).keys()
+        is_undecided = not own.isdisjoint(undecided) and own.isdisjoint(matches)
+        if is_undecided or field in dropped:
+            location = replace(location, exact=False, is_provisional=trials.is_interrupted)
+        locations.append(location)
+    return locations
 
 
-def _rebuild(
-    sandbox: BuildSandbox, overlay: Overlay, renderer: KustomizeRenderer, texts: dict[str, str]
-) -> list[str] | None:
-    additions = texts.pop(ADDITIONS_FILE, None)
-    sandbox.write(texts, overlay.additions if additions is None else json.loads(additions))
-    try:
-        output = run_build(sandbox, overlay, renderer, DEFAULT_LIMITS)
-    except RenderError:
+def translate_chart_field(field: LocationQuery, original: Document) -> LocationQuery | None:
+    """Return a built field in the chart's own output, or None if the build changes the field."""
+    path = _translate_path(field.data, field.path, original.data)
+    missing_steps = field.path[len(path) :]
+    # A missing field is judged by its nearest ancestor, which a patch may have added or replaced.
+    existing = field.path[: len(path)]
+    if missing_steps and get_at_path(field.data, (*existing, missing_steps[0])) is not None:
         return None
-    return [document.text for document in kustomize_documents.split_build_output(output.text)]
+    built, rendered = get_at_path(field.data, existing), get_at_path(original.data, path)
+    if _SETTING_BLOCKS.isdisjoint(existing):
+        is_kept = existing in _IDENTITY_FIELDS or _is_counterpart(rendered, built)
+    else:
+        is_kept = rendered == built
+    return LocationQuery(original, (*path, *missing_steps), field.part) if is_kept else None
+
+
+def list_patched_fields(
+    checkout: Path,
+    overlay: Overlay,
+    built: BuiltOverlay,
+    fields: Sequence[LocationQuery],
+    renderer: KustomizeRenderer,
+) -> list[LocationQuery]:
+    """Return the fields that a patch may set, although they have the value that the chart renders.
+
+    This takes one build if a patch has such a value, and none otherwise.
+    """
+    sources = _BuildSources(checkout, overlay, built)
+    leaves = sources.override_leaves
+    values = {make_comparable(leaf.value) for leaf in leaves if not leaf.is_structural}
+    by_field = {item: dict(sources.iter_targets(item)) for item in fields if _is_setting(item)}
+    repeated: dict[OutputLeaf, object] = {}
+    for targets in by_field.values():
+        if all(make_comparable(value) in values for value in targets.values()):
+            repeated |= targets
+    if not repeated:
+        return []
+    with BuildSandbox(checkout, overlay, sources.inputs) as sandbox:
+        search = TrialBuilds(sandbox, overlay, renderer).create_search(leaves, sources.documents)
+        search.run_on_equal_values(repeated)
+    patched = search.find_undecided(repeated).union(search.matches)
+    return [item for item, targets in by_field.items() if targets and patched.issuperset(targets)]
+
+
+def _is_setting(field: LocationQuery) -> bool:
+    """Return whether a field is a leaf or a block of settings, unlike `spec` or a container."""
+    value = get_at_path(field.data, field.path)
+    has_children = isinstance(value, dict | list) and bool(value)
+    return not has_children or not _SETTING_BLOCKS.isdisjoint(field.path)
 
 
 class _Overrides(NamedTuple):
@@ -203,32 +247,19 @@ class _Overrides(NamedTuple):
 class _BuildSources:
     """The parsed inputs and outputs of a build."""
 
-    def __init__(
-        self,
-        checkout: Path,
-        overlay: Overlay,
-        inputs: BuildInputs,
-        built: BuiltOverlay,
-        documents: Sequence[str],
-    ) -> None:
+    def __init__(self, checkout: Path, overlay: Overlay, built: BuiltOverlay) -> None:
         self.overlay = overlay
         self._checkout = checkout
-        self._inputs = inputs
+        self.inputs = collect_overlay_inputs(checkout, overlay)
         self._built = built
-        self._documents = documents
+        self.documents = [item.text for item in kustomize_documents.split_build_output(built.text)]
         self._values: dict[int, object] = {}
         self._parsed: dict[str, tuple[Document, ...]] = {}
 
     @cached_property
     def leaves(self) -> list[InputLeaf]:
         """The leaves of all inputs."""
-        return collect_input_leaves(self._checkout, self._inputs, self.overlay.additions)
-
-    @cached_property
-    def texts(self) -> dict[str, str]:
-        """The text of each input that has leaves."""
-        sources = (leaf.source for leaf in self.leaves if leaf.source.parent is None)
-        return {source.file: source.document.source.text for source in sources}
+        return collect_input_leaves(self._checkout, self.inputs, self.overlay.additions)
 
     def match_unambiguous(
         self, targets: Mapping[OutputLeaf, object]
@@ -245,21 +276,24 @@ class _BuildSources:
                 yield target, leaf
 
     @cached_property
-    def _override_leaves(self) -> list[InputLeaf]:
-        """The leaves of all inputs but the manifests."""
+    def override_leaves(self) -> list[InputLeaf]:
+        """The leaves of all inputs but the manifests, the charts and their values."""
         files = {
-            file: role for file, role in self._inputs.files.items() if role is not InputRole.BASE
+            file: role
+            for file, role in self.inputs.files.items()
+            if role not in (InputRole.BASE, InputRole.VALUES)
         }
-        inputs = self._inputs._replace(files=files, charts=())
-        return collect_input_leaves(self._checkout, inputs, self.overlay.additions)
+        inputs = self.inputs._replace(files=files, charts=())
+        leaves = collect_input_leaves(self._checkout, inputs, self.overlay.additions)
+        return [leaf for leaf in leaves if leaf.path[:1] != ("helmCharts",)]
 
     def _index_overrides(self) -> _Overrides | None:
         """Index those leaves. Return None if a value could come from anywhere."""
-        if self._inputs.charts or InputRole.PLUGIN_CONFIG in self._inputs.files.values():
+        if InputRole.PLUGIN_CONFIG in self.inputs.files.values():
             return None
         by_value = defaultdict(list)
         replaced_keys = set()
-        for leaf in self._override_leaves:
+        for leaf in self.override_leaves:
             if leaf.key == "op" and leaf.value in ("copy", "move"):
                 return None
             if leaf.key == "fieldPaths":
@@ -295,7 +329,7 @@ class _BuildSources:
     def load_built(self, document: int) -> object:
         """Return the data of an output document, or None if it is invalid."""
         if document not in self._values:
-            self._values[document] = try_load_yaml(self._documents[document])
+            self._values[document] = try_load_yaml(self.documents[document])
         return self._values[document]
 
     def iter_targets(self, field: LocationQuery) -> Iterator[tuple[OutputLeaf, object]]:
@@ -310,14 +344,11 @@ class _BuildSources:
         if value is None or (is_item and get_merge_key(value) is not None):
             return  # List items are located by merge key.
         leaves = dict(islice(iter_leaf_values(field.path, value), _MAX_LEAVES_PER_FIELD))
-        is_setting = field.path in leaves or not _SETTING_BLOCKS.isdisjoint(field.path)
-        if not is_setting and self._has_manifest_leaf(field.document.number, leaves):
+        if not _is_setting(field) and self._has_manifest_leaf(field.document.number, leaves):
             return
-        traceable = [path for path in leaves if not _is_merge_key(built, path)]
-        # Each boolean costs a build of its own, so one is traced only as a last resort.
-        batchable = [path for path in traceable if not isinstance(leaves[path], bool)]
-        for path in batchable or traceable[:1]:
-            yield OutputLeaf(field.document.number, path), leaves[path]
+        for path, leaf in leaves.items():
+            if not _is_merge_key(built, path):
+                yield OutputLeaf(field.document.number, path), leaf
 
     def _has_manifest_leaf(self, document: int, leaves: Mapping[FieldPath, object]) -> bool:
         """Return whether an object's manifest has any of these built values in the same place."""
@@ -349,7 +380,7 @@ class _BuildSources:
         if origin is None or "resources" not in path or get_at_path(built, path):
             return None
         identity = get_resource_id(origin.document.data)
-        for source in dict.fromkeys((origin, *(leaf.source for leaf in self._override_leaves))):
+        for source in dict.fromkeys((origin, *(leaf.source for leaf in self.override_leaves))):
             other = get_resource_id(source.document.data)
             is_same_object = (other.kind, other.name) == (identity.kind, identity.name)
             if is_same_object and _has_field(source.document.data, built, path):
@@ -357,19 +388,25 @@ class _BuildSources:
         return None
 
     def blame_patches(
-        self,
-        dropped: dict[LocationQuery, InputDocument],
-        rebuild: Callable[[dict[str, str]], list[str] | None],
+        self, dropped: dict[LocationQuery, InputDocument], trials: TrialBuilds
     ) -> Iterator[tuple[LocationQuery, Location]]:
         """Yield the patch that drops each field, and remove that field from `dropped`."""
-        contents = {item.source.path: item.data for item in self._inputs.kustomizations.values()}
+        contents = {item.source.path: item.data for item in self.inputs.kustomizations.values()}
         kustomizations = {ADDITIONS_FILE: dict(self.overlay.additions), **contents}
-        trials = remove_patches(kustomizations, self._override_leaves)
-        for patch, texts in islice(trials, _MAX_REMOVED_PATCHES):
-            objects = {get_resource_id(data): data for data in map(load_yaml, rebuild(texts) or ())}
+        patches = list(iter_removable_patches(kustomizations, self.override_leaves))
+        if len(patches) > 1:
+            patches = trials.find_selected_objects(patches)
+        for removed, texts in islice(remove_patches(kustomizations, patches), _MAX_REMOVAL_ROUNDS):
+            objects = {
+                kustomize_documents.scan_built_id(text): text for text in trials.build(texts) or ()
+            }
             for field in [*dropped]:
-                if _has_field(objects.get(get_resource_id(field.data)), field.data, field.path):
-                    yield field, self._locate_culprit(patch, field, dropped.pop(field))
+                identity = kustomize_documents.scan_built_id(self.documents[field.document.number])
+                patch = next((item for item in removed if item.may_select({identity})), None)
+                if patch and _has_field(
+                    try_load_yaml(objects.get(identity, "")), field.data, field.path
+                ):
+                    yield field, self._locate_culprit(patch.leaves, field, dropped.pop(field))
             if not dropped:
                 return
 
@@ -439,7 +476,7 @@ class _BuildSources:
     def _iter_generator_entries(
         self, built_name: str, start: str
     ) -> Iterator[tuple[str, Location]]:
-        for directory, document in self._inputs.kustomizations.items():
+        for directory, document in self.inputs.kustomizations.items():
             source = InputDocument(document)
             for index, generator in enumerate(as_list(get_field(document.data, _GENERATORS))):
                 if get_str(generator, "name") not in built_name:
@@ -450,7 +487,7 @@ class _BuildSources:
                         yield str(literal), locate_input_field(source, path, FieldPart.VALUE)
                 for name in as_list(get_field(generator, "envs")):
                     file = posixpath.normpath(posixpath.join(directory, str(name)))
-                    is_input = file in self._inputs.files
+                    is_input = file in self.inputs.files
                     text = (is_input and read_checkout_file(self._checkout, file)) or ""
                     for number, line in enumerate(split_lines(text), 1):
                         if line.lstrip().startswith(start):
@@ -552,7 +589,7 @@ class _BuildSources:
         return None
 
     def _get_kustomization_file(self) -> str:
-        document = self._inputs.kustomizations.get(self.overlay.directory)
+        document = self.inputs.kustomizations.get(self.overlay.directory)
         return document.source.path if document is not None else self.overlay.directory
 
 

@@ -7,6 +7,7 @@ its containers, and their resources with them:
 
 `$patch: replace`, a null and a JSON patch can do the same to any object. Instead of modeling each,
 the patches are left out one after the other, last first, until a build has the field again.
+Patches of different objects are left out in the same build.
 """
 
 from __future__ import annotations
@@ -14,21 +15,40 @@ from __future__ import annotations
 import json
 import posixpath
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_list, as_mapping, get_str
-from qoslint.core.span import get_at_path
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.kustomize.sourcemap.leaves import InputLeaf
+from qoslint.render.parsing import ResourceId
 from qoslint.source.paths import join_path
 
 _POD_FIELDS = frozenset({"containers", "initContainers"})
 
 
-def remove_patches(
+PatchKey: TypeAlias = tuple[str, FieldPath]
+"""The file of a kustomization, and the list and index of an entry in it."""
+
+
+class RemovablePatch(NamedTuple):
+    """A patch of containers."""
+
+    key: PatchKey
+    leaves: Sequence[InputLeaf]
+    objects: Set[ResourceId] = frozenset()
+    """The built objects that it selects. If there are none, it may have selected any."""
+
+    def may_select(self, objects: Set[ResourceId]) -> bool:
+        """Return whether it may select one of the objects. An empty set stands for any."""
+        return not self.objects or not objects or not self.objects.isdisjoint(objects)
+
+
+def iter_removable_patches(
     kustomizations: Mapping[str, object], leaves: Iterable[InputLeaf]
-) -> Iterator[tuple[list[InputLeaf], dict[str, str]]]:
-    """Yield the leaves of each patch of containers, and the texts without it and the later ones.
+) -> Iterator[RemovablePatch]:
+    """Yield each patch of containers, last first.
 
     `kustomizations` is by file, outermost first.
     """
@@ -38,19 +58,40 @@ def remove_patches(
         if not _POD_FIELDS.isdisjoint(steps):
             file, parent = leaf.source.file, leaf.source.parent
             by_patch[(file, *parent[1][:2]) if parent else file].append(leaf)
-    texts: dict[str, str] = {}
     for file, data in kustomizations.items():
-        content = dict(as_mapping(data))
         for field in reversed(PATCH_FIELDS):
-            entries = list(as_list(content.get(field)))
+            entries = as_list(as_mapping(data).get(field))
             for index, entry in reversed([*enumerate(entries)]):
                 name = entry if isinstance(entry, str) else get_str(entry, "path")
                 path = join_path(posixpath.dirname(file), name)
                 if patch := by_patch.get((file, field, index)) or by_patch.get(path):
-                    del entries[index]
-                    content[field] = entries
-                    texts[file] = json.dumps(content, default=str)
-                    yield patch, dict(texts)
+                    yield RemovablePatch((file, (field, index)), patch)
+
+
+def remove_patches(
+    kustomizations: Mapping[str, object], patches: Sequence[RemovablePatch]
+) -> Iterator[tuple[list[RemovablePatch], dict[str, str]]]:
+    """Yield rounds of patches, each with the texts that lack this round and the previous ones.
+
+    `patches` are last first. A round has at most one patch of each object.
+    """
+    removed: set[PatchKey] = set()
+    while remaining := [patch for patch in patches if patch.key not in removed]:
+        last = []
+        for position, patch in enumerate(remaining):
+            if not any(later.may_select(patch.objects) for later in remaining[:position]):
+                last.append(patch)
+        removed.update(patch.key for patch in last)
+        files = {file for file, _ in removed}
+        yield last, {file: _dump_without(file, kustomizations[file], removed) for file in files}
+
+
+def _dump_without(file: str, kustomization: object, removed: Set[PatchKey]) -> str:
+    content = dict(as_mapping(kustomization))
+    for field in content.keys() & PATCH_FIELDS:
+        entries = enumerate(as_list(content[field]))
+        content[field] = [item for index, item in entries if (file, (field, index)) not in removed]
+    return json.dumps(content, default=str)
 
 
 def rank_culprit(leaf: InputLeaf, name: str, container: object) -> tuple[bool, bool, bool]:

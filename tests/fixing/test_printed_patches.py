@@ -88,6 +88,7 @@ RENAME = '[{"op": "replace", "path": "/metadata/name", "value": "api"}]'
         (f"resources: [../base]\npatches: [{{target: {{name: web}}, patch: '{RENAME}'}}]", True),
         ("resources: ['https://git.example/a/b//web?ref=v1']", True),
         ("resources: [api.yaml]", False),
+        ("resources: [api.yaml]\nnamePrefix: web-", False),
     ],
 )
 def test_template_is_patched_only_if_no_sibling_may_have_the_object(resize, sibling, needs_copy):
@@ -112,7 +113,9 @@ def test_post_renderer_selects_one_namespace(repository, resize):
     assert list_resized(repository) == ["shop/web"]
 
 
-@pytest.mark.parametrize(("other", "has_patch"), [("api", True), ("p-web", False)])
+@pytest.mark.parametrize(
+    ("other", "has_patch"), [("api", True), ("web-db", True), ("p-web", False)]
+)
 def test_new_overlay_does_not_select_the_original_name_of_another(resize, other, has_patch):
     files = {
         "base/web.yaml": BASE["base/web.yaml"] + deployment(other, memory(100)),
@@ -149,6 +152,5 @@ def test_only_printed_patches_are_tried_and_together(resize, monkeypatch, count)
     manifests = BASE["base/web.yaml"] + "".join(deployment(name, memory(100)) for name in names)
     files = {**BASE, "base/web.yaml": manifests, PROD: "resources: [../../base]\n"}
     resize(files, {f"shop/{name}": PEAK for name in names})
-    # Equal lists of selectors share one build.
-    (tried,) = {json.dumps(call.args[1]) for call in trial.call_args_list}
-    assert {selector["name"] for selector in json.loads(tried)} == names
+    trial.assert_called_once()
+    assert {selector.name for selector in trial.call_args.args[1]} == names

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import posixpath
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -15,10 +15,14 @@ from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.resizing.bounds import ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
-from qoslint.fixing.resizing.selectors import Selector, find_selector
+from qoslint.fixing.resizing.selectors import NewPatch, Selector, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
-from qoslint.render.kustomize.kustomization import merge_additions, strip_affixes
-from qoslint.render.parsing import ResourceId, get_resource_id
+from qoslint.render.kustomize.kustomization import (
+    choose_kustomization_file,
+    merge_additions,
+    strip_affixes,
+)
+from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, LocationQuery
@@ -26,9 +30,7 @@ from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.splices import format_block, format_flow
 from qoslint.source.locations import locate_queries
-from qoslint.source.paths import join_path
 from qoslint.source.remote import is_mounted
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 from qoslint.targets.field_sources import get_document_target
 from qoslint.targets.patches import format_pointer
 from qoslint.usage.guards import is_generated
@@ -57,8 +59,7 @@ def build_snippets(
     locations = locate_queries(
         query for group in groups.values() for item in group for query in item.list_amounts()
     )
-    patched = _list_patched_documents(locations, planner.bounds.sizes)
-    snippets = {}
+    drafts = []
     for group in groups.values():
         texts = {}
         for proposal in group:
@@ -67,23 +68,32 @@ def build_snippets(
                 if planner.skipped.get(proposal) == NO_EFFECT:  # That value was already tried.
                     locations[query] = replace(locations[query], values_key=())
         with suppress(UnsafeEditError):  # A name with control characters cannot be printed.
-            snippet = _build_snippet(texts, locations, files, planner.bounds.sizes, patched)
+            drafts.append((group, _draft_snippet(texts, locations, files, planner.bounds.sizes)))
+
+    trial = SelectorTrial(draft for _, draft in drafts if isinstance(draft, NewPatch))
+    snippets = {}
+    for group, draft in drafts:
+        with suppress(UnsafeEditError):
+            snippet = _finish_patch(draft, trial) if isinstance(draft, NewPatch) else draft
             snippets.update(dict.fromkeys(group, snippet))
     return snippets
 
 
-def _list_patched_documents(
-    queries: Iterable[LocationQuery], project: ProjectSizes
-) -> list[Document]:
-    """Return the objects that the snippets may patch: the workloads, or their HelmReleases."""
-    patched = []
-    for document in dict.fromkeys(query.document for query in queries):
-        target = get_document_target(document)
-        if target and target.deployer == "HelmRelease" and target.declared_by:
-            patched.append(project.documents.get(target.declared_by))
-        else:
-            patched.append(document)
-    return [document for document in patched if isinstance(document, Document)]
+def _finish_patch(patch: NewPatch, trial: SelectorTrial) -> Snippet:
+    """Format a patch with a selector that the trial confirms, or else only describe the patch."""
+    path, selector = patch.field.path, trial.find_selector(patch)
+    if selector is None:
+        place = (
+            f"{patch.private_place or patch.place}, as a patch of `{format_field_path(path[:-1])}` "
+            f"that selects only this {get_resource_id(patch.field.data).kind} "
+            "(by a label that no other has, since its name may not be enough)"
+        )
+        return Snippet(place, tuple(format_block({str(path[-1]): patch.value}, 0, 2)))
+    lines = _format_patch(patch.field, patch.value, selector)
+    if not isinstance(patch.host.spec, Overlay):
+        lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in lines))
+    place = patch.private_place if trial.may_reach_sibling(patch, selector) else patch.place
+    return Snippet(place, lines)
 
 
 def _describe_file(file: str, files: SourceFiles) -> str:
@@ -91,11 +101,6 @@ def _describe_file(file: str, files: SourceFiles) -> str:
     if is_generated(files.read_text(file)):
         return f"the input of the tool that generates {file}"
     return file
-
-
-def _find_kustomization_file(directory: str, files: SourceFiles) -> str:
-    paths = [join_path(directory, name) for name in KUSTOMIZATION_FILE_NAMES]
-    return next(filter(files.read_text, paths), paths[0])
 
 
 def _describe_flux_place(
@@ -109,20 +114,19 @@ def _describe_flux_place(
     declaration, rendered = target.declared_at.file, built.source.rendered
     if is_generated(files.read_text(declaration)) and rendered and rendered.origins:
         directory = posixpath.dirname(declaration)
-        file = _find_kustomization_file(directory, files)
+        file = choose_kustomization_file(directory, files.read_text)
         is_beside = posixpath.dirname(rendered.origins[built.number]) == directory
         if is_beside and _is_own_file(file, target, files, project):
             return file
     return f"`spec` of {target.name} in {_describe_file(declaration, files)}"
 
 
-def _build_snippet(
+def _draft_snippet(
     texts: Mapping[LocationQuery, str],
     locations: Mapping[LocationQuery, Location],
     files: SourceFiles,
     project: ProjectSizes,
-    patched: Sequence[Document],
-) -> Snippet:
+) -> Snippet | NewPatch:
     first = next(iter(texts))
     block_query, location = first._replace(path=first.path[:-2]), locations[first]
     # The whole block, because a chart may drop its defaults once any amount is set.
@@ -133,24 +137,17 @@ def _build_snippet(
 
     if target := get_document_target(first.document):
         if isinstance(target.spec, Overlay):
-            return _build_overlay_patch(block_query, block, target, files, project, patched)
+            return _draft_overlay_patch(block_query, block, target, files, project)
         if all(locations[query].values_key for query in texts):
             values: dict[FieldPath, Json] = {
                 locations[query].values_key: text for query, text in texts.items()
             }
             if location.values_key[-2:] == first.path[-2:]:
                 values = {location.values_key[:-2]: block}
-            return _build_values_snippet(values, location.file, target, files, project, patched)
+            return _draft_values_snippet(values, location.file, target, files, project)
         if target.deployer == "HelmRelease":
-            identity = get_resource_id(first.data)
-            selector = {"kind": identity.kind, "name": identity.name}
-            others = _iter_same_kind(first, {target.id}, project)
-            if any(other.name == identity.name for other in others):
-                selector["namespace"] = identity.namespace or "default"
-            patch = _format_patch(block_query, block, selector)
-            lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in patch))
-            declaration = _describe_file(target.declared_at.file, files)
-            return Snippet(f"`spec` of {target.name} in {declaration}", lines)
+            place = f"`spec` of {target.name} in {_describe_file(target.declared_at.file, files)}"
+            return NewPatch(block_query, block, target, get_resource_id(first.data).name, place)
 
     place = f"{location.file}:{location.span.start.line}"
     if location.remote_file:
@@ -162,14 +159,13 @@ def _build_snippet(
     return Snippet(place, tuple(format_block({str(block_query.path[-1]): block}, 0, 2)))
 
 
-def _build_values_snippet(
+def _draft_values_snippet(
     values: Mapping[FieldPath, Json],
     source: str,
     target: RenderTarget,
     files: SourceFiles,
     project: ProjectSizes,
-    patched: Sequence[Document],
-) -> Snippet:
+) -> Snippet | NewPatch:
     """Choose a place that only this release reads. `source` is the file with the current value."""
     layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
     is_values_file = any(layer.is_file and layer.file == source for layer in layers)
@@ -184,7 +180,7 @@ def _build_values_snippet(
         overlay = get_document_target(release)
         if overlay and isinstance(overlay.spec, Overlay) and project.is_shared(file, overlay):
             query = LocationQuery(release, ("spec", "values", *key))
-            return _build_overlay_patch(query, value, overlay, files, project, patched)
+            return _draft_overlay_patch(query, value, overlay, files, project)
     file = _describe_file(file, files)
     place = f"the Helm values of {target.name} alone, which {file} declares"
     if target.deployer == "ApplicationSet":
@@ -193,90 +189,59 @@ def _build_values_snippet(
     return Snippet(place, tuple(_format_values(values)))
 
 
-def _build_overlay_patch(
+def _draft_overlay_patch(
     query: LocationQuery,
     block: Json,
     target: RenderTarget,
     files: SourceFiles,
     project: ProjectSizes,
-    patched: Sequence[Document],
-) -> Snippet:
+) -> NewPatch:
     assert isinstance(query.document, Document), "only a valid document has fields"
-    assert isinstance(target.spec, Overlay), "only an overlay gets a patch"
-    identity = get_resource_id(query.data)
-    file = _find_kustomization_file(target.directory, files)
+    assert isinstance(target.spec, Overlay), "only an overlay has a kustomization"
+    built_name = get_resource_id(query.data).name
+    file = choose_kustomization_file(target.directory, files.read_text)
     content = as_mapping(files.get_value(files.find_document(file)))
-    kustomization = merge_additions(content, target.spec.additions)
-    others = list(_iter_same_kind(query, {target.id}, project))
-    selector = find_selector(query.document, patched, kustomization)
+    name = strip_affixes(built_name, merge_additions(content, target.spec.additions))
+    patch = NewPatch(query, block, target, name, place=file)
     if _is_own_file(file, target, files, project):
-        place = file
-    elif target.deployer in ("Application", "ApplicationSet"):
-        name = strip_affixes(identity.name, kustomization)
-        place = _describe_argo_source(query, name, target, files, project)
-    elif target.deployer:
-        place = _describe_flux_place(query.document, target, files, project)
-    else:
-        place = f"a new overlay that builds on {target.directory or '.'}"
-        # A new overlay sees the prefix and suffix, but that name may be another object's original.
-        if selector and selector["name"] != identity.name:
-            is_unique = not any(identity.name in other.name for other in others)
-            selector = selector | {"name": identity.name} if is_unique else None
-    if selector is None:
-        place += (
-            f", as a patch of `{format_field_path(query.path[:-1])}` that selects only this "
-            f"{identity.kind} (by a label that no other has, since its name may not be enough)"
-        )
-        return Snippet(place, tuple(format_block({str(query.path[-1]): block}, 0, 2)))
-    return Snippet(place, _format_patch(query, block, selector))
+        return patch
+    if target.deployer in ("Application", "ApplicationSet"):
+        return _move_to_argo_source(patch, files, project)
+    if target.deployer:
+        return replace(patch, place=_describe_flux_place(query.document, target, files, project))
+    place = f"a new overlay that builds on {target.directory or '.'}"
+    return NewPatch(query, block, build_outer_overlay(target), built_name, place)
 
 
-def _describe_argo_source(
-    query: LocationQuery, name: str, target: RenderTarget, files: SourceFiles, project: ProjectSizes
-) -> str:
-    """Name the `kustomize` field of an Application, or of the template that generates it."""
+def _move_to_argo_source(patch: NewPatch, files: SourceFiles, project: ProjectSizes) -> NewPatch:
+    """Put a patch in the `kustomize` field of an Application, or of the template of its set."""
+    target = patch.host
     file = _describe_file(target.declared_at.file, files)
-    root, owner = "spec", f"{target.name} in {file}"
-    if target.deployer == "ApplicationSet":
-        root = "spec.template.spec"
-        owner = f"ApplicationSet {target.deployer_name} in {file}"
-        if _may_reach_sibling(query, name, target, project):
-            owner = f"a copy of {owner} that takes over only {target.name}"
+    root = ("spec",) if target.deployer == "Application" else ("spec", "template", "spec")
     declaration = project.documents.get(target.declared_by) if target.declared_by else None
     source = "source"
-    if isinstance(declaration, Document) and get_field(
-        declaration.data, *root.split("."), "sources"
-    ):
+    if isinstance(declaration, Document) and get_field(declaration.data, *root, "sources"):
         source = f"sources[{max(0, target.source_number - 1)}]"
-    return f"`{root}.{source}.kustomize` of {owner}"
+    field = f"`{format_field_path(root)}.{source}.kustomize`"
+    if target.deployer == "Application":
+        return replace(patch, place=f"{field} of {target.name} in {file}")
 
-
-def _may_reach_sibling(
-    query: LocationQuery, name: str, target: RenderTarget, project: ProjectSizes
-) -> bool:
-    """Return whether a patch for `name` may select an object in another Application of the set."""
-    rendered = query.document.source.rendered
-    manifest = rendered.origins[query.document.number] if rendered and rendered.origins else ""
-    sibling_ids = set()
-    for sibling in project.iter_siblings(target):
-        # An unrendered sibling may have any object, and one with the same manifest may rename it.
-        if sibling.reason or sibling.definition is None or manifest in sibling.inputs:
-            return True
-        sibling_ids.add(sibling.definition.id)
-    # A sibling may add a prefix or suffix after the patch has selected the object.
-    return any(name in other.name for other in _iter_same_kind(query, sibling_ids, project))
-
-
-def _iter_same_kind(
-    query: LocationQuery, target_ids: Container[str], project: ProjectSizes
-) -> Iterator[ResourceId]:
-    """Yield the other objects of the queried kind in some targets."""
-    kind = get_resource_id(query.data).kind
-    for document in project.documents.values():
-        if isinstance(document, Document) and document is not query.document:
-            identity, target = get_resource_id(document.data), get_document_target(document)
-            if identity.kind == kind and target and target.id in target_ids:
-                yield identity
+    owner = f"ApplicationSet {target.deployer_name} in {file}"
+    in_copy = f"{field} of a copy of {owner} that takes over only {target.name}"
+    siblings = []
+    for status in project.iter_siblings(target):
+        sibling = status.definition
+        if sibling and sibling.source_number != target.source_number:
+            continue
+        if status.reason or sibling is None or not isinstance(sibling.spec, Overlay):
+            return replace(patch, place=in_copy)  # No build can show what the patch does there.
+        siblings.append(sibling)
+    return replace(
+        patch,
+        place=f"{field} of {owner}",
+        siblings=siblings,
+        private_place=in_copy if siblings else "",
+    )
 
 
 def _is_own_file(
@@ -295,7 +260,7 @@ def _format_patch(query: LocationQuery, block: Json, selector: Selector) -> tupl
         path, value = path[:-1], {path[-1]: value}
     return (
         "patches:",
-        f"  - target: {format_flow(selector)}",
+        f"  - target: {format_flow(selector.to_fields())}",
         "    patch: |-",
         "      - op: add",
         f"        path: {format_pointer(path)}",

@@ -142,7 +142,7 @@ class TestInflatedCharts:
                 helmCharts: [{{name: web, releaseName: a, valuesFile: values.yaml}}]
             """
             files[f"app/{name}/values.yaml"] = "app: {resources: {}}"
-        for name in "xy":
+        for name in "xz":
             assert place(files, f"{name}-a") == (
                 f"app/{name}/values.yaml",
                 "app.resources.requests.memory",

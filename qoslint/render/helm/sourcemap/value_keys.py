@@ -138,7 +138,8 @@ def _search_layer(layer: ValuesLayer, key: FieldPath, highlight: _Highlight) -> 
         return _KeyMatch(0, _locate_file_start(layer.file))
     layer_depth = _count_existing_steps(value, layer.path)
     if layer_depth < len(layer.path):
-        return _KeyMatch(0, _locate_file_start(layer.file))
+        parent = locate_in_text(layer.text, layer.line, layer.path[:layer_depth], FieldPart.KEY)
+        return _KeyMatch(0, Location(layer.file, parent, exact=False))
     layer_values = get_at_path(value, layer.path)
     if isinstance(layer_values, str):
         return _search_embedded_yaml(layer, layer_values, key, highlight)

@@ -353,7 +353,7 @@ def _build_logical_locations(objects: Sequence[str]) -> list[object] | None:
         om.LogicalLocation(fully_qualified_name=name, kind="object")
         for name in objects[:MAX_RELATED_LOCATIONS]
     ]
-    return [_build_notice_location(first.file, first.line)] if first.file else None
+    return locations or None
 
 
 def _build_related_location(number: int, related: RelatedLocation) -> object:

@@ -37,7 +37,7 @@ REPOSITORY_NAME = _PYPROJECT["project"]["urls"]["Repository"].removeprefix("http
 BUILTIN_PLUGINS = load_builtin_plugins()
 _SCRUBBED_VARIABLES = (
     *("CI", "NO_COLOR", "FORCE_COLOR", "COLUMNS", "TZ", "GITHUB_WORKSPACE"),
-    *("QOSLINT_CACHE_DIR", "QOSLINT_CONFINEMENT", "QOSLINT_DEBUG"),
+    *("QOSLINT_ALLOW_HOSTS", "QOSLINT_CACHE_DIR", "QOSLINT_CONFINEMENT", "QOSLINT_DEBUG"),
 )
 _CACHE_IDS = itertools.count()
 

@@ -242,7 +242,8 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         "allow_hosts",
         multiple=True,
         metavar="HOST",
-        help="Allow HOST even if it has a private address or uses plain HTTP. Repeatable.",
+        help="Allow HOST even if it has a private address or uses plain HTTP. Repeatable. "
+        "Adds to $QOSLINT_ALLOW_HOSTS.",
     ),
     "preset": click.option(
         "--preset",

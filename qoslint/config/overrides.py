@@ -183,12 +183,13 @@ def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOp
     if url := options.get("chart_url"):
         chart = [strip_credentials(url), *(f"--values={file}" for file in options["values"])]
         fetch = fetch._replace(lock_command=f"{fetch.lock_command} {shlex.join(chart)}")
+    user_hosts = os.environ.get("QOSLINT_ALLOW_HOSTS", "").replace(",", " ").split()
     return fetch._replace(
         enabled=options.get("fetch", False),
         locked=options.get("locked", False),
         directory=cache and cache / "sources",
         option_mirrors=mirrors,
-        option_hosts=tuple(options.get("allow_hosts", ())),
+        option_hosts=(*options.get("allow_hosts", ()), *user_hosts),
     )
 
 

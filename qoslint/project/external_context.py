@@ -142,7 +142,7 @@ def replace_with_trusted_context(
         return discovery
     tree = WorkTree(origin)
 
-    fetcher = Fetcher(tree, (), config.as_base().rendering.fetch, "missing", shared.waiting)
+    fetcher = Fetcher(tree, (), config.as_base().rendering, "missing", shared.waiting)
     options = config.rendering._replace(mounts=fetcher.mounts)
     while True:
         scanner = Scanner(tree, paths, kind_filter, options, shared)

@@ -31,11 +31,11 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.discovery.result import Discovery
 from qoslint.project.cache import prune_cache, read_size_limit
 from qoslint.remote.causes import FetchCause
-from qoslint.remote.lock import LOCK_FILE, format_lock, read_lock
-from qoslint.remote.options import FetchOptions
+from qoslint.remote.lock import LOCK_FILE, ResolvedSource, format_lock, read_lock
 from qoslint.remote.packages import RendererPackage
 from qoslint.remote.store import FetchFailure, Mounts, SourceStore, StoredSource
 from qoslint.remote.waiting import WaitingBudget
+from qoslint.render.options import RenderOptions
 from qoslint.reports.fetch.document import FetchDocument, RendererRow, SourceRow, SourceStatus
 from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import WorkTree
@@ -65,15 +65,18 @@ class Fetcher:
         self,
         tree: WorkTree,
         paths: Sequence[str],
-        options: FetchOptions,
+        rendering: RenderOptions,
         mode: FetchMode,
         budget: WaitingBudget,
     ) -> None:
         """Read the lock file. Raise QoslintError for an unusable lock or cache directory."""
+        options = rendering.fetch
         self._is_active = options.enabled or options.locked
         if options.directory is None and self._is_active:
             raise UsageError("fetching needs a cache outside the project; set --cache-dir")
-        self._root, self._options, self._budget = tree.root, options, budget
+        self._root = rendering.work_tree or tree.root
+        """The checkout, even if `tree` is a copy of a revision. Nothing in it is trusted."""
+        self._options, self._budget = options, budget
         self._mode = "all" if options.locked and mode == "missing" else mode
         self._is_partial = "." not in paths and "" not in paths
         self._references: dict[RemoteSource, FileLine] = {}
@@ -84,7 +87,8 @@ class Fetcher:
         self._unrendered: list[Cause] = []
         self._installations: dict[RendererPackage, str] = {}
         """The error message, or "", of each attempt to install a renderer."""
-        self.notices: list[Notice] = []
+        self._notices: list[Notice] = []
+        self._stale_digests: set[ResolvedSource] = set()
         self.mounts = Mounts()
         if options.directory is not None:
             self._open_store(tree, options.directory)
@@ -110,6 +114,15 @@ class Fetcher:
         self.mounts = Mounts(
             self._find_mount, self._errors, self._install if options.enabled else None
         )
+
+    @property
+    def notices(self) -> list[Notice]:
+        """What the user should know about the sources that are in use."""
+        notices = list(self._notices)
+        for url, version in sorted({(item.url, item.version) for item in self._stale_digests}):
+            problem = f"The index has another digest for {url} {version}"
+            notices.append(Notice(f"{problem}. Using the chart anyway, as Helm does."))
+        return notices
 
     def fetch_missing(self, discovery: Discovery) -> bool:
         """Fetch the sources that were not tried yet, if allowed.
@@ -160,7 +173,7 @@ class Fetcher:
             for package, error in self._installations.items()
         ]
         document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
-        notices = list(self.notices)
+        notices = self.notices
         if count := len(self._unrendered) - self._unrendered.count(Cause.FETCH_FAILED):
             targets = format_count(count, "target")
             notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check -v`."))
@@ -195,9 +208,12 @@ class Fetcher:
         return self._installations[package]
 
     def _find_mount(self, source_id: str) -> StoredSource | None:
-        if source_id in self._stored or self._mode != "missing":
-            return self._stored.get(source_id)
-        return self._find_current(source_id)
+        stored = self._stored.get(source_id)
+        if stored is None and self._mode == "missing":
+            stored = self._find_current(source_id)
+        if stored and stored.has_stale_digest:
+            self._stale_digests.add(stored.resolved)
+        return stored
 
     def _find_cached(self, source_id: str) -> StoredSource | None:
         if self._mode == "update":
@@ -235,7 +251,7 @@ class Fetcher:
             elif result.is_unreachable and (stored := self._find_cached(source.id)):
                 self._stored[source.id], self._statuses[source.id] = stored, "cached"
                 message = f"Using a cached copy of {source.title}: {result.message}."
-                self.notices.append(Notice(message, *self._references[source]))
+                self._notices.append(Notice(message, *self._references[source]))
             else:
                 self._errors[source.id] = result
 

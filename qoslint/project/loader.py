@@ -33,7 +33,7 @@ class RevisionLoader:
         self.request = request
         self.tree = request.tree or WorkTree(config.root, stdin=config.stdin)
         self.fetcher = Fetcher(
-            self.tree, request.selection.paths, config.rendering.fetch, mode, shared.waiting
+            self.tree, request.selection.paths, config.rendering, mode, shared.waiting
         )
         self._wanted = wanted
         self._shared = shared

@@ -29,7 +29,7 @@ GENERAL_REMEDIES = {
     FetchCause.UNKNOWN_CA: "add the CA to the system's trust store",
     FetchCause.TLS_FAILED: "check the URL and the server's certificate",
     FetchCause.UNKNOWN_HOST_KEY: "connect once with `ssh`, and verify the key",
-    FetchCause.REFUSED_ADDRESS: "add the host to fetch.allowHosts",
+    FetchCause.REFUSED_ADDRESS: "add the host to fetch.allowHosts or QOSLINT_ALLOW_HOSTS",
     FetchCause.UNLISTED_HOST: "add the host to fetch.onlyHosts",
     FetchCause.TIMEOUT: "run `qoslint fetch` to try again, or raise fetch.timeout",
     FetchCause.UNREACHABLE: "check the network and any proxy, and run `qoslint fetch`",

@@ -30,7 +30,7 @@ class FetchOptions(NamedTuple):
     allow_hosts: tuple[str, ...] = ()
     """Patterns of the hosts that may have a private address or use plain HTTP."""
     option_hosts: tuple[str, ...] = ()
-    """More such patterns, from the command line."""
+    """More such patterns, from the command line and QOSLINT_ALLOW_HOSTS."""
     only_hosts: tuple[str, ...] | None = None
     """Patterns of the only other hosts that may be contacted; None allows all public ones."""
     timeout: float = 30

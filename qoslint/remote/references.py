@@ -8,10 +8,11 @@ from typing import NamedTuple
 from urllib.parse import parse_qs
 
 from qoslint.core.fields import get_field, get_str
+from qoslint.remote.semver import is_range
 from qoslint.source.paths import secure_join
 from qoslint.source.remote import RemoteSource, strip_credentials
 
-_RANGE_SYNTAX = re.compile(r"[*<>=^~ |]")
+_REPOSITORY_ALIAS = re.compile(r"(?:@|alias:)([^/]+)")
 _SCP_URL = re.compile(r"[\w.-]+@[\w.-]+:")
 _GIT_HOST = re.compile(
     r"https://(?:github\.com|gitlab\.com|bitbucket\.org)/(?!.*/(?:releases|raw)/)"
@@ -60,6 +61,12 @@ def build_chart_source(url: str, name: str, version: str) -> RemoteSource | None
     return RemoteSource("chart", url, name, range=version)
 
 
+def parse_repository_alias(repository: str) -> str:
+    """Return NAME for `@NAME` or `alias:NAME`, which refer to `helm repo add NAME`; else ""."""
+    match = _REPOSITORY_ALIAS.fullmatch(repository)
+    return match[1] if match else ""
+
+
 def parse_chart_url(text: str, version: str = "") -> RemoteChart:
     """Parse `REPOSITORY/CHART[:VERSION]`. `version` applies if the text has none.
 
@@ -90,7 +97,7 @@ def build_argocd_source(url: str, revision: str, chart: str = "") -> RemoteSourc
     if chart:
         return build_chart_source(url.removesuffix(f"/{chart}"), chart, revision)
     source = RemoteSource("oci" if url.startswith("oci://") else "git", url)
-    if _RANGE_SYNTAX.search(revision):
+    if is_range(revision):
         return source._replace(range=revision)
     return source._replace(ref=revision or ("HEAD" if source.kind == "git" else "latest"))
 

@@ -8,6 +8,8 @@ from typing import NamedTuple
 _NUMBER = r"(?:0|[1-9][0-9]*)"
 _SUFFIX = r"(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?"
 _VERSION = re.compile(rf"v?({_NUMBER})(?:\.({_NUMBER}))?(?:\.({_NUMBER}))?{_SUFFIX}")
+_LOOSE_VERSION = re.compile(rf"v?[0-9]+(?:\.[0-9]+){{0,2}}{_SUFFIX}")
+"""NewVersion also accepts leading zeros, as in a date or an abbreviated commit."""
 _PART = r"([0-9]+|[xX*])"
 _CONSTRAINT = re.compile(
     rf"\s*(=|!=|>|<|>=|=>|<=|=<|~|~>|\^|)\s*(v?{_PART}(?:\.{_PART})?(?:\.{_PART})?{_SUFFIX})"
@@ -67,6 +69,12 @@ def is_version_in_range(version: str, ranges: str) -> bool | None:
         # One constraint with a prerelease admits prereleases to its whole group.
         if not parsed.prerelease or any(item.version.prerelease for item in constraints)
     )
+
+
+def is_range(revision: str) -> bool:
+    """Return whether it is a valid range, but no version (Argo CD's util/versions IsConstraint)."""
+    is_valid = is_version_in_range("0.0.0", revision) is not None
+    return is_valid and not _LOOSE_VERSION.fullmatch(revision)
 
 
 def _parse_constraints(text: str) -> list[_Constraint] | None:

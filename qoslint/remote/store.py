@@ -35,6 +35,8 @@ class StoredSource(NamedTuple):
     directory: Path
     is_pinned: bool
     """Whether the reference names one version, which is assumed never to change."""
+    has_stale_digest: bool = False
+    """Whether it differs from the digest in its repository's index."""
 
 
 class StoredIndex(NamedTuple):
@@ -63,10 +65,8 @@ class SourceStore:
         data = self._refs.get(self._build_key(source_id, locked))
         if data is None:
             return None
-        resolved, name, is_pinned = data
-        stored = StoredSource(
-            ResolvedSource(*resolved), self._directory / "trees" / name, is_pinned
-        )
+        resolved, name, *flags = data
+        stored = StoredSource(ResolvedSource(*resolved), self._directory / "trees" / name, *flags)
         mark_used(stored.directory)
         return stored if stored.directory.is_dir() else None
 
@@ -74,7 +74,7 @@ class SourceStore:
         """Remember what a reference resolved to. A version from a lock file is not the latest."""
         resolved = stored.resolved
         for locked in (resolved, None) if is_latest else (resolved,):
-            data = [resolved, stored.directory.name, stored.is_pinned]
+            data = [resolved, stored.directory.name, stored.is_pinned, stored.has_stale_digest]
             self._refs.put(self._build_key(resolved.id, locked), data)
 
     def find_index(self, url: str) -> StoredIndex | None:

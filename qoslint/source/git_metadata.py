@@ -13,7 +13,7 @@ from qoslint.source.worktree import UnreadableFileError, WorkTree
 
 _DEFAULT_HEAD = "refs/remotes/origin/HEAD"
 _MERGE_QUEUE_BRANCH = re.compile(r"^gh-readonly-queue/(.+)/pr-[^/]+$")
-_REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"[^"]*"\s*\]', re.IGNORECASE)
+_REMOTE_SECTION = re.compile(r'\s*\[\s*remote\s+"([^"]*)"\s*\]', re.IGNORECASE)
 _URL = re.compile(r"\s*url\s*=\s*(.*?)\s*", re.IGNORECASE)
 _TARGET_VARIABLES = (
     "GITHUB_BASE_REF",
@@ -52,14 +52,15 @@ def read_git_metadata(root: Path) -> dict[str, str]:
     return shared | {name: _read(private, name) for name in ("HEAD", "config.worktree")}
 
 
-def parse_remote_urls(git_config: str) -> tuple[str, ...]:
-    """Return the URLs of the remotes in the text of a `.git/config`."""
+def parse_remote_urls(git_config: str, name: str = "") -> tuple[str, ...]:
+    """Return the URLs of the remote `name`, or of all remotes, in the text of a `.git/config`."""
     urls = []
-    in_remote_section = False
+    is_wanted = False
     for line in git_config.splitlines():
         if line.lstrip().startswith("["):
-            in_remote_section = _REMOTE_SECTION.match(line) is not None
-        elif in_remote_section and (match := _URL.fullmatch(line)):
+            section = _REMOTE_SECTION.match(line)
+            is_wanted = section is not None and name in ("", section[1])
+        elif is_wanted and (match := _URL.fullmatch(line)):
             urls.append(match[1])
     return tuple(dict.fromkeys(urls))
 

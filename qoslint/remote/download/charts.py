@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
-from functools import cache
+from functools import partial
 from urllib.parse import urljoin
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings, iter_strings
@@ -44,17 +44,15 @@ def resolve_chart(job: Job) -> Download:
         artifact = RemoteSource("oci", job.policy.apply_mirror(match[1]), ref=match[2] or version)
         return resolve_artifact(job._replace(source=artifact))._replace(version=version)
     url = job.policy.apply_mirror(link) if "://" in link else urljoin(f"{source.url}/", link)
+    response = job.session.get(
+        job.policy.prefer_https(url), headers={"Accept-Encoding": "identity"}
+    )
+    content = require_success(response).content
+    digest = verify_digest(content)
+    # Publishers replace archives without updating the index, and Helm does not compare the two.
     listed = get_str(entries[version], "digest").removeprefix("sha256:").lower()
-    expected = listed and f"sha256:{listed}"
-
-    @cache
-    def download() -> bytes:
-        response = require_success(job.session.get(url, headers={"Accept-Encoding": "identity"}))
-        verify_digest(response.content, expected)
-        return response.content
-
-    digest = expected or verify_digest(download())
-    return Download(version, digest, lambda to: extract_tgz(download(), to, is_chart=True))
+    is_stale = bool(listed) and digest != f"sha256:{listed}"
+    return Download(version, digest, partial(extract_tgz, content, is_chart=True), is_stale)
 
 
 def _parse_entries(index: str, name: str) -> list[Fields]:

@@ -13,18 +13,13 @@ from pathlib import Path
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.process import ProcessLimits, ProcessResult, start_process
 from qoslint.core.programs import find_on_path
+from qoslint.core.user_environment import build_user_environment, is_in_work_tree
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.transfers import get_progress
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
-_REPOSITORY_VARIABLES = frozenset(
-    {"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_OBJECT_DIRECTORY"}
-    | {"GIT_ALTERNATE_OBJECT_DIRECTORIES", "GIT_SHALLOW_FILE", "GIT_NAMESPACE", "GIT_PREFIX"}
-)
-"""Git sets these for hooks. They would direct a fetch into the user's repository."""
-_NO_PROMPTS = {"GIT_TERMINAL_PROMPT": "0", "SSH_ASKPASS_REQUIRE": "never", "GCM_INTERACTIVE": "0"}
 _DOCKER_HUB = "https://index.docker.io/v1/"
 
 
@@ -49,16 +44,13 @@ def run_as_user(
         raise FetchError(
             f"{name} is not on the PATH", FetchCause.ENVIRONMENT, advice=f"install {name}"
         )
-    inherited = {
-        key: value for key, value in os.environ.items() if key not in _REPOSITORY_VARIABLES
-    }
     with (
         get_progress().writing(),
         start_process(
             [str(program), *arguments],
             stdin=stdin,
             cwd=Path("/"),
-            environment={**inherited, **_NO_PROMPTS, "LC_ALL": "C", **(variables or {})},
+            environment={**build_user_environment(root), **(variables or {})},
             limits=limits._replace(is_isolated=False),
             summary=summary,
         ) as process,
@@ -66,10 +58,17 @@ def run_as_user(
         return get_progress().wait_for_process(process, destination)
 
 
-def load_helm_repositories() -> list[Fields]:
+def load_helm_repositories(root: Path) -> list[Fields]:
     """Return the entries that `helm repo add` has written."""
-    config = _read_config(_find_helm_file("HELM_REPOSITORY_CONFIG", "repositories.yaml"))
+    config = _read_config(_find_helm_file("HELM_REPOSITORY_CONFIG", "repositories.yaml"), root)
     return list(iter_mappings(config.get("repositories")))
+
+
+def list_helm_registries(root: Path) -> list[str]:
+    """Return the URLs of the registries that the file of `helm registry login` names."""
+    config = _read_config(_find_helm_file("HELM_REGISTRY_CONFIG", "registry/config.json"), root)
+    names = [*as_mapping(config.get("auths")), *as_mapping(config.get("credHelpers"))]
+    return [name if "://" in name else f"https://{name}" for name in map(str, names)]
 
 
 def find_registry_login(registry: str, root: Path) -> str:
@@ -81,7 +80,7 @@ def find_registry_login(registry: str, root: Path) -> str:
         _find_helm_file("HELM_REGISTRY_CONFIG", "registry/config.json"),
         f"{os.environ.get('DOCKER_CONFIG') or '~/.docker'}/config.json",
     ):
-        config = _read_config(file)
+        config = _read_config(file, root)
         for key in keys:
             entry = get_field(config, "auths", key)
             # With a credential store, `helm registry login` leaves no entry in `auths`.
@@ -116,8 +115,12 @@ def _find_helm_file(variable: str, name: str) -> str:
     return os.environ.get(variable) or f"{home}/{name}"
 
 
-def _read_config(file: str) -> Fields:
+def _read_config(file: str, root: Path) -> Fields:
+    """Read a file of the user. One in the checked repository at `root` counts as empty."""
     try:
-        return as_mapping(load_yaml(Path(file).expanduser().read_text("utf-8") or "{}"))
+        path = Path(file).expanduser()
+        if is_in_work_tree(path, root):
+            return {}
+        return as_mapping(load_yaml(path.read_text("utf-8") or "{}"))
     except (OSError, RuntimeError, ValueError, YamlError):
         return {}

@@ -11,9 +11,10 @@ from functools import lru_cache, partial
 from http import HTTPStatus
 from pathlib import Path
 
+from qoslint.core.fields import get_str
 from qoslint.remote.causes import GENERAL_REMEDIES, FetchCause
 from qoslint.remote.download.charts import resolve_chart, resolve_file
-from qoslint.remote.download.credentials import load_helm_repositories
+from qoslint.remote.download.credentials import list_helm_registries, load_helm_repositories
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.git import resolve_revision
 from qoslint.remote.download.http import GuardedAdapter, require_success
@@ -28,10 +29,12 @@ from qoslint.remote.download.transfers import (
 )
 from qoslint.remote.lock import LOCK_FILE, ResolvedSource
 from qoslint.remote.options import FetchOptions
+from qoslint.remote.references import parse_repository_alias
 from qoslint.remote.semver import is_version_in_range
 from qoslint.remote.store import FetchFailure, SourceStore, StoredIndex, StoredSource
 from qoslint.remote.waiting import WaitingBudget
-from qoslint.source.remote import RemoteSource
+from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
+from qoslint.source.remote import RemoteSource, strip_credentials
 
 _LOGGER = logging.getLogger(__name__)
 
@@ -42,6 +45,12 @@ _RESOLVERS = {
     "file": resolve_file,
 }
 _IMMUTABLE_REF = re.compile(r"\d\.\d+\.\d|[0-9a-f]{40}|^[0-9a-f]{7,}$")
+_NO_HTTPS = (FetchCause.UNREACHABLE, FetchCause.TIMEOUT, FetchCause.TLS_FAILED)
+"""How a request fails if the server offers only plain HTTP."""
+_PLAIN_HTTP_ADVICE = (
+    f"to use plain HTTP instead of HTTPS, {GENERAL_REMEDIES[FetchCause.REFUSED_ADDRESS]}"
+)
+_ALIAS_ADVICE = "run `helm repo add`, or write the URL in Chart.yaml"
 _UPDATE_ADVICE = GENERAL_REMEDIES[FetchCause.LOCK_MISMATCH]
 
 
@@ -57,9 +66,12 @@ def download_sources(
 
     No program is run from `root`, the checked repository.
     """
-    policy = UrlPolicy(options)
-    with closing(GuardedAdapter(policy, load_helm_repositories())) as adapter:
-        downloader = _Downloader(policy, adapter, store, root)
+    repositories = load_helm_repositories(root)
+    aliases = {get_str(item, "name"): get_str(item, "url") for item in repositories}
+    remote = next(iter(parse_remote_urls(read_git_metadata(root)["config"], "origin")), "")
+    policy = UrlPolicy(options, [*aliases.values(), *list_helm_registries(root)], remote)
+    with closing(GuardedAdapter(policy, repositories)) as adapter:
+        downloader = _Downloader(policy, adapter, store, root, aliases)
         transfers = [
             Transfer(item.host, item.url, partial(downloader.try_download, item, lock.get(item.id)))
             for item in sources
@@ -72,12 +84,18 @@ def download_sources(
 
 class _Downloader:
     def __init__(
-        self, policy: UrlPolicy, adapter: GuardedAdapter, store: SourceStore, root: Path
+        self,
+        policy: UrlPolicy,
+        adapter: GuardedAdapter,
+        store: SourceStore,
+        root: Path,
+        aliases: Mapping[str, str],
     ) -> None:
         self._policy = policy
         self._adapter = adapter
         self._store = store
         self._root = root
+        self._aliases = aliases
         self._locks: dict[str, threading.Lock] = {}
         # Indexes are large. Sources are sorted by URL, so only the latest are needed again.
         self._read_cached = lru_cache(2 * MAX_PARALLEL_DOWNLOADS)(self._try_read)
@@ -85,12 +103,28 @@ class _Downloader:
     def try_download(
         self, source: RemoteSource, locked: ResolvedSource | None
     ) -> StoredSource | FetchFailure:
-        origin = parse_origin(self._policy.apply_mirror(source.url))
+        url = source.url
+        if alias := parse_repository_alias(url):
+            if alias not in self._aliases:
+                problem = f"Helm has no repository named {alias!r}"
+                return FetchFailure(FetchCause.NOT_FOUND, url, problem, _ALIAS_ADVICE)
+            url = strip_credentials(self._aliases[alias]).rstrip("/")
+        url = self._policy.apply_mirror(url)
+        secure_url = self._policy.prefer_https(url)
+        result = self._try_url(source, secure_url, locked)
+        if secure_url != url and isinstance(result, FetchFailure) and result.cause in _NO_HTTPS:
+            return result._replace(advice=_PLAIN_HTTP_ADVICE)
+        return result
+
+    def _try_url(
+        self, source: RemoteSource, url: str, locked: ResolvedSource | None
+    ) -> StoredSource | FetchFailure:
+        origin = parse_origin(url)
         host = origin.host if origin else source.host
         try:
             with self._store.create_scratch() as scratch:
                 get_progress().scratch = scratch
-                return self._download(source, locked, scratch)
+                return self._download(source, url, locked, scratch)
         except FetchError as error:
             return error.failure._replace(host=error.failure.host or host)
         except (OSError, ValueError, RecursionError) as error:
@@ -101,16 +135,16 @@ class _Downloader:
             return FetchFailure(FetchCause.INVALID, host, problem)
 
     def _download(
-        self, source: RemoteSource, locked: ResolvedSource | None, scratch: Path
+        self, source: RemoteSource, url: str, locked: ResolvedSource | None, scratch: Path
     ) -> StoredSource:
         _LOGGER.debug("fetching %s %s %s", source.kind, source.title, source.ref or source.range)
         request = _apply_lock(source, locked) if locked else source
-        request = request._replace(url=self._policy.apply_mirror(source.url))
+        request = request._replace(url=url)
         with get_progress().waiting():
             self._policy.check(request.url)
         session = self._adapter.create_session()
         job = Job(request, self._policy, session, self._read_shared, self._root, scratch)
-        version, digest, write = _RESOLVERS[source.kind](job)
+        version, digest, write, has_stale_digest = _RESOLVERS[source.kind](job)
         if locked and digest != locked.digest:
             raise FetchError(
                 f"digest {digest[:19]} does not match {LOCK_FILE}",
@@ -122,7 +156,7 @@ class _Downloader:
             directory = self._store.add_tree(key, write)
         requested = source.ref or source.range
         resolved = locked or ResolvedSource(source.title, requested, version, digest, source.id)
-        stored = StoredSource(resolved, directory, _is_pinned(source))
+        stored = StoredSource(resolved, directory, _is_pinned(source), has_stale_digest)
         self._store.record(stored, is_latest=locked is None)
         return stored
 
@@ -153,6 +187,8 @@ class _Downloader:
 
 
 def _is_pinned(source: RemoteSource) -> bool:
+    if parse_repository_alias(source.url):
+        return False  # The user can point the name at another repository.
     if source.range:
         return EXACT_VERSION.fullmatch(source.range.lstrip("= ")) is not None
     name = source.url.split("/", 3)[-1] if source.kind == "file" else source.ref
@@ -161,7 +197,8 @@ def _is_pinned(source: RemoteSource) -> bool:
 
 def _apply_lock(source: RemoteSource, locked: ResolvedSource) -> RemoteSource:
     """Narrow a reference to its locked version. An edited lock cannot select any other."""
-    if source.range:
+    is_branch = source.kind == "git" and locked.version == source.range  # such as `1.x`
+    if source.range and not is_branch:
         if locked.version != source.range and not is_version_in_range(locked.version, source.range):
             raise FetchError(
                 f"{LOCK_FILE} has version {locked.version!r}",

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Sequence
 
 import requests
 
@@ -16,6 +17,7 @@ from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.archives import extract_tar
 from qoslint.remote.download.credentials import run_as_user
 from qoslint.remote.download.errors import FetchError
+from qoslint.remote.download.http import find_proxies, read_no_proxy
 from qoslint.remote.download.job import Download, Job, select_version
 from qoslint.remote.download.transfers import get_progress
 from qoslint.source.remote import abbreviate_url
@@ -107,17 +109,13 @@ def _fetch_commit(job: Job) -> tuple[str, str]:
         pinned = ",".join(f"[{item}]" if ":" in item else item for item in addresses)
         options = ["-c", f"http.curloptResolve={origin.host}:{origin.port}:{pinned}"]
     elif not addresses and origin.scheme == "https" and not job.policy.is_allowed(origin):
-        has_proxy = requests.utils.select_proxy(url, requests.utils.get_environ_proxies(url))
+        has_proxy = requests.utils.select_proxy(url, find_proxies(url))
         if (
             not has_proxy
             and not _run_git(job, "config", "--default=", "--get", "http.proxy").strip()
         ):
             raise FetchError(f"cannot connect to {origin.host}", FetchCause.UNREACHABLE)
-    ref = job.source.ref
-    if not ref:
-        listing = _run_git(job, *options, "ls-remote", "--tags", "--refs", "--", url)
-        tags = re.findall(r"\trefs/tags/(.*)", listing.decode(errors="replace"))
-        ref = select_version(tags, job.source.range)
+    ref = job.source.ref or _resolve_range(job, options)
     if not _REF.fullmatch(ref):
         raise FetchError(f"{ref!r} is not a valid revision")
     name = "refs/fetched"
@@ -133,10 +131,28 @@ def _fetch_commit(job: Job) -> tuple[str, str]:
     return ref, _run_git(job, "rev-parse", "--verify", f"{name}^{{commit}}").decode().strip()
 
 
+def _resolve_range(job: Job, options: Sequence[str]) -> str:
+    """Return the highest tag in the range, or else a branch with its name, such as `1.x`.
+
+    That is the order of Argo CD (util/git/client.go lsRemote).
+    """
+    source = job.source
+    output = _run_git(job, *options, "ls-remote", "--tags", "--heads", "--refs", "--", source.url)
+    listing = output.decode(errors="replace")
+    try:
+        return select_version(re.findall(r"\trefs/tags/(.*)", listing), source.range)
+    except FetchError:
+        if f"\trefs/heads/{source.range}\n" in listing:
+            return source.range
+        raise
+
+
 def _run_git(job: Job, *arguments: str) -> bytes:
     options = job.policy.options
     config = [*_CONFIG, f"http.lowSpeedTime={math.ceil(options.timeout)}"]
     variables = {"GIT_DIR": str(job.scratch), "GIT_ALLOW_PROTOCOL": "https:http:ssh"}
+    if no_proxy := read_no_proxy():
+        variables["no_proxy"] = no_proxy
     if not job.policy.is_listed(job.source.url):
         # CI systems pass tokens in these two ways, and Git would send them to any host.
         # `http.<url>.extraHeader` is more specific, so it still applies.

@@ -5,24 +5,24 @@ from __future__ import annotations
 import logging
 import os
 import socket
-import ssl
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from http.cookiejar import DefaultCookiePolicy
 from typing import Any
 
 import requests
 import urllib3
-from requests.adapters import HTTPAdapter
+from requests.adapters import BaseAdapter
 from urllib3.connection import HTTPSConnection
 
 from qoslint.core.fields import Fields, get_str
 from qoslint.core.process import MIB
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
-from qoslint.remote.download.policy import Origin, UrlPolicy, parse_origin, require_public_address
+from qoslint.remote.download.policy import Origin, UrlPolicy, parse_origin
 from qoslint.remote.download.transfers import get_progress
-from qoslint.remote.tls import classify_tls_error
+from qoslint.remote.tls import TrustStoreAdapter, classify_tls_error
 from qoslint.source.remote import abbreviate_url
 
 _LOGGER = logging.getLogger(__name__)
@@ -40,34 +40,37 @@ _LOGIN_ADVICE = (
 _RETRY = urllib3.Retry(total=2, connect=1, read=1, other=0, respect_retry_after_header=False)
 
 
-class _PublicConnection(HTTPSConnection):
-    """Checks the peer, because a second DNS lookup can return a different address."""
+def _build_checking_pool(check_address: Callable[[str], None]) -> type[urllib3.HTTPSConnectionPool]:
+    """Return a pool that checks its peers, because a second DNS lookup can give another address."""
 
-    def _new_conn(self) -> socket.socket:
-        connection = super()._new_conn()
-        try:
-            require_public_address(self.host, connection.getpeername()[0])
-        except FetchError:
-            connection.close()
-            raise
-        return connection
+    class Connection(HTTPSConnection):
+        def _new_conn(self) -> socket.socket:
+            connection = super()._new_conn()
+            try:
+                check_address(connection.getpeername()[0])
+            except FetchError:
+                connection.close()
+                raise
+            return connection
+
+    class Pool(urllib3.HTTPSConnectionPool):
+        ConnectionCls = Connection
+
+    return Pool
 
 
-class _PublicPool(urllib3.HTTPSConnectionPool):
-    ConnectionCls = _PublicConnection
-
-
-class GuardedAdapter(HTTPAdapter):
+class GuardedAdapter(BaseAdapter):
     """The transport of all sessions in a run."""
 
     def __init__(self, policy: UrlPolicy, helm_repositories: Sequence[Fields]) -> None:
         """Use the passwords and certificates of `helm_repositories` for their own servers."""
-        super().__init__(max_retries=_RETRY)
+        super().__init__()
         self._policy = policy
         self._repositories = helm_repositories
         self._unreachable: set[Origin] = set()
-        self._public = HTTPAdapter(max_retries=_RETRY)
-        self._public.poolmanager.pool_classes_by_scheme = {"https": _PublicPool}
+        self._transports: list[TrustStoreAdapter] = []
+        self._idle: dict[tuple[Origin, str], list[TrustStoreAdapter]] = {}
+        """By server and by the URL of its Helm repository, which can have its own certificates."""
 
     def create_session(self) -> requests.Session:
         """Return a session for one thread. Its requests raise FetchError."""
@@ -83,8 +86,8 @@ class GuardedAdapter(HTTPAdapter):
 
     def close(self) -> None:
         """Close all connections."""
-        self._public.close()
-        super().close()
+        for transport in self._transports:
+            transport.close()
 
     def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:  # noqa: ANN401
         """Send a request, with retries. Only a response with status 200 has a body."""
@@ -121,15 +124,19 @@ class GuardedAdapter(HTTPAdapter):
         if get_str(repository, "password") and "Authorization" not in request.headers:
             request.prepare_auth((get_str(repository, "username"), get_str(repository, "password")))
         certificate = get_str(repository, "certFile"), get_str(repository, "keyFile")
-        send = super().send if self._policy.is_allowed(origin) else self._public.send
+        idle = self._idle.setdefault((origin, get_str(repository, "url")), [])
         try:
-            response = send(
+            transport = idle.pop()  # Atomic, so no other thread has this one.
+        except IndexError:
+            transport = self._create_transport(origin, repository)
+        try:
+            response = transport.send(
                 request,
                 stream=True,
                 timeout=(min(options.timeout, _MAX_CONNECT_SECONDS), options.timeout),
-                verify=get_str(repository, "caFile") or _find_ca_bundle() or True,
+                verify=get_str(repository, "caFile") or True,
                 cert=certificate if all(certificate) else None,
-                proxies=requests.utils.get_environ_proxies(url),
+                proxies=find_proxies(url),
             )
             with response:
                 response._content = _read_body(response, time.monotonic() + options.deadline)
@@ -137,9 +144,23 @@ class GuardedAdapter(HTTPAdapter):
             if isinstance(_unwrap_error(error), urllib3.exceptions.ConnectTimeoutError):
                 self._unreachable.add(origin)
             raise _classify_error(error, origin.host) from error
+        idle.append(transport)
         status, size = response.status_code, len(response.content)
         _LOGGER.debug("%s %s: HTTP %d, %d bytes", request.method, abbreviate_url(url), status, size)
         return response
+
+    def _create_transport(self, origin: Origin, repository: Fields) -> TrustStoreAdapter:
+        try:
+            transport = TrustStoreAdapter(_RETRY, get_str(repository, "caFile"))
+        except OSError as error:
+            problem = f"the CA file for {origin.host} cannot be read"
+            advice = "correct it with `helm repo add --force-update --ca-file`"
+            raise FetchError(problem, FetchCause.ENVIRONMENT, origin.host, advice) from error
+        if not self._policy.is_allowed(origin):
+            pool = _build_checking_pool(partial(self._policy.check_address, origin))
+            transport.poolmanager.pool_classes_by_scheme = {"https": pool}
+        self._transports.append(transport)
+        return transport
 
     def _find_repository(self, origin: Origin, url: str) -> Fields:
         return max(
@@ -147,6 +168,18 @@ class GuardedAdapter(HTTPAdapter):
             key=lambda item: -len(url.removeprefix(get_str(item, "url"))),
             default={},
         )
+
+
+def read_no_proxy() -> str:
+    """Return NO_PROXY without the wildcards that Go understands, but requests and curl do not."""
+    text = os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")
+    entries = [entry.strip().lower() for entry in text.split(",")]
+    return "*" if "*" in entries else ",".join(entry.removeprefix("*") for entry in entries)
+
+
+def find_proxies(url: str) -> dict[str, str]:
+    """Return the environment's proxies by scheme, or none if NO_PROXY exempts the URL."""
+    return requests.utils.get_environ_proxies(url, read_no_proxy() or None)
 
 
 def _unwrap_error(error: Exception) -> object:
@@ -176,11 +209,6 @@ def _parse_retry_after(response: requests.Response) -> float:
         return _RETRY.parse_retry_after(response.headers.get("Retry-After", "0"))
     except (urllib3.exceptions.InvalidHeader, ValueError, OverflowError):
         return 0
-
-
-def _find_ca_bundle() -> str | None:
-    paths = ssl.get_default_verify_paths()
-    return os.environ.get("SSL_CERT_FILE") or os.environ.get("REQUESTS_CA_BUNDLE") or paths.cafile
 
 
 def _read_body(response: requests.Response, deadline: float) -> bytes:

@@ -37,6 +37,7 @@ class Download(NamedTuple):
     version: str
     digest: str
     write: Callable[[Path], object]
+    has_stale_digest: bool = False
 
 
 def select_version(versions: Iterable[str], constraint: str) -> str:

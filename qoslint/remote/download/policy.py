@@ -12,6 +12,7 @@ from typing import NamedTuple
 from qoslint.remote.causes import GENERAL_REMEDIES, FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.options import FetchOptions
+from qoslint.source.remote import strip_credentials
 
 _HOST = r"(?P<host>[a-zA-Z0-9][\w.-]*|\[[0-9a-fA-F:.]+\])"
 _URL = re.compile(
@@ -48,11 +49,31 @@ def parse_origin(url: str) -> Origin | None:
     return Origin(scheme, match["host"].strip("[]").lower(), port)
 
 
+def _parse_address(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address:
+    parsed = ipaddress.ip_address(address)
+    if not parsed.is_loopback and any(parsed in network for network in _EMBEDDED_IPV4):
+        return ipaddress.IPv4Address(parsed.packed[-4:])
+    return parsed
+
+
+def _is_local_address(address: str) -> bool:
+    """Return whether it reaches this machine or its link, where a cloud's metadata service is."""
+    parsed = _parse_address(address)
+    return parsed.is_loopback or parsed.is_link_local or parsed.is_unspecified
+
+
+def _list_remote_servers(url: str) -> set[tuple[str, int]]:
+    """Return the host and port of a Git remote and, for SSH, also that host's HTTPS port."""
+    origin = parse_origin(strip_credentials(url)) or parse_origin(f"git@{url}")  # `host:path`
+    if origin is None or ("://" in url and not url.startswith(f"{origin.scheme}://")):
+        return set()
+    ports = {origin.port, _PORTS["https"]} if origin.scheme == "ssh" else {origin.port}
+    return {(origin.host, port) for port in ports}
+
+
 def require_public_address(host: str, address: str) -> None:
     """Raise FetchError for a loopback, link-local, private or otherwise special IP address."""
-    parsed = ipaddress.ip_address(address)
-    if any(parsed in network for network in _EMBEDDED_IPV4):
-        parsed = ipaddress.IPv4Address(parsed.packed[-4:])
+    parsed = _parse_address(address)
     if not parsed.is_global or parsed.is_multicast:
         raise FetchError(
             f"{host} is not a public address", FetchCause.REFUSED_ADDRESS, host, _ALLOW_ADVICE
@@ -62,8 +83,17 @@ def require_public_address(host: str, address: str) -> None:
 class UrlPolicy:
     """The mirrors and host restrictions of a run."""
 
-    def __init__(self, options: FetchOptions) -> None:
-        """Allow the hosts of the mirrors in addition to `allow_hosts`."""
+    def __init__(
+        self, options: FetchOptions, helm_urls: Iterable[str] = (), git_remote: str = ""
+    ) -> None:
+        """Allow the hosts of the mirrors in addition to `allow_hosts`.
+
+        The servers of the user's Helm configuration and of `origin` may have private addresses.
+        Nothing else is permitted for them.
+        """
+        helm_origins = (parse_origin(strip_credentials(url)) for url in helm_urls)
+        self._helm_servers = {(item.host, item.port) for item in helm_origins if item}
+        self._remote_servers = _list_remote_servers(git_remote)
         self.options = options
         self._mirrors = {**options.mirrors, **options.option_mirrors}
         origins = filter(None, map(parse_origin, self._mirrors.values()))
@@ -83,6 +113,21 @@ class UrlPolicy:
             ):
                 return self._mirrors[key].rstrip("/") + re.sub(r"^:/*", "/", rest)
         return url
+
+    def prefer_https(self, url: str) -> str:
+        """Replace plain HTTP where it is not allowed. Most such servers also offer HTTPS."""
+        origin = parse_origin(url)
+        if origin is None or origin.scheme != "http" or self.is_allowed(origin):
+            return url
+        authority, slash, path = url.removeprefix("http://").partition("/")
+        return f"https://{authority.removesuffix(':80')}{slash}{path}"
+
+    def check_address(self, origin: Origin, address: str) -> None:
+        """Raise FetchError if a server that is not explicitly allowed may not have an address."""
+        server = origin.host, origin.port
+        is_own_remote = server in self._remote_servers and not _is_local_address(address)
+        if not is_own_remote and server not in self._helm_servers:
+            require_public_address(origin.host, address)
 
     def is_allowed(self, origin: Origin) -> bool:
         """Return whether the user has explicitly allowed a server."""
@@ -119,12 +164,12 @@ class UrlPolicy:
                 f"{origin.host} is not in fetch.onlyHosts", FetchCause.UNLISTED_HOST, origin.host
             )
         if f".{origin.host}".rstrip(".").endswith(".localhost"):  # curl does not look these up
-            require_public_address(origin.host, "127.0.0.1")
+            self.check_address(origin, "127.0.0.1")
         try:
             records = socket.getaddrinfo(origin.host, None, type=socket.SOCK_STREAM)
         except (OSError, UnicodeError):
             return origin, []
         addresses = [str(record[4][0]) for record in records]
         for address in addresses:
-            require_public_address(origin.host, address)
+            self.check_address(origin, address)
         return origin, addresses

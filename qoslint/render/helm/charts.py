@@ -17,7 +17,7 @@ from typing import NamedTuple
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath
-from qoslint.remote.references import build_chart_source
+from qoslint.remote.references import build_chart_source, parse_repository_alias
 from qoslint.remote.semver import is_version_in_range
 from qoslint.render.errors import RenderError
 from qoslint.source.document import load_yaml_cached, parse_if_text
@@ -229,7 +229,10 @@ class ChartDependency(NamedTuple):
     @property
     def source(self) -> RemoteSource | None:
         """The chart to fetch; None for a local dependency."""
-        return build_chart_source(self.repository, self.name, self.locked_version or self.version)
+        version = self.locked_version or self.version
+        if alias := parse_repository_alias(self.repository):
+            return RemoteSource("chart", f"@{alias}", self.name, range=version.strip() or "*")
+        return build_chart_source(self.repository, self.name, version)
 
     @property
     def key(self) -> str:
@@ -276,10 +279,13 @@ def _apply_lock(metadata: Mapping[str, object], lock: str) -> Mapping[str, objec
     pins = as_list(get_field(parse_if_text(lock or "{}"), "dependencies"))
     entries = list(as_list(metadata.get("dependencies")))
     for index, entry in enumerate(entries[:MAX_CHARTS]):
+        # The lock has the URL that an alias stands for.
+        is_alias = parse_repository_alias(get_str(entry, "repository"))
+        keys = ("name",) if is_alias else ("name", "repository")
         versions = (
             get_str(pin, "version")
             for pin in (*pins[index : index + 1], *pins[:MAX_CHARTS])
-            if all(get_str(pin, key) == get_str(entry, key) for key in ("name", "repository"))
+            if all(get_str(pin, key) == get_str(entry, key) for key in keys)
             if is_version_in_range(get_str(pin, "version"), get_str(entry, "version") or "*")
         )
         if isinstance(entry, dict) and (version := next(versions, "")):

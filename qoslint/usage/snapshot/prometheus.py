@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import os
 import re
 from array import array
 from collections.abc import Mapping, Sequence
@@ -15,6 +14,7 @@ from qoslint.core.errors import SnapshotError
 from qoslint.core.fields import get_str
 from qoslint.core.schema import Json
 from qoslint.core.text import truncate
+from qoslint.remote.tls import TrustStoreAdapter, classify_tls_error
 
 # The sandbox is named POD or has no name, like the cgroup of the whole pod.
 _CONTAINERS = 'container!="",container!="POD"'
@@ -74,26 +74,28 @@ class Prometheus:
         return values
 
     def _send(self, query: str) -> requests.Response:
+        session = requests.Session()
+        session.mount("https://", TrustStoreAdapter())
         try:
-            response = requests.get(
+            response = session.get(
                 f"{self.url.rstrip('/')}/api/v1/query",
                 params={"query": query},
                 headers=dict(self.headers),
                 timeout=self.timeout,
-                verify=os.environ.get("SSL_CERT_FILE") or True,
                 allow_redirects=False,  # A redirect would pass the headers on to another host.
             )
         except requests.Timeout as error:
             message = f"Prometheus did not answer in {self.timeout} s (see --timeout and --window)"
             raise SnapshotError(message) from error
-        except requests.exceptions.SSLError as error:
-            message = "TLS failed for Prometheus; set SSL_CERT_FILE to trust a private CA"
-            raise SnapshotError(message) from error
         except ValueError as error:
             message = "--prometheus needs an http or https URL, and valid headers"
             raise SnapshotError(message) from error
         except OSError as error:
+            if failure := classify_tls_error(error, "Prometheus"):
+                raise SnapshotError(failure.message) from error
             raise SnapshotError("cannot connect to Prometheus; check --prometheus") from error
+        finally:
+            session.close()
         if response.status_code != requests.codes.ok:
             status = response.status_code
             raise SnapshotError(f"Prometheus returned HTTP {status}: {_explain_status(response)}")

@@ -3,13 +3,14 @@
 import json
 import os
 import re
+import subprocess
 from pathlib import Path
 
 import pytest
 
 from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
 from tests.conftest import Repository
-from tests.programs import require_program
+from tests.programs import require_program, require_variable
 from tests.remote.download.servers import LOGIN, Registry, WebServer, create_certificate
 
 
@@ -30,6 +31,13 @@ def home(tmp_path_factory, monkeypatch, certificate):
     for name in ("SSL_CERT_FILE", "GIT_SSL_CAINFO"):
         monkeypatch.setenv(name, str(certificate))
     return Repository(directory)
+
+
+@pytest.fixture
+def helm(home):
+    """Return a function that runs the real Helm as the user, and tells whether it succeeds."""
+    program = Path(require_variable("QOSLINT_TEST_RENDERERS"), "helm-4").resolve()
+    return lambda *arguments: subprocess.call([program, *arguments], cwd=home.root) == 0
 
 
 def _serve(tmp_path_factory, certificate, home):
@@ -66,6 +74,9 @@ class Project(Repository):
 
     def configure(self, **fetch):
         self.write({".qoslint.yaml": json.dumps({"fetch": fetch})})
+
+    def git(self, *arguments):
+        return subprocess.check_output(["git", *arguments], cwd=self.root, text=True)
 
     def run_json(self, *arguments):
         result = self.run(*arguments, "--format=json")

@@ -151,7 +151,7 @@ class WebServer(ThreadingHTTPServer):
         self.routes[f"/{file}"] = content
         self._charts.setdefault(name, {})[version] = (
             f"  - digest: '{digest(content)[7:]}'\n"
-            f"    urls:\n    - {file}\n    version: {version}\n"
+            f"    name: {name}\n    urls:\n    - {file}\n    version: {version}\n"
         )
         entries = (f"  {key}:\n{''.join(items.values())}" for key, items in self._charts.items())
         self.routes["/index.yaml"] = f"apiVersion: v1\nentries:\n{''.join(entries)}".encode()

@@ -42,7 +42,7 @@ def test_each_failure_is_one_finding_and_other_sources_continue(project, web, mo
     faults = {
         "HTTP 401": lambda request: request.reply(401),
         "HTTP 404": None,
-        "digest mismatch": chart("6.6.6"),
+        "not a gzip archive": b"<html>",
         "is larger than": bytes(10_001),
         "closed the connection": lambda request: request.reply(200, b"x", {"Content-Length": 9}),
         "TooManyRedirects": lambda request: request.reply(302, headers={"Location": request.path}),

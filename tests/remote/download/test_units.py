@@ -1,6 +1,7 @@
 """URL parsing, the URL policy, archives and the cache, without servers."""
 
 import tarfile
+from contextlib import nullcontext
 
 import pytest
 
@@ -9,7 +10,7 @@ from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.job import select_version
 from qoslint.remote.download.policy import UrlPolicy
 from qoslint.remote.options import FetchOptions
-from qoslint.remote.references import parse_kustomize_url
+from qoslint.remote.references import build_argocd_source, parse_kustomize_url
 from qoslint.remote.store import SourceStore
 from qoslint.source.remote import RemoteSource, split_mount
 from tests.remote.download.manifests import application, pod
@@ -167,3 +168,43 @@ def test_the_total_size_of_new_entries_is_limited(tmp_path, monkeypatch):
 def test_a_response_without_entries_is_not_an_index(response):
     with pytest.raises(FetchError, match="not a Helm repository's index"):
         charts._parse_entries(response, "web")
+
+
+@pytest.mark.parametrize(
+    ("remote", "url", "is_allowed"),
+    [
+        ("https://ci:token@10.0.0.1/o/r", "oci://10.0.0.1/charts", True),
+        ("https://10.0.0.1/o/r", "https://10.0.0.1:8443/", False),
+        ("https://10.0.0.1/o/r", "git@10.0.0.1:o/r", False),
+        ("https://10.0.0.1/o/r", "https://10.0.0.2/", False),
+        ("http://10.0.0.1/o/r", "http://10.0.0.1/", False),
+        ("10.0.0.1:o/r", "git@10.0.0.1:o/other", True),
+        ("ssh://git@10.0.0.1:2222/r", "https://10.0.0.1/", True),
+        ("ssh://git@10.0.0.1:2222/r", "git@10.0.0.1:r", False),
+        *(
+            (f"https://{host}/r", f"https://{host}/r", False)
+            for host in ("localhost", "169.254.169.254", "0", "[::1]", "[::ffff:127.0.0.1]")
+        ),
+    ],
+)
+def test_origin_exempts_only_its_own_server(remote, url, is_allowed):
+    policy = UrlPolicy(FetchOptions(), git_remote=remote)
+
+    with nullcontext() if is_allowed else pytest.raises(FetchError, match="allowHosts"):
+        policy.check(url)
+    assert not policy.is_listed(url)
+
+
+def test_only_hosts_applies_to_the_users_own_servers():
+    url = "https://10.0.0.1/"
+    with pytest.raises(FetchError, match="onlyHosts"):
+        UrlPolicy(FetchOptions(only_hosts=()), [url], url).check(url)
+
+
+def test_what_argocd_takes_for_a_range():
+    ranges = ["1.x", "v1.2.X", "*", ">=1.0.0 <2", "1.0 - 2.0", "~1"]
+    names = ["1.2", "v1", "0123456", "2024.01.05", "main", "release-1.x", "a=b", "HEAD"]
+
+    assert [
+        text for text in ranges + names if build_argocd_source("oci://h/a", text).range
+    ] == ranges

@@ -29,8 +29,8 @@ inputs:
     default: qoslint
   annotations:
     description: >-
-      Annotate lines (true, false or auto). `auto` annotates the findings that are not uploaded to code
-      scanning, which always include those about changes (QOS001 to QOS009).
+      Annotate lines (true, false or auto). `auto` annotates the findings that code scanning does not show
+      in a pull request, which include those about the change itself and those on unchanged lines.
     default: auto
   summary:
     description: Write a job summary with the findings and the changed pods (true or false).
@@ -48,6 +48,11 @@ inputs:
     default: "true"
   args:
     description: Additional arguments for `qoslint check`, one per line, or on one line separated by spaces.
+    default: ""
+  plugins:
+    description: >-
+      Plugins to install, as pip requirements, one per line, or on one line separated by spaces. A path in the
+      checkout runs the code of the pull request.
     default: ""
   python:
     description: Python executable, version 3.11 or newer.
@@ -96,6 +101,22 @@ runs:
         "${install[@]}" --require-hashes --requirement "$QOSLINT_ACTION/.github/action-requirements.txt"
         "${install[@]}" --no-build-isolation "$QOSLINT_ACTION"
         echo "scratch=$scratch" >> "$GITHUB_OUTPUT"
+
+    - name: Install plugins
+      if: ${{ inputs.plugins != '' }}
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        QOSLINT_SCRATCH: ${{ steps.install.outputs.scratch }}
+        INPUT_PLUGINS: ${{ inputs.plugins }}
+      run: |
+        # A requirement on a line of its own may contain spaces.
+        [[ $INPUT_PLUGINS != *$'\n'* ]] || IFS=$'\r\n'
+        read -r -d '' -a requirements <<< "$INPUT_PLUGINS" || true
+        pip=("$QOSLINT_SCRATCH/venv/bin/python" -I -m pip --disable-pip-version-check)
+        # A plugin may add packages, but must not replace qoslint or a pinned one.
+        "${pip[@]}" list --format=freeze --exclude pip --exclude setuptools > "$QOSLINT_SCRATCH/constraints.txt"
+        "${pip[@]}" install --quiet --constraint "$QOSLINT_SCRATCH/constraints.txt" -- "${requirements[@]}"
 
     - name: Restore the cache
       id: restore

@@ -24,7 +24,7 @@ from qoslint.cli.main import run_and_exit, run_command
 from qoslint.cli.output import write_output
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import QoslintError, UsageError
-from qoslint.core.findings import Severity
+from qoslint.core.findings import Report, Severity
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit
 from qoslint.output.formats.registry import render_report
@@ -223,11 +223,26 @@ def _format_annotations(run: CheckRun, job: Job, *, is_uploaded: bool) -> str:
         return ""
     report = run.result.report
     if mode == "auto" and is_uploaded:
-        # Code scanning annotates its own alerts, which leaves the findings about the change.
         if run.change is None:
             return ""
-        report = run.change.select_change_findings()
+        report = _select_findings_without_alert(run.change)
     return render_report("github", report, run.result.texts.get)
+
+
+def _select_findings_without_alert(change: ChangeCheckResult) -> Report:
+    """Return what code scanning does not annotate in a pull request.
+
+    It lacks the findings about the change, and hides an alert unless its lines are in the diff.
+    """
+    report, files = change.result.report, change.compared.files
+    not_uploaded = change.select_change_findings().findings
+    findings = []
+    for finding in report.findings:
+        file, span = finding.location.file, finding.location.span
+        is_in_diff = all(files.has_written_line(file, end.line) for end in (span.start, span.end))
+        if not is_in_diff or finding in not_uploaded:
+            findings.append(finding)
+    return replace(report, findings=tuple(findings))
 
 
 if __name__ == "__main__":

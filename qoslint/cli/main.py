@@ -16,6 +16,7 @@ from qoslint import __version__
 from qoslint.cli.streams import discard_unwritable_output, print_stderr
 from qoslint.core.errors import EXHAUSTION_MESSAGES, QoslintError, UsageError, format_suggestion
 
+_CI_VARIABLES = ("CI", "GITHUB_ACTIONS", "TF_BUILD", "JENKINS_URL", "TEAMCITY_VERSION")
 _COMMANDS = (
     "check",
     "fetch",
@@ -95,7 +96,18 @@ def main(*arguments: str) -> None:
     Exit status: 0 on success, 1 for findings at or above --fail-on, 2 if the command could not run,
     130 on SIGINT and 143 on SIGTERM.
     """
+    if os.name != "posix" and _is_local_hook(arguments or sys.argv[1:]):
+        # A team shares its hooks, so failing would block every commit of a colleague on Windows.
+        print_stderr("qoslint: this commit is not checked, because the hook needs WSL on Windows")
+        sys.exit(0)
     run_and_exit(lambda: run_command(arguments))
+
+
+def _is_local_hook(arguments: Sequence[str]) -> bool:
+    is_ci = any(
+        os.environ.get(name, "").lower() not in ("", "0", "false") for name in _CI_VARIABLES
+    )
+    return "--staged" in arguments and arguments[0] == "check" and not is_ci
 
 
 def run_and_exit(run: Callable[[], int]) -> None:

@@ -194,6 +194,10 @@ class WorkloadView(ObjectView):
         """Return a field of the object as written, such as `get("spec", "paused")`, or None."""
         return get_at_path(self._workload.data, path)
 
+    def get_spec(self, *path: str | int) -> object:
+        """Return a field of the pod spec as written, such as `get_spec("volumes")`, or None."""
+        return get_at_path(self._workload.pod_spec, path)
+
     def get_container_fields(self, container: ContainerView) -> Mapping[str, object]:
         """Return all fields of a container as written, such as `env`; none if it is injected."""
         effective = self.evaluated.effective

@@ -83,18 +83,25 @@ for name in ("O_DIRECTORY", "O_NOFOLLOW", "O_NONBLOCK", "O_CLOEXEC", "fork", "ki
 sys.modules.update(resource=None, fcntl=None)
 from qoslint.cli.main import main
 os.name = "nt"
-main("check")
+main()
 """
 
 
-def test_reports_unsupported_platform():
-    result = subprocess.run(
-        [sys.executable, "-c", WINDOWS_SCRIPT], capture_output=True, text=True, check=False
-    )
-    assert result.returncode == 2
-    assert result.stderr == (
-        f"qoslint: {sys.platform} is not supported, only Linux and macOS: use WSL\n"
-    )
+@pytest.mark.parametrize(
+    ("arguments", "variables", "status"),
+    [
+        ("check", {}, 2),
+        ("check --staged --fetch --fail-on warning", {}, 0),
+        ("check --staged", {"CI": "true"}, 2),
+        ("diff --staged", {}, 2),
+    ],
+)
+def test_only_the_hook_outside_ci_passes_on_windows(arguments, variables, status):
+    command = [sys.executable, "-c", WINDOWS_SCRIPT, *arguments.split()]
+    result = subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+    assert result.returncode == status
+    [message] = result.stderr.splitlines()
+    assert "WSL" in message
 
 
 INTERRUPTED_IMPORT = """

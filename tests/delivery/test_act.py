@@ -126,12 +126,38 @@ def run_workflow(workflow, clone, source_copy, tmp_path):
     return run
 
 
-def test_push_uploads_the_findings_and_fails(clone, run_workflow):
-    clone.commit({"web.yaml": POD % ("web", REJECTED)})
+def read_plugin_of_guide():
+    """Return the files that the guide shows, without the checks whose page it leaves out."""
+    guide = (ROOT / "docs/guides/custom-rules.md").read_text("utf-8")
+    found = re.findall(r'(?ms)^(`{3,})\w+ title="(\w.*?)"\n(.*?)^\1$', guide)
+    blocks = {name: text for _, name, text in found}
+    files = dict.fromkeys(re.findall(r"(?m)^(\S+) +empty$", guide), "")
+    files["pyproject.toml"] = blocks.pop("pyproject.toml")
+    for name, text in blocks.items():
+        slug = Path(name).stem.replace("_", "-")
+        if any(slug in other for other in blocks):
+            files[f"acme_qoslint/{name}"] = text
+    return {f"our rules/{name}": text for name, text in files.items()}
+
+
+def test_push_uploads_the_findings_of_a_plugin_too_and_fails(
+    clone, run_workflow, workflow, tmp_path
+):
+    data = load_yaml(workflow.replace("\non:", "\n'on':"))
+    data["jobs"]["qoslint"]["steps"][-1]["with"] = {"plugins": "./our rules\npluggy >= 1\nrich\n"}
+    # A change must not be able to replace pip, or a requirement that is not a path.
+    hostile = dict.fromkeys(("pip.py", "rich/setup.py"), f"open('{tmp_path}/marker', 'w')")
+    slow = POD.replace("spec:", "spec:\n      terminationGracePeriodSeconds: 900")
+    clone.write(read_plugin_of_guide() | hostile)
+    clone.commit(
+        {"web.yaml": slow % ("web", REJECTED), ".github/workflows/qoslint.yml": json.dumps(data)}
+    )
     result = run_workflow("push", {"ref": "refs/heads/main"}, has_code_scanning=True)
     assert result.status == 1, result.log
     assert '"ruleId": "QOS201"' in result.sarif, result.log
+    assert '"ruleId": "ACME106"' in result.sarif
     assert result.annotations == [("error", "qoslint", None)]
+    assert not (tmp_path / "marker").exists()
 
 
 def test_pull_request_passes_without_code_scanning(clone, run_workflow):

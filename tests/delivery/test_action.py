@@ -284,6 +284,12 @@ def test_pull_request_annotates_change_findings(runner, clone):
     assert parse_annotations(runner.run(annotations="false").log) == []
 
 
+def test_pull_request_annotates_a_new_finding_on_an_unchanged_line(runner, clone):
+    base, head = (text.replace(", limits", ",\n        limits") for text in (GOOD, REJECTED))
+    create_pull_request(runner, clone, {"pod.yaml": base, "old.yaml": OTHER}, {"pod.yaml": head})
+    assert parse_annotations(runner.run().log) == [("QOS201", "pod.yaml")]
+
+
 def test_pull_request_cannot_hide_alerts(runner, clone):
     head = {"new.yaml": OTHER, ".qoslint.yaml": "rules: {ignore: [QOS2]}\n"}
     create_pull_request(runner, clone, {"pod.yaml": REJECTED}, head)

@@ -94,5 +94,6 @@ def test_longest_prefix_selects_the_help_url():
         "general",
         "general",
         "general",
+        "general",
     ]
-    assert list_urls(OTHER="unrelated") == [""] * 5
+    assert list_urls(OTHER="unrelated") == [""] * 6

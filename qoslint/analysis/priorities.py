@@ -23,6 +23,8 @@ from qoslint.core.fields import as_mapping
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem
 from qoslint.k8s.api.qos import QOSClass
 
+PRIORITY_CLASS_PATH = ("priorityClassName",)
+
 _BATCH_KINDS = frozenset({"Job", "CronJob"})
 _MAX_LISTED = 4
 SERVING_KINDS = frozenset({"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"})
@@ -44,7 +46,7 @@ class BatchClass(NamedTuple):
     @property
     def ref(self) -> FieldRef:
         """The `priorityClassName` field of the first job."""
-        return self.jobs[0].workload.field_ref(("priorityClassName",))
+        return self.jobs[0].workload.field_ref(PRIORITY_CLASS_PATH)
 
 
 class _ServingGroup(NamedTuple):
@@ -138,7 +140,7 @@ def report_low_priority(evaluated: EvaluatedWorkload, consequence: str) -> Itera
         source = f"PriorityClass {name}" if name else "no PriorityClass"
         comparison = "the default" if priority == default else f"below the default {default}"
         yield Problem(
-            evaluated.workload.field_ref(("priorityClassName",), FieldPart.KEY),
+            evaluated.workload.field_ref(PRIORITY_CLASS_PATH, FieldPart.KEY),
             f"{OBJECT} has {source} (priority {priority}, {comparison}), {consequence}.",
         )
 
@@ -162,11 +164,17 @@ def is_stateful(evaluated: EvaluatedWorkload) -> bool:
         return False
     if obj.kind == "StatefulSet" or (built and built.is_stateful):
         return True
-    # Operators of databases keep their volume claims out of the pod template.
-    if "storage" in as_mapping(obj.data.get("spec")):
+    # Operators keep their volume claims out of the pod template. Roles say which pods get them.
+    if built is None and "storage" in as_mapping(obj.data.get("spec")):
         return True
     volumes = evaluated.effective.pod.volumes if evaluated.effective else ()
     return any(volume.source == "persistentVolumeClaim" for volume in volumes)
+
+
+def is_priority_field(ref: FieldRef, evaluated: EvaluatedWorkload) -> bool:
+    """Return whether `ref` is the field in which a workload names its PriorityClass."""
+    field = evaluated.workload.field_ref(PRIORITY_CLASS_PATH)
+    return (ref.object, ref.path) == (field.object, field.path)
 
 
 def has_raised_priority(effective: EffectivePod) -> bool:

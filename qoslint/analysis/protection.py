@@ -7,12 +7,12 @@ Two things can be changed, in the order in which the kubelet compares them:
 
     now                                  change                  result
     request 256Mi, limit 1Gi             request 1Gi             cannot exceed its request
-    the same, but the quota is full      limit 256Mi             cannot exceed its request
     the same, measured at 400Mi          request 460Mi           within its request, as measured
+    request 256Mi, no limit              limit 256Mi             cannot exceed its request
     request 1Gi, limit 1Gi, priority 0   a higher priority       evicted after more pods
 
-Each resize is tried by admitting the edited pod and checking the quotas and nodes again. If no
-attempt works, the first one is returned with its obstacle.
+A limit is never lowered, since that would turn an eviction into an OOM kill. The resize is tried by
+admitting the edited pod and checking the quotas and nodes again, and is returned with any obstacle.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
 
+from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
 from qoslint.analysis.side_effects import ClusterSizes, find_side_effects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -53,8 +54,6 @@ from qoslint.k8s.api.quantity import ZERO, Quantity, format_bytes, parse_quantit
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
 from qoslint.usage.measurements import ClusterMeasurements
 from qoslint.usage.sizing import MEBIBYTE, round_up
-
-PRIORITY_CLASS_PATH = ("priorityClassName",)
 
 _REQUESTED_RESOURCES = {
     StarvedResource.MEMORY: MEMORY,
@@ -150,28 +149,31 @@ def find_protection(
         if resize and resize.obstacle is None:
             reachable_group = EvictionGroup.WITHIN_REQUEST
 
-    priority = None
+    highest_rival = None
     if group is not EvictionGroup.NEVER_EVICTED:
-        priority = _find_highest_rival(subject, group, reachable_group)
+        highest_rival = _find_highest_rival(subject, reachable_group)
     return Protection(
-        group,
-        subject.resource,
-        has_request,
-        subject.is_measured,
-        resize,
-        tuple(fixed),
-        priority,
-        tuple(autoscaled),
+        group=group,
+        resource=subject.resource,
+        has_request=has_request,
+        is_measured=subject.is_measured,
+        resize=resize,
+        fixed_containers=tuple(fixed),
+        highest_rival=highest_rival,
+        autoscaled=tuple(autoscaled),
     )
 
 
 def _raise_minimums(member: NodePod) -> NodePod:
     """Return the pod as it is once its autoscaler's `minAllowed` is raised as advised."""
-    scaled = tuple(
-        item._replace(request=item.old_limit) if item.old_limit.nanos else item
-        for item in member.evaluated.scaled
-    )
-    return member._replace(evaluated=replace(member.evaluated, scaled=scaled))
+    scaled = []
+    for item in member.evaluated.scaled:
+        if item.old_limit.nanos:
+            scaled.append(item._replace(request=item.old_limit))
+        elif 0 < item.old_request.nanos < item.request.nanos:
+            # The request is advised as the missing limit, so a minimum may only raise it.
+            scaled.append(item)
+    return member._replace(evaluated=replace(member.evaluated, scaled=tuple(scaled)))
 
 
 def _classify_with_raised_minimums(subject: _Subject, member: NodePod) -> EvictionGroup:
@@ -268,31 +270,26 @@ def _choose_resize(
     subject: _Subject, blocks: Sequence[_ResourceBlock], resource: str, fixed: Sequence[str]
 ) -> ResizeAttempt | None:
     editable = [block for block in blocks if block.path is not None and not block.is_capped]
-    attempts = [
-        _equalize(editable, resource, keep_limits=True),
-        _equalize(editable, resource, keep_limits=False),
-    ]
     is_overwritten = resource == MEMORY and list_exposing_requests(subject.member.evaluated.scaled)
     if subject.is_measured and not is_overwritten:
-        # A lower limit would only turn the eviction into an OOM kill.
-        attempts = [_cover_peak(subject, editable, resource)]
-    tested = []
-    for resize in dict.fromkeys(attempts):
-        if resize.edits:
-            after = subject.admit(resize.edits)
-            obstacle = _find_harm(subject, after) or _explain_exposure(subject, after, fixed)
-            tested.append(ResizeAttempt(resize, after, obstacle))
-    return min(tested, key=lambda attempt: attempt.obstacle is not None, default=None)
+        resize = _cover_peak(subject, editable, resource)
+    else:
+        resize = _equalize(editable, resource)
+    if not resize.edits:
+        return None
+    after = subject.admit(resize.edits)
+    obstacle = _find_harm(subject, after) or _explain_exposure(subject, after, fixed)
+    return ResizeAttempt(resize, after, obstacle)
 
 
-def _equalize(blocks: Sequence[_ResourceBlock], resource: str, *, keep_limits: bool) -> Resize:
-    """Make each request equal to its limit, by raising the one or by lowering the other."""
+def _equalize(blocks: Sequence[_ResourceBlock], resource: str) -> Resize:
+    """Make each request equal to its limit, by raising the request or adding a missing limit."""
     edits: list[TemplateEdit] = []
     placeholders: set[FieldPath] = set()
     for block in blocks:
         assert block.path is not None
         request, limit = (*block.path, "requests", resource), (*block.path, "limits", resource)
-        if block.limit.nanos and (keep_limits or not block.request.nanos):
+        if block.limit.nanos:
             edits.append(TemplateEdit(request, str(block.limit)))
         elif block.request.nanos:
             edits.append(TemplateEdit(limit, str(block.request)))
@@ -362,25 +359,17 @@ def _explain_exposure(
     return f"the kubelet would count a request of only {candidate.request.canonical()}"
 
 
-def _find_highest_rival(
-    subject: _Subject, group: EvictionGroup, reachable_group: EvictionGroup
-) -> int | None:
+def _find_highest_rival(subject: _Subject, group: EvictionGroup) -> int | None:
+    """Return the highest priority of the other pods in `group`, if a class could exceed it."""
     if not subject.member.evaluated.workload.is_settable(PRIORITY_CLASS_PATH):
         return None
-    rivals = _collect_rival_priorities(subject)
-    passable = rivals[group] | rivals[reachable_group]
-    if not passable:
-        return None
-    highest = max(rivals[reachable_group] or passable)
-    return highest if highest < HIGHEST_USER_DEFINABLE_PRIORITY else None
-
-
-def _collect_rival_priorities(subject: _Subject) -> dict[EvictionGroup, set[int]]:
-    """Map each group to the priorities of the other pods, from the subject's upward."""
     members = build_population(subject.cluster, subject.kubelet).members
     others = [member for member in members if member.evaluated is not subject.member.evaluated]
-    priorities: dict[EvictionGroup, set[int]] = {group: set() for group in EvictionGroup}
+    priorities = []
     for candidate in subject.build_candidates(others).candidates:
-        if candidate.priority >= subject.candidate.priority:
-            priorities[classify_candidate(candidate, subject.signal)].add(candidate.priority)
-    return priorities
+        if classify_candidate(candidate, subject.signal) is group:
+            priorities.append(candidate.priority)
+    highest = max(priorities, default=None)
+    if highest is None or highest < subject.candidate.priority:
+        return None
+    return highest if highest < HIGHEST_USER_DEFINABLE_PRIORITY else None

@@ -17,7 +17,7 @@ from qoslint.cluster.nodes.kubelet_sources import (
     KubeletSource,
     find_kubelet_sources,
 )
-from qoslint.cluster.nodes.presets import Presets, build_image_defaults
+from qoslint.cluster.nodes.presets import Presets, build_image_defaults, load_provider
 from qoslint.cluster.nodes.profile import NodeProfile, ProfileError, parse_node_profile
 from qoslint.config.file import (
     ConfigFile,
@@ -162,26 +162,24 @@ def _parse_profile(
     if "kubeletConfig" in data:
         path = file.resolve_path((*field, "kubeletConfig"))
         sources = _read_kubelet_file(file.root / path, path, data.get("name", ""))
-    images = {item.image for item in sources if item.defaults is not DefaultsProvider.KUBELET}
-    # A NodePool does not identify its provider, so an AKSNodeClass in the same file decides.
-    provider = "aks" if "aks" in images else min(images, default=None)
+    preset_provider = None
     defaults: Mapping[str, Json] = {}
     if "extends" in data:
         name = _resolve_preset(file, (*field, "extends"), presets)
-        provider, defaults = presets.find_provider(name), presets[name].get("kubelet", {})
+        preset_provider, defaults = presets.find_provider(name), presets[name].get("kubelet", {})
         data = _extend_preset(presets[name], data)
-    for source in sources:
-        if source.defaults is DefaultsProvider.TOOL:
-            provider = source.image  # Talos on an EC2 instance does not run the image of EKS.
+    # A preset without a provider comes from a plugin, and states its own kubelet fields.
+    has_own_defaults = "extends" in data and preset_provider is None
+    provider = None if has_own_defaults else _choose_provider(sources, preset_provider)
     fields = {key: value for source in sources for key, value in source.fields.items()}
     # A flag replaces a whole mapping.
     replaced = {key for source in sources if source.from_flags for key in source.fields}
     try:
         profile = parse_node_profile(data, version, file.field_ref(field), fields)
-        if provider == "talos":  # Talos supplies a default only for a field that is unset.
-            replaced.update(profile.kubelet)
         if provider:
             defaults = build_image_defaults(provider, profile)
+            if not load_provider(provider).get("mergesMappings", True):
+                replaced.update(profile.kubelet)
         profile = profile.with_kubelet_defaults(
             {key: value for key, value in defaults.items() if key not in replaced}
         )
@@ -189,6 +187,18 @@ def _parse_profile(
     except ProfileError as error:
         raise file.field_error((*field, *error.path), error.message) from error
     return profile
+
+
+def _choose_provider(sources: Sequence[KubeletSource], preset_provider: str | None) -> str | None:
+    """Return the provider of the kubelet's defaults: the tool, else the preset, else the image."""
+    for source in sources:
+        if source.defaults is DefaultsProvider.TOOL:
+            return source.provider  # Talos on an EC2 instance does not run the image of EKS.
+    images = [source for source in sources if source.defaults is DefaultsProvider.IMAGE]
+    if preset_provider or not images:
+        return preset_provider
+    # A NodePool does not identify its provider, so an AKSNodeClass in the same file decides.
+    return next((source.provider for source in images if source.provider), "eks")
 
 
 def require_unique_names(

@@ -229,7 +229,9 @@ def collect_nodes(run: CheckInput) -> Iterator[CheckSubject]:
     for node in evaluate_node_configurations(
         run.inventory, run.config.clusters, run.whole_clusters, run.selected
     ):
-        yield CheckSubject(node, (AffectedObject(node.name, node.cluster),))
+        yield CheckSubject(
+            node, (AffectedObject(node.name, node.cluster),), may_be_unused=node.is_fragment
+        )
 
 
 def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:

@@ -355,6 +355,7 @@ def run_simulation(
     growths = _assign_growths(plan.growths, cluster, population)
     unrequested = []
     for index, member in enumerate(population.members):
+        # The scenario would put an autoscaled pod at its smallest request, not the written one.
         is_given = plan.scenario == "peak" or index in leaking or index in candidate_set.measured
         if member.has_stats and not is_given:
             usages[index] = candidate_set.baseline[index]

@@ -21,6 +21,7 @@ from qoslint.source.document import (
     preload_documents,
 )
 from qoslint.source.encoding import is_sops_encrypted
+from qoslint.source.kubelet_files import has_kubelet_settings
 from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import SkipReason
 
@@ -172,12 +173,6 @@ class ParsedFile(NamedTuple):
 # Lists and OpenShift templates contain other objects.
 _WRAPPER_KIND_SUFFIXES = ("List", "Template")
 _TOP_LEVEL_KIND = re.compile(r"^kind:", re.MULTILINE)
-_KUBELET_SETTINGS = (
-    ("machine", "kubelet", "extraConfig"),
-    ("machine", "kubelet", "extraArgs"),
-    ("kubelet-arg",),
-    ("kubelet-arg+",),
-)
 _OBJECT_FIELDS = frozenset({"apiVersion", "metadata", "spec", "items"})
 
 # An invalid file without `apiVersion` or a top-level `kind` is not a manifest, but a values file, a
@@ -240,7 +235,7 @@ def _is_checked(document: Document) -> bool:
     """Return whether a document is an object, or has the kubelet settings of Talos or k3s."""
     if _is_object(document.data):
         return True
-    has_settings = any(get_field(document.data, *path) for path in _KUBELET_SETTINGS)
+    has_settings = has_kubelet_settings(document.data)
     return has_settings and not document.source.rendered and not is_sops_encrypted(document.text)
 
 

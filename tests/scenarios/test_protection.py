@@ -5,6 +5,7 @@ import json
 import pytest
 
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
+from tests.usage.snapshot.manifests import autoscaler, build_object, deployment, limit_range, memory
 
 pytestmark = pytest.mark.slow
 
@@ -14,36 +15,15 @@ TALOS = "machine:\n  kubelet:\n    extraConfig:\n      evictionHard: {memory.ava
 
 
 def make_workload(name="db", request="2Gi", limit="2Gi", kind="Deployment", spec=""):
-    return f"""\
-apiVersion: apps/v1
-kind: {kind}
-metadata: {{name: {name}}}
-spec:
-  selector: {{matchLabels: {{app: {name}}}}}
-  template:
-    metadata: {{labels: {{app: {name}}}}}
-    spec:
-      {spec}
-      containers:
-        - name: app
-          image: i
-          resources:
-            requests: {{cpu: 10m, memory: {request}}}
-            limits: {{memory: {limit}}}
-"""
+    blocks = [f"requests: {{cpu: 10m, memory: {request}}}", f"limits: {{memory: {limit}}}"]
+    resources = "".join(f"\n            {block}" for block in blocks)
+    return deployment(name, resources, kind=kind) + f"      {spec}\n"
 
 
-def make_autoscaler(minimum):
-    return f"""\
-apiVersion: autoscaling.k8s.io/v1
-kind: VerticalPodAutoscaler
-metadata: {{name: db}}
-spec:
-  targetRef: {{apiVersion: apps/v1, kind: Deployment, name: db}}
-  resourcePolicy:
-    containerPolicies:
-      - {{containerName: "*", controlledValues: RequestsOnly, minAllowed: {{memory: {minimum}}}}}
-"""
+def make_class(value):
+    return json.dumps(
+        build_object("PriorityClass", "high", None, "scheduling.k8s.io/v1", value=value)
+    )
 
 
 @pytest.fixture
@@ -58,9 +38,13 @@ def list_findings(result):
 @pytest.mark.parametrize(
     ("base", "head", "place"),
     [
-        ({}, {"db.yaml": make_workload(request="1Gi")}, "db.yaml:14"),
-        ({}, {"db.yaml": make_workload(limit="3Gi").replace("10m", "20m")}, "db.yaml:15"),
-        ({"vpa.yaml": make_autoscaler("2Gi")}, {"vpa.yaml": make_autoscaler("1Gi")}, "vpa.yaml:8"),
+        ({}, {"db.yaml": make_workload(request="1Gi")}, "db.yaml:17"),
+        ({}, {"db.yaml": make_workload(limit="3Gi").replace("10m", "20m")}, "db.yaml:18"),
+        (
+            {"vpa.yaml": autoscaler("db", "2Gi")},
+            {"vpa.yaml": autoscaler("db", "1Gi")},
+            "vpa.yaml:8",
+        ),
     ],
 )
 def test_exposing_change_warns_at_the_edit(history, base, head, place):
@@ -88,20 +72,76 @@ def test_exposure_gives_way_to_another_finding(history, config, cpu, rule):
     assert list(dict(list_findings(history.run("check", "--since=HEAD~1", "-ojson")))) == [rule]
 
 
+def check_change(history, base, head):
+    history.commit(base)
+    history.commit(head)
+    return json.loads(history.run("check", "--since=HEAD~1", "-ojson").stdout)["findings"]
+
+
+@pytest.mark.parametrize(
+    ("config", "cpu", "rule"),
+    [(PROTECTED, "", "QOS401"), (NODE, ", cpu: 10m", "QOS001"), (NODE, "", "QOS002")],
+)
+def test_a_finding_about_amounts_does_not_hide_a_falling_priority(history, config, cpu, rule):
+    before = make_workload(limit=f"2Gi{cpu}", spec="priorityClassName: high")
+    base = {".qoslint.yaml": config, "class.yaml": make_class(9), "db.yaml": before}
+    findings = check_change(history, base, {"db.yaml": make_workload(request="1Gi")})
+    assert sorted(item["rule"] for item in findings) == sorted([rule, "QOS002"])
+    assert any("falls from 9 to 0" in item["message"] for item in findings)
+
+
+def test_a_changed_class_is_reported_once(history):
+    base = {"class.yaml": make_class(9), "db.yaml": make_workload(spec="priorityClassName: high")}
+    (finding,) = check_change(history, base, {"class.yaml": make_class(8)})
+    assert finding["rule"] == "QOS003"
+
+
+def test_an_exposing_limit_range_is_reported_once(history):
+    before, after = (json.dumps(limit_range(default={"memory": size})) for size in ("1Gi", "2Gi"))
+    base = {"range.yaml": before, "db.yaml": deployment("db", memory(1024))}
+    (finding,) = check_change(history, base, {"range.yaml": after})
+    assert "1 workload can now exceed the memory request" in finding["message"]
+
+
+def test_an_autoscaler_that_breaks_an_expectation_is_reported_once(history):
+    base = {".qoslint.yaml": PROTECTED, "db.yaml": make_workload()}
+    (finding,) = check_change(history, base, {"vpa.yaml": autoscaler("db", "1Gi")})
+    assert finding["rule"] == "QOS401"
+
+
+def test_only_the_exposing_edit_is_named(history):
+    sidecar = "        - {name: log, image: i, resources: %s}\n"
+    before = deployment("db", memory(100, 100)) + sidecar % memory(50, 50)
+    after = deployment("db", memory(200, 200)) + sidecar % memory(20, 50)
+    (finding,) = check_change(history, {"db.yaml": before}, {"db.yaml": after})
+    assert finding["message"].endswith(
+        ": container 'log' requests.memory 50Mi → 20Mi (db.yaml:17)."
+    )
+
+
+@pytest.mark.parametrize(("written", "limit"), [(None, "<value>"), (8, "16Mi"), (900, "900Mi")])
+def test_a_small_minimum_is_not_advised_as_the_limit(qoslint, repository, written, limit):
+    repository.write(
+        {"db.yaml": deployment("db", memory(written)), "vpa.yaml": autoscaler("db", "16Mi")}
+    )
+    advice = qoslint("explain", "db").stdout.partition("To protect it")[2]
+    assert f"limits.memory={limit}" in advice
+
+
 @pytest.mark.parametrize("written", ["512Mi", "2Gi"])
 def test_only_the_minimum_of_an_autoscaler_protects(qoslint, repository, written):
     repository.write(
         {
             ".qoslint.yaml": PROTECTED,
             "db.yaml": make_workload(request=written),
-            "vpa.yaml": make_autoscaler("1Gi"),
+            "vpa.yaml": autoscaler("db", "1Gi"),
         }
     )
     assert "To protect it, set:\n  - minAllowed.memory to 2Gi" in qoslint("explain", "db").stdout
     assert "1Gi (VPA)" in qoslint("rank").stdout
     assert "Can exceed the request" in qoslint("rank").stdout
     assert ("QOS401", "error") in list_findings(qoslint("check", "-ojson"))
-    repository.write({"vpa.yaml": make_autoscaler("2Gi")})
+    repository.write({"vpa.yaml": autoscaler("db", "2Gi")})
     assert "Cannot exceed the request" in qoslint("rank").stdout
     assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == []
 
@@ -115,7 +155,16 @@ def test_deployment_with_a_claim_is_stateful(qoslint, repository):
         }
     )
     (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
-    assert ranking["exposedStateful"]["pods"] == ["default/Deployment/db"]
+    assert ranking["exposedStateful"]["pods"] == ["shop/Deployment/db"]
+
+
+def test_only_the_roles_with_data_are_stateful(qoslint, repository):
+    spec = {"storage": {"useAllNodes": True}}
+    ceph = build_object("CephCluster", "ceph", api_version="ceph.rook.io/v1", spec=spec)
+    repository.write({"ceph.yaml": json.dumps(ceph)})
+    (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
+    roles = {row["pod"].rpartition(":")[2] for row in ranking["rows"] if row["stateful"]}
+    assert roles == {"mon", "osd"}
 
 
 def test_two_single_nodes(qoslint, repository):
@@ -127,6 +176,7 @@ def test_two_single_nodes(qoslint, repository):
     assert "The order is the same on b." in qoslint("rank").stdout
     (ranking,) = json.loads(qoslint("rank", "--node=a", "-ojson").stdout)["rankings"]
     assert ranking["population"]["kind"] == "possible"
+    assert "Eviction rank on a:" in qoslint("explain", "db").stdout
     repository.write({"db.yaml": make_workload(spec="nodeSelector: {pool: b}")})
     assert "Eviction rank on b:" in qoslint("explain", "db").stdout
 
@@ -143,12 +193,40 @@ def test_simulation_selects_pods_unless_they_are_stated(qoslint, repository):
 
 
 @pytest.mark.parametrize(
-    "config", ["{}", NODE.replace("name: a", "name: a, kubeletConfig: talos.yaml")]
+    ("config", "severity"),
+    [("{}", "warning"), (NODE.replace("name: a", "name: a, kubeletConfig: talos.yaml"), "error")],
 )
-def test_talos_patch_is_reported_at_its_line(qoslint, repository, config):
+def test_talos_patch_is_reported_at_its_line(qoslint, repository, config, severity):
     repository.write({".qoslint.yaml": config, "talos.yaml": TALOS, "db.yaml": make_workload()})
-    assert list_findings(qoslint("check", "-ojson")) == [("QOS601", "error")]
+    assert list_findings(qoslint("check", "-ojson")) == [("QOS601", severity)]
     assert "talos.yaml:4" in qoslint("check").stdout
+
+
+@pytest.mark.parametrize("value", ["{$patch: delete}", "{memory.available: {$patch: delete}}"])
+def test_talos_patch_can_delete_a_setting(qoslint, repository, value):
+    patch = TALOS.replace("{memory.available: 750Mi}", value)
+    repository.write({"talos.yaml": patch, "db.yaml": make_workload()})
+    assert list_findings(qoslint("check", "-ojson")) == []
+
+
+@pytest.mark.parametrize(
+    ("text", "allocatable"),
+    [
+        ("kubelet-arg: [max-pods=50]", "8Gi"),
+        (
+            "apiVersion: kubeadm.k8s.io/v1beta3\nkind: JoinConfiguration\n"
+            "nodeRegistration: {kubeletExtraArgs: {max-pods: '50'}}",
+            "8092Mi",
+        ),
+        ("machine: {kubelet: {extraConfig: {maxPods: 50}}}", "7708Mi"),
+        ("machine: {kubelet: {extraConfig: {systemReserved: {cpu: 100m}}}}", "8092Mi"),
+    ],
+)
+def test_distribution_replaces_the_defaults_of_a_cloud(qoslint, repository, text, allocatable):
+    config = NODE.replace("name: a", "extends: eks/m6i.large, kubeletConfig: node.yaml")
+    repository.write({".qoslint.yaml": config, "node.yaml": text, "db.yaml": make_workload()})
+    (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
+    assert ranking["node"]["allocatable"]["memory"] == allocatable
 
 
 def test_profile_selects_its_kubelet_config_over_openshift_defaults(qoslint, repository):

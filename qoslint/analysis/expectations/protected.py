@@ -205,6 +205,8 @@ def _describe_own_excess(
     if scaled := list_exposing_requests(member.evaluated.scaled):
         verb = "its autoscaler may request only"
         remedy = join_with_and(map(describe_needed_minimum, scaled))
+        if not all(item.old_limit.nanos for item in scaled):
+            remedy = f"a memory limit for each container, and {remedy}"
     return Violated(
         f"{OBJECT} is not protected from eviction on node {node_pressure.kubelet.node.name}: it "
         f"can use {_format_memory(usages.first)} but {verb} {subject.request.canonical()}.",

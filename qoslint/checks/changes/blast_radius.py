@@ -20,6 +20,7 @@ from qoslint.diff.messages import (
 from qoslint.diff.records import (
     MEMORY_THRESHOLD,
     CauseKind,
+    ExposureChange,
     InputChangeType,
     NodeChange,
     WorkloadChange,
@@ -65,6 +66,8 @@ def _report_cause(impact: CauseImpact, changes: ChangeSet) -> Problem:
     ref = next(changes.iter_head_refs(cause.edits), None)
     clause = capitalize_first(describe_change_cause(cause, changes.locations, changes.base))
     message = f"{clause}, affecting {describe_changed_workloads(affected)}."
+    if exposed := sum(change.exposure is ExposureChange.EXPOSED for change in affected):
+        message += f" {format_count(exposed, 'workload')} can now exceed the memory request."
     return Problem(
         ref or affected[0].primary_ref,
         message,

@@ -2,41 +2,49 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import replace
 
+from qoslint.analysis.priorities import PRIORITY_CLASS_PATH, is_priority_field
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.vertical_scaling import (
+    apply_least_requests,
     describe_needed_minimum,
     list_exposing_requests,
 )
 from qoslint.core.findings import OBJECT, FieldRef, Problem
+from qoslint.core.span import get_at_path
 from qoslint.diff.messages import EXPOSURE_CLAUSES, describe_change_causes
 from qoslint.diff.records import CauseKind, ExposureChange, WorkloadChange
+from qoslint.engine.consequences import find_container_path
 from qoslint.k8s.api.pod import MEMORY
+from qoslint.k8s.api.quantity import ZERO
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:
-    """Report a pod that can newly exceed its memory request, or else one whose priority falls."""
+    """Report a pod that can newly exceed its memory request, and one whose priority falls."""
     if change.after is None or change.after.evictable is None:
         return
     if change.exposure is ExposureChange.EXPOSED:
         yield _describe_exposure(change)
-        return
     priority = change.find_difference("priority")
     if priority is None:
         return
     before, after = priority.before, priority.after
     if isinstance(before, int) and isinstance(after, int) and after < before:
+        causes = describe_change_causes(_select_edits(change, is_priority_field))
         yield Problem(
-            _locate_edit(change, "priorityClassName"),
+            change.after.workload.field_ref(PRIORITY_CLASS_PATH),
             f"The priority of {OBJECT} falls from {before} to {after}, so it can be evicted "
-            f"earlier: {describe_change_causes(change)}.",
+            f"earlier: {causes}.",
             help=f"Use a PriorityClass with a value of at least {before}.",
         )
 
 
 def _describe_exposure(change: WorkloadChange) -> Problem:
     claim = f"{OBJECT} {EXPOSURE_CLAUSES[ExposureChange.EXPOSED]}"
-    ref = _locate_edit(change, MEMORY)
+    change = _select_edits(change, _may_expose)
+    ref = change.primary_ref
     for scaled in list_exposing_requests(change.subject.scaled):
         if scaled.old_limit.nanos:
             return Problem(
@@ -49,10 +57,35 @@ def _describe_exposure(change: WorkloadChange) -> Problem:
     return Problem(ref, f"{claim}: {cause}.")
 
 
-def _locate_edit(change: WorkloadChange, key: str) -> FieldRef:
-    """Return the template's first edited field named `key`, or else its first edit of any kind."""
+def _select_edits(
+    change: WorkloadChange, is_relevant: Callable[[FieldRef, EvaluatedWorkload], bool]
+) -> WorkloadChange:
+    """Leave out the irrelevant edits of the pod template, unless no cause would remain."""
+    causes = []
     for cause in change.causes:
-        for edit in cause.edits:
-            if cause.kind is CauseKind.TEMPLATE and edit.head_ref and key in edit.head_ref.path:
-                return edit.head_ref
-    return change.primary_ref
+        edits = cause.edits
+        if cause.kind is CauseKind.TEMPLATE:
+            edits = tuple(
+                edit
+                for edit in edits
+                if edit.head_ref and is_relevant(edit.head_ref, change.subject)
+            )
+        if edits:
+            causes.append(cause._replace(edits=edits))
+    return replace(change, causes=tuple(causes)) if causes else change
+
+
+def _may_expose(ref: FieldRef, evaluated: EvaluatedWorkload) -> bool:
+    """Return whether an edit may affect the memory of a container that can exceed its request."""
+    is_other_amount = "resources" in ref.path[:-2] and MEMORY not in ref.path
+    if is_other_amount or is_priority_field(ref, evaluated):
+        return False
+    assert evaluated.effective is not None
+    name = get_at_path(evaluated.workload.object.data, (*find_container_path(ref), "name"))
+    pod = apply_least_requests(evaluated.effective.pod, evaluated.scaled)
+    for _, container in pod.containers_with_paths():
+        if container.name == name:
+            request = container.resources.requests.get(MEMORY, ZERO)
+            limit = container.resources.limits.get(MEMORY, ZERO)
+            return not 0 < limit.nanos <= request.nanos
+    return True

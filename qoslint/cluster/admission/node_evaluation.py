@@ -76,7 +76,8 @@ def evaluate_node_configurations(
         is_checked = (document.source.id, document.number) in checked_documents
         for source in read_kindless_sources(document):
             if is_checked and source.ref.object not in used_by_profiles:
-                yield from _evaluate_source(source, document.source.path, specs)
+                for configuration in _evaluate_source(source, document.source.path, specs):
+                    yield replace(configuration, is_fragment=True)
 
 
 def _evaluate_profile(

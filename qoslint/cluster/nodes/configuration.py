@@ -58,6 +58,8 @@ class NodeConfiguration:
     """The kubelet of a profile. None for a manifest, whose node capacity is unknown."""
     profiles: tuple[Kubelet, ...] = ()
     """For a manifest, the profiles of its node group or instance type, or else all candidates."""
+    is_fragment: bool = False
+    """Whether other files may supply what it omits, as with Talos patches and k3s drop-in files."""
 
     @property
     def is_complete(self) -> bool:
@@ -147,9 +149,9 @@ class NodeConfiguration:
         """Return the edits that restore the lost default thresholds of `signals`.
 
         There are none for flags, or for a profile, because a run reads the qoslint config only
-        once.
+        once. In a fragment, they could override the thresholds of another file.
         """
-        if self.from_flags or self.kubelet is not None:
+        if self.from_flags or self.is_fragment or self.kubelet is not None:
             return ()
         lost = self.find_lost_defaults()
         to_restore = [signal for signal in signals if signal in lost]

@@ -26,6 +26,7 @@ from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.source.document import Document
+from qoslint.source.kubelet_files import K3S_FLAG_KEYS, TALOS_CONFIG, TALOS_FLAGS, TALOS_KUBELET
 
 
 class DefaultsProvider(StrEnum):
@@ -34,7 +35,7 @@ class DefaultsProvider(StrEnum):
     KUBELET = "kubelet"
     """The kubelet's own defaults."""
     TOOL = "tool"
-    """A tool with its own defaults: OpenShift and Talos reserve memory."""
+    """A tool with its own defaults: OpenShift and Talos reserve memory, and k3s sets thresholds."""
     IMAGE = "image"
     """The machine image, into whose configuration even mappings are merged.
 
@@ -61,14 +62,15 @@ class KubeletSource(NamedTuple):
     defaults: DefaultsProvider = DefaultsProvider.KUBELET
     node_group: str = ""
     """The node group's name, which is matched against profile names."""
-    image: str = "eks"
-    """The preset provider that has the defaults, unless `defaults` is `KUBELET`."""
+    provider: str = ""
+    """The preset provider that has the defaults, if the format identifies one."""
 
 
 KubeletSourceReader: TypeAlias = Callable[[KubeObject], Iterator[KubeletSource]]
 _RawFlag: TypeAlias = tuple[str, object, FieldRef]
 """The name of a flag, its unparsed value, and where it is written."""
 
+_PATCH_DIRECTIVE = "$patch"
 _META_KEYS = frozenset({"apiVersion", "kind", "metadata"})
 
 
@@ -81,12 +83,10 @@ def find_kubelet_sources(document: Document) -> Iterator[KubeletSource]:
 
 def read_kindless_sources(document: Document) -> Iterator[KubeletSource]:
     """Yield the kubelet configurations of a document without a kind, such as a Talos patch."""
-    fields = as_mapping(document.data)
-    if "kind" not in fields:
-        readers = [reader for key, reader in KINDLESS_READERS.items() if key in fields]
-        # Several keys can identify the same format.
-        for reader in dict.fromkeys(readers):
-            yield from reader(_wrap_kindless_document(document))
+    if "kind" not in as_mapping(document.data):
+        obj = _wrap_kindless_document(document)
+        yield from _read_k3s(obj)
+        yield from _read_talos(obj)
 
 
 def read_kubelet_sources(obj: KubeObject) -> Iterator[KubeletSource]:
@@ -127,7 +127,7 @@ def _read_embedded(
 def _read_openshift(obj: KubeObject) -> Iterator[KubeletSource]:
     """Read a KubeletConfig of the Machine Config Operator."""
     (source,) = _read_embedded(("spec", "kubeletConfig"), DefaultsProvider.TOOL, obj)
-    yield source._replace(image="openshift", node_group=obj.name)
+    yield source._replace(provider="openshift", node_group=obj.name)
 
 
 def _read_aks_node_class(obj: KubeObject) -> Iterator[KubeletSource]:
@@ -136,7 +136,7 @@ def _read_aks_node_class(obj: KubeObject) -> Iterator[KubeletSource]:
     fields = dict(source.fields)
     if max_pods := _read_fields(obj, ("spec",)).get("maxPods"):
         fields["maxPods"] = max_pods
-    yield source._replace(fields=fields, image="aks")
+    yield source._replace(fields=fields, provider="aks")
 
 
 def _read_node_pool(obj: KubeObject) -> Iterator[KubeletSource]:
@@ -202,7 +202,14 @@ def _read_kubeadm(paths: Iterable[FieldPath], obj: KubeObject) -> Iterator[Kubel
         flags = parse_kubelet_flags(_iter_kubeadm_flags(obj, args_path))
         # A Cluster API object has both an initConfiguration and a joinConfiguration.
         name = f"{_format_name(obj)}, {path[-1]}" if path else _format_name(obj)
-        yield KubeletSource(name, obj.field_ref(path), flags, from_flags=True)
+        yield KubeletSource(
+            name,
+            obj.field_ref(path),
+            flags,
+            from_flags=True,
+            defaults=DefaultsProvider.TOOL,
+            provider="kubeadm",
+        )
 
 
 def _iter_kubeadm_flags(obj: KubeObject, path: FieldPath) -> Iterator[_RawFlag]:
@@ -215,30 +222,50 @@ def _iter_kubeadm_flags(obj: KubeObject, path: FieldPath) -> Iterator[_RawFlag]:
 
 
 def _read_k3s(obj: KubeObject) -> Iterator[KubeletSource]:
-    """Read a k3s or RKE2 config file, in which a `+` suffix appends to a key."""
-    fields = _read_arguments(obj, ("kubelet-arg",), ("kubelet-arg+",))
-    yield KubeletSource("k3s configuration", obj.field_ref(), fields, from_flags=True)
+    """Read a k3s or RKE2 config file."""
+    if paths := [(key,) for key in K3S_FLAG_KEYS if key in obj.data]:
+        flags = _read_arguments(obj, *paths)
+        yield KubeletSource(
+            "k3s configuration",
+            obj.field_ref(),
+            flags,
+            from_flags=True,
+            defaults=DefaultsProvider.TOOL,
+            provider="k3s",
+        )
 
 
 def _read_talos(obj: KubeObject) -> Iterator[KubeletSource]:
     """`pkg/machinery/config/types/v1alpha1 KubeletConfig` of Talos."""
-    path: FieldPath = ("machine", "kubelet")
-    if not isinstance(get_at_path(obj.data, path), dict):
+    if not isinstance(get_at_path(obj.data, TALOS_KUBELET), dict):
         return
     name = "Talos machine configuration"
-    fields = _read_fields(obj, (*path, "extraConfig"))
+    fields = {}
+    for key, field in _read_fields(obj, TALOS_CONFIG).items():
+        if key != _PATCH_DIRECTIVE and not _has_patch_directive(field.value):
+            fields[key] = field
     yield KubeletSource(
-        name, obj.field_ref(path), fields, defaults=DefaultsProvider.TOOL, image="talos"
+        name, obj.field_ref(TALOS_KUBELET), fields, defaults=DefaultsProvider.TOOL, provider="talos"
     )
-    args_path: FieldPath = (*path, "extraArgs")
     raw_flags: list[_RawFlag] = []
-    for flag, values in as_mapping(get_at_path(obj.data, args_path)).items():
+    for flag, values in as_mapping(get_at_path(obj.data, TALOS_FLAGS)).items():
         # A list repeats the flag.
         for value in values if isinstance(values, list) else [values]:
-            raw_flags.append((flag, value, obj.field_ref((*args_path, flag))))
+            raw_flags.append((flag, value, obj.field_ref((*TALOS_FLAGS, flag))))
     if raw_flags:
         flags = parse_kubelet_flags(raw_flags)
-        yield KubeletSource(f"{name}, extraArgs", obj.field_ref(args_path), flags, from_flags=True)
+        yield KubeletSource(
+            f"{name}, extraArgs", obj.field_ref(TALOS_FLAGS), flags, from_flags=True
+        )
+
+
+def _has_patch_directive(value: object) -> bool:
+    """Return whether a field or one of its entries is `$patch: delete`, which sets nothing."""
+    if not isinstance(value, Mapping):
+        return False
+    return any(
+        isinstance(item, Mapping) and _PATCH_DIRECTIVE in item for item in (value, *value.values())
+    )
 
 
 def _format_name(obj: KubeObject) -> str:
@@ -301,11 +328,6 @@ KUBELET_SOURCE_READERS: Mapping[tuple[str, str], KubeletSourceReader] = MappingP
     }
 )
 """Readers by API group and kind. kubeadm's ClusterConfiguration has no kubelet fields."""
-
-KINDLESS_READERS: Mapping[str, KubeletSourceReader] = MappingProxyType(
-    {"kubelet-arg": _read_k3s, "kubelet-arg+": _read_k3s, "machine": _read_talos}
-)
-"""Readers for files without a kind, by an identifying top-level key."""
 
 NODE_KINDS = frozenset(kind for _, kind in KUBELET_SOURCE_READERS)
 """The names of the kinds that configure kubelets."""

@@ -205,7 +205,6 @@ families:
     sizes: {"64": [64, 1024], "128": [128, 2048], "208": [208, 2850], "416": [416, 5700]}
   - names: [Standard_M*ts]
     sizes: {"32": [32, 192]}
-  # https://learn.microsoft.com/azure/virtual-machines/sizes/gpu-accelerated/nc-family
   - names: [Standard_NC*ads_A100_v4]
     sizes: {"24": [24, 220, 250, 1], "48": [48, 440, 250, 2], "96": [96, 880, 250, 4]}
   - names: [Standard_NC*as_T4_v3]

@@ -6,6 +6,7 @@ sources:
   - https://github.com/awslabs/amazon-eks-ami/blob/81fec2e8/nodeadm/internal/kubelet/config.go
   # Sizes and pod limits
   - https://github.com/aws/karpenter-provider-aws/blob/1d927085/website/content/en/preview/reference/instance-types.md
+  - https://github.com/aws/karpenter-provider-aws/blob/1d927085/website/content/en/v1.12/reference/instance-types.md
   # Measurements that memoryOverhead is fitted to
   - https://github.com/aws/karpenter-provider-aws/blob/33450d8f/pkg/providers/instancetype/zz_generated.memory_overhead.go
 reservation: eks
@@ -369,8 +370,9 @@ families:
   - names: [z1d.*]
     sizes: {large: [2, 16, 29], xlarge: [4, 32, 58], 2xlarge: [8, 64, 58], 3xlarge: [12, 96, 234],
       6xlarge: [24, 192, 234], 12xlarge: [48, 384, 737], metal: [48, 384, 737]}
-  # https://docs.aws.amazon.com/ec2/latest/instancetypes/ac.html
   - names: [p3.*]
     sizes: {2xlarge: [8, 61, 58, 1], 8xlarge: [32, 244, 234, 4], 16xlarge: [64, 488, 234, 8]}
   - names: [p4d.*, p4de.*]
     sizes: {24xlarge: [96, 1152, 737, 8]}
+  - names: [p5.*]
+    sizes: {4xlarge: [16, 256, 118, 1], 48xlarge: [192, 2048, 100, 8]}

@@ -6,7 +6,6 @@ sources:
   - https://cloud.google.com/kubernetes-engine/docs/concepts/plan-node-sizes
   # Sizes
   - https://github.com/Cyclenerd/google-cloud-pricing-cost-calculator/blob/dac3128/build/gcp.yml
-  - https://cloud.google.com/compute/docs/accelerator-optimized-machines
   # Measurements that memoryOverhead is fitted to
   - https://github.com/2i2c-org/infrastructure/blob/08d7ced1/deployer/src/deployer/dev/commands/generate/resource_allocation/instance_capacities.yaml
 reservation: gke

@@ -11,6 +11,7 @@ instanceTypes: false
 # The hardware is unknown, so this is Karpenter's default VM_MEMORY_OVERHEAD_PERCENT.
 memoryOverhead: {mebibytes: 0, perMille: 75}
 pods: 110
+mergesMappings: false
 kubelet:
   failSwapOn: false
   systemReserved: {cpu: 50m, memory: 384Mi, pid: "100", ephemeral-storage: 256Mi}

@@ -21,9 +21,10 @@ from collections import defaultdict
 from collections.abc import Iterator
 from itertools import chain
 
+from qoslint.analysis.priorities import is_priority_field
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import ObjectId
-from qoslint.diff.records import LostSettings
+from qoslint.diff.records import LostSettings, WorkloadChange
 from qoslint.discovery.result import PatchUse
 from qoslint.engine.consequences import find_container_path, is_about_workload, may_explain
 from qoslint.engine.deduplication import ViolationGroups
@@ -40,13 +41,28 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
             for evaluated in _iter_accounted_workloads(violation, compared):
                 causes[evaluated.workload.object.id].append(violation)
 
-    def is_explained(violation: Violation) -> bool:
-        return any(
-            may_explain(cause, violation) and not _is_other_loss(cause, violation, compared)
-            for cause in causes[violation.ref.object]
-        )
+    def is_explained(effect: Violation) -> bool:
+        # A finding about a workload can be located in another object, such as its autoscaler.
+        evaluated = None if effect.group_key else effect.affected.evaluated
+        for cause in causes[evaluated.workload.object.id if evaluated else effect.ref.object]:
+            is_unrelated = _is_other_subject(cause, effect) or _is_other_loss(
+                cause, effect, compared
+            )
+            if may_explain(cause, effect) and not is_unrelated:
+                return True
+        return False
 
     return [all(map(is_explained, group)) for group in groups]
+
+
+def _is_other_subject(cause: Violation, effect: Violation) -> bool:
+    """Return whether findings in one object concern two roles, or its priority and an amount."""
+    evaluated, other = effect.affected.evaluated, cause.affected.evaluated
+    if evaluated is None or cause.ref.object != evaluated.workload.object.id:
+        return False
+    if other and other.workload.spec_path != evaluated.workload.spec_path:
+        return True
+    return is_priority_field(cause.ref, evaluated) != is_priority_field(effect.ref, evaluated)
 
 
 def _is_other_loss(cause: Violation, effect: Violation, compared: ComparedRevisions) -> bool:
@@ -69,10 +85,8 @@ def _iter_accounted_workloads(
         if not cause.group_key:  # Otherwise the finding is about a shared object.
             yield cause.affected.evaluated
         return
-    # A rule about a whole cluster, such as an expectation, names the workload only by its label.
-    named = cause.affected.label, cause.affected.cluster
     for change in compared.comparison.workloads:
-        if change.after and (change.after.label, change.after.cluster) == named:
+        if change.after and _is_located_in_change(cause, change, compared):
             yield change.after
     for upgrade in compared.upgrades:
         for change in upgrade.changes:
@@ -95,6 +109,28 @@ def _iter_accounted_workloads(
             is_cause = is_same_file and _has_same_target(cause, lost.workload, compared)
         accounted[lost.workload] = is_cause and accounted.get(lost.workload, True)
     yield from (workload for workload, is_cause in accounted.items() if is_cause)
+
+
+def _is_located_in_change(
+    finding: Violation, change: WorkloadChange, compared: ComparedRevisions
+) -> bool:
+    """Return whether a finding is in a changed workload, or at the only cause of its change."""
+    subject = change.subject
+    is_in_workload = finding.ref.object == subject.workload.object.id
+    if is_in_workload and finding.affected.cluster == subject.cluster:
+        return True
+    if len(change.causes) != 1:
+        return False
+    for edit in change.causes[0].edits:
+        # Workloads that share a Helm value have a field each, but the same line.
+        location = compared.locations[edit.ref]
+        is_same_place = (location.file, location.span) == (
+            finding.location.file,
+            finding.location.span,
+        )
+        if edit.head_ref == finding.ref or is_same_place:
+            return True
+    return False
 
 
 def _has_settings(uses: list[PatchUse], lost: LostSettings) -> bool:

@@ -3,6 +3,7 @@
 Locations are deferred until `resolve_document_refs` fills them in.
 """
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Annotated, Final, Literal, TypedDict
@@ -372,7 +373,9 @@ class PodExplanation(TypedDict):
     eviction: ProtectionJson | None
     """The eviction group and how to be evicted later; None if the pod is rejected or unknown."""
     rank: WorkloadRankJson | None
-    """Eviction ranks; None unless the pod can run on one node profile, or --node selects one."""
+    """Eviction ranks on the node profile where the pod can go earliest. None without a profile, and
+    with --what-if if the pod can run on several.
+    """
     whatIf: WhatIfJson | None
     """The result of --what-if; None without that option."""
 
@@ -436,6 +439,12 @@ def _serialize_pod(
         what_if = _serialize_what_if(evaluated, cluster, assignments, query)
     measurements = query.get_measurements(cluster)
     protection = find_protection(evaluated, cluster, query.signal, measurements)
+    hosts = _list_hosts(evaluated, cluster)
+    if what_if:  # Ranks before and after an edit are comparable only on the same node.
+        rank = _serialize_rank(evaluated, cluster, query)
+    else:
+        ranks = [serialize_workload_rank(evaluated, cluster, host, query) for host in hosts]
+        rank = min(ranks, key=_get_earliest_rank, default=None)
     return {
         "cluster": cluster.cluster.name,
         "kubernetes": str(cluster.cluster.features.version),
@@ -458,12 +467,10 @@ def _serialize_pod(
         "usage": serialize_usage(evaluated, measurements),
         "totalRequests": _serialize_total_requests(workload, created) if created else None,
         "qos": _serialize_qos(effective) if effective else None,
-        "nodes": list(_serialize_nodes(created, _list_hosts(evaluated, cluster)))
-        if created
-        else [],
+        "nodes": list(_serialize_nodes(created, hosts)) if created else [],
         "guaranteed": guaranteed,
         "eviction": serialize_protection(protection, evaluated) if protection else None,
-        "rank": _serialize_rank(evaluated, cluster, query),
+        "rank": rank,
         "whatIf": what_if,
     }
 
@@ -487,6 +494,12 @@ def _serialize_rank(
     if len(hosts) != 1:
         return None
     return serialize_workload_rank(evaluated, cluster, hosts[0], query)
+
+
+def _get_earliest_rank(rank: WorkloadRankJson) -> float:
+    if rank["absenceReason"]:
+        return math.inf
+    return rank["signals"][0]["row"]["earliest"]["bound"]
 
 
 def _list_hosts(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> Sequence[Kubelet]:

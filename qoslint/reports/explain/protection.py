@@ -2,11 +2,8 @@
 
 from typing import Annotated, TypedDict
 
-from qoslint.analysis.protection import (
-    PRIORITY_CLASS_PATH,
-    Protection,
-    ResizeAttempt,
-)
+from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
+from qoslint.analysis.protection import Protection, ResizeAttempt
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.vertical_scaling import describe_needed_minimum
 from qoslint.cluster.admission.what_if import TemplateEdit

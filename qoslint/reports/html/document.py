@@ -12,6 +12,8 @@ from qoslint.cluster.admission.effective_pod import (
     EvaluatedWorkload,
     explain_unknown_rank,
 )
+from qoslint.cluster.admission.vertical_scaling import list_unpaired_requests
+from qoslint.cluster.manifests.autoscalers import ScaledAmounts
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.text import format_count
 from qoslint.eviction.generic_node import build_generic_kubelet
@@ -48,6 +50,8 @@ class ExplorerBlock(TypedDict):
     limits: QuantitiesJson
     sources: dict[str, str]
     """The LimitRange or injector that supplied each field."""
+    leastRequest: str | None
+    """The smallest memory request that a vertical autoscaler may set without scaling the limit."""
 
 
 class ExplorerPod(TypedDict):
@@ -165,12 +169,16 @@ def build_explorer_document(
 
 
 def serialize_pod(
-    pod: Pod, features: Features, sources: Iterable[tuple[FieldPath, str, str]] = ()
+    pod: Pod,
+    features: Features,
+    sources: Iterable[tuple[FieldPath, str, str]] = (),
+    scaled: Sequence[ScaledAmounts] = (),
 ) -> ExplorerPod:
     """Serialize a pod. `sources` has the path, field name and origin of each added value."""
     by_block: dict[FieldPath, dict[str, str]] = {}
     for path, field, origin in sources:
         by_block.setdefault(() if path[0] == "resources" else path[:2], {})[field] = origin
+    least = {item.container: item.request.canonical() for item in list_unpaired_requests(scaled)}
 
     def serialize(path: FieldPath, name: str, kind: str, resources: Resources) -> ExplorerBlock:
         return {
@@ -179,6 +187,7 @@ def serialize_pod(
             "requests": serialize_quantities(resources.requests),
             "limits": serialize_quantities(resources.limits),
             "sources": by_block.get(path, {}),
+            "leastRequest": least.get(name),
         }
 
     pod_level = None
@@ -211,8 +220,11 @@ def _serialize_workloads(
     pods: dict[EvaluatedWorkload, ExplorerPod] = {}
     for evaluation, workloads in cluster.evaluations:
         effective = evaluation.effective
-        pod = serialize_pod(effective.pod, evaluation.features, _iter_sources(effective))
-        pods |= dict.fromkeys(workloads, pod)
+        sources = list(_iter_sources(effective))
+        for workload in workloads:
+            pods[workload] = serialize_pod(
+                effective.pod, evaluation.features, sources, workload.scaled
+            )
     evictions = _classify_workloads(cluster, usage)
     rows = iter_pod_rows([cluster], (), lambda _: usage)
     for workload, row in zip(cluster.modeled_workloads, rows, strict=True):
@@ -347,6 +359,11 @@ def _describe_assumptions(population: Population, kubelet: Kubelet, measured: in
         yield "The node starts with one pod of each eligible workload, as far as the requests fit."
     if measured < len(population.members):
         yield "Pods without measured usage (--usage) start at their memory request."
+    if any(list_unpaired_requests(member.evaluated.scaled) for member in population.members):
+        yield (
+            "If a vertical autoscaler rewrites only requests, the eviction order uses the smallest "
+            "memory request that it may set, even if you edit the request."
+        )
     if excluded := len(population.excluded):
         yield f"Omitted: {format_count(excluded, 'workload')} (rejected, unknown or not eligible)."
     if uncertain := sum(bool(explain_unknown_rank(pod.evaluated)) for pod in population.members):

@@ -173,7 +173,7 @@ class RankingRowJson(SortKeysJson, UsageRangeJson):
     autoscaled: bool
     """Whether `request` is the least that a vertical autoscaler may set, not the written one."""
     stateful: bool
-    """Whether the pod is of a StatefulSet, or of a database that an operator runs."""
+    """Whether the pod is of a StatefulSet or an operator's database, or has a volume claim."""
     limit: str | None
     """The most that the pod's limits allow. None if it has no limit."""
     measured: bool

@@ -7,7 +7,7 @@ pods of each group on the node with the most pods, and only counts for the other
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 
 from qoslint.cluster.admission.wording import format_size
@@ -128,27 +128,39 @@ def _summarize(document: RankDocument, verbosity: int, row_count: int) -> Iterat
 
 
 def _group_alike(rankings: Sequence[RankingJson]) -> list[list[RankingJson]]:
-    """Group the profiles of a cluster that would get the same table and the same remarks."""
+    """Group the profiles of a cluster that rank the same pods in the same order."""
+    return list(group_by(rankings, _get_ranking_key).values())
 
-    def get_content(ranking: RankingJson) -> tuple[object, ...]:
-        rows = [
-            (
-                row["pod"],
-                row["position"],
-                row["group"],
-                row["request"],
-                _format_usage(row, ranking["signal"]),
-            )
-            for row in ranking["rows"]
-        ]
-        remarks = (
-            *_describe_caveats(ranking, verbose=False),
-            *_describe_excluded(ranking, verbose=False),
-            *describe_witnesses(ranking),
-        )
-        return ranking["cluster"], *rows, *map(str, remarks)
 
-    return list(group_by(rankings, get_content).values())
+def _get_ranking_key(ranking: RankingJson) -> Hashable:
+    if _depends_on_node(ranking):
+        return ranking["cluster"], ranking["node"]["name"]
+    rows = []
+    for row in ranking["rows"]:
+        usage = _get_shown_usage(row), row["hasStats"], row["measured"]
+        rows.append((row["pod"], row["position"], row["group"], row["request"], usage))
+    # The usage at which eviction starts is shown only if the pods stay below it.
+    limits = ranking["limits"]
+    threshold = limits["min"] if limits and _is_below_threshold(ranking) else None
+    return ranking["cluster"], ranking["omitted"], threshold, tuple(rows)
+
+
+def _depends_on_node(ranking: RankingJson) -> bool:
+    """Return whether there is more to say about a node than the order of its pods."""
+    has_witnesses = any(item["usages"] for row in ranking["rows"] for item in row["witnesses"])
+    return (
+        has_witnesses or not ranking["rows"] or not ranking["thresholds"] or _is_overfull(ranking)
+    )
+
+
+def _is_overfull(ranking: RankingJson) -> bool:
+    population = ranking["population"]
+    return bool(population["excess"]) and population["kind"] != "possible"
+
+
+def _is_below_threshold(ranking: RankingJson) -> bool:
+    limits = ranking["limits"]
+    return limits is not None and is_greater(limits["min"], ranking["total"])
 
 
 def _name_alike(rankings: Sequence[RankingJson]) -> Iterator[str]:
@@ -289,15 +301,18 @@ def _build_cells(row: RankingRowJson, name: str, signal: str) -> Sequence[Cell]:
     )
 
 
+def _get_shown_usage(row: RankingRowJson) -> str | None:
+    """Return the usage in the scenario, but not the node's capacity in place of a limit."""
+    is_at_maximum = not row["measured"] and row["usage"] == row["max"]
+    return row["limit"] if is_at_maximum else row["usage"]
+
+
 def _format_usage(row: RankingRowJson, signal: str) -> str:
-    """Format the usage in the scenario, but not the node's capacity in place of a limit."""
     if not row["hasStats"]:
         return "not running"
-    amount = row["usage"]
-    if not row["measured"] and amount == row["max"]:
-        if row["limit"] is None:
-            return "no limit"
-        amount = row["limit"]
+    amount = _get_shown_usage(row)
+    if amount is None:
+        return "no limit"
     return amount if is_count_signal(signal) else format_size(amount)
 
 
@@ -324,7 +339,7 @@ def _join_briefly(items: Sequence[str], count: int) -> str:
 
 def _describe_caveats(ranking: RankingJson, *, verbose: bool) -> Iterator[Cell]:
     """Yield the facts without which the table would mislead."""
-    population, limits, count = ranking["population"], ranking["limits"], len(ranking["rows"])
+    population, count = ranking["population"], len(ranking["rows"])
     if not count:
         return
     if omitted := ranking["omitted"]:
@@ -337,11 +352,9 @@ def _describe_caveats(ranking: RankingJson, *, verbose: bool) -> Iterator[Cell]:
     if verbose and ranking["capacity"]["quantity"] is None:
         key = ranking["capacity"]["name"]
         yield f"Maximum usage is unknown: set capacity.{key} in the node profile."
-    is_below = limits is not None and is_greater(limits["min"], ranking["total"])
-    if (verbose or is_below) and (text := describe_infeasibility(ranking)):
+    if (verbose or _is_below_threshold(ranking)) and (text := describe_infeasibility(ranking)):
         yield text
-    is_assumed = population["kind"] == "possible"
-    if verbose or (population["excess"] and not is_assumed):
+    if verbose or _is_overfull(ranking):
         yield describe_population(population, count + omitted)
     if uncertain := ranking["uncertain"]["count"]:
         names = shorten_pod_names(ranking["uncertain"]["pods"])

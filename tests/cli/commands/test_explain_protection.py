@@ -101,7 +101,6 @@ POD_LEVEL = {"requests": {"memory": "1Gi"}, "limits": {"memory": "3Gi"}}
             "app:requests.memory=128Mi app:limits.memory=128Mi",
         ),
         ([make_deployment("db", make_container()), DEFAULTS], "app:requests.memory=1Gi"),
-        ([make_deployment("db", BURSTING, replicas=3), QUOTA], "app:limits.memory=1Gi"),
         (
             [make_deployment("db", CAPPED, initContainers=[make_container("setup"), SIDECAR])],
             "proxy:requests.memory=128Mi",
@@ -130,9 +129,14 @@ def test_the_text_gives_the_group_the_edit_and_its_line(explain):
     ) in explain([make_deployment("db", BURSTING)])
 
 
-def test_a_request_that_would_not_fit_the_node_is_not_suggested(explain_json):
-    pod = explain_json([make_deployment("db", BURSTING)], "--node", "memory=2Gi")
-    assert list_assignments(pod["eviction"]["resize"]) == ["app:limits.memory=1Gi"]
+@pytest.mark.parametrize(
+    ("context", "node", "obstacle"), [([], "2Gi", "not fit"), ([QUOTA], "8Gi", "quota")]
+)
+def test_an_obstacle_is_named_instead_of_a_lower_limit(explain_json, context, node, obstacle):
+    objects = [make_deployment("db", BURSTING, replicas=3), *context]
+    resize = explain_json(objects, f"--node=memory={node}")["eviction"]["resize"]
+    assert list_assignments(resize) == ["app:requests.memory=2Gi"]
+    assert obstacle in resize["obstacle"]
 
 
 @pytest.mark.slow
@@ -164,14 +168,16 @@ CLASSES = [make_class("low", 10), make_class("high", 1000), make_class("top", 50
 
 
 @pytest.mark.parametrize(("rival", "priority"), [("", 0), ("high", 1000)])
-def test_the_needed_priority_is_stated_without_a_class(explain, rival, priority):
+@pytest.mark.parametrize("container", [CAPPED, BURSTING])
+def test_the_needed_priority_is_stated_without_a_class(explain, container, rival, priority):
     web = make_deployment("web", CAPPED, priorityClassName=rival)
-    text = explain([make_deployment("db", CAPPED), web, *CLASSES])
+    text = explain([make_deployment("db", container), web, *CLASSES])
     assert f"it needs a priority above {priority}:\n  - priorityClassName=<name>" in text
 
 
-def test_no_class_is_suggested_for_the_last_pod(explain_json):
-    objects = [make_deployment("db", CAPPED), make_deployment("web", BURSTING), *CLASSES]
+@pytest.mark.parametrize("container", [CAPPED, BURSTING])
+def test_no_class_is_suggested_for_the_last_pod(explain_json, container):
+    objects = [make_deployment("db", container), make_deployment("web", BURSTING), *CLASSES]
     assert explain_json(objects)["eviction"]["priority"] is None
 
 

@@ -9,6 +9,7 @@ import pytest
 import qoslint
 from tests.programs import require_variable
 from tests.remote.download.manifests import pod
+from tests.usage.snapshot.manifests import autoscaler, deployment, memory
 
 pytestmark = pytest.mark.slow
 
@@ -39,6 +40,15 @@ def test_growing_daemons_evict_pods_in_order(explorer):
     assert get_evicted(explorer) == ["log-shipper", "ingress-nginx", "api"]
     priority.fill("2000")
     assert get_evicted(explorer) == ["log-shipper", "ingress-nginx", "batch-import"]
+
+
+def test_explorer_ranks_by_the_minimum_of_an_autoscaler(open_report, tmp_path):
+    (tmp_path / "db.yaml").write_text(
+        autoscaler("db", "100Mi") + deployment("db", memory(900, 900))
+    )
+    page = open_report(tmp_path)
+    page.get_by_role("button", name="Node explorer").press("Enter")
+    assert "900Mi used, 100Mi requested" in page.locator("#ranking").inner_text()
 
 
 def test_pod_usage_and_selection_change_evictions(explorer):

@@ -76,3 +76,17 @@ def memory(request=None, limit=None):
     amounts = {"requests": request, "limits": limit}
     blocks = [f"{key}: {{memory: {value}Mi}}" for key, value in amounts.items() if value]
     return f"{{{', '.join(blocks)}}}"
+
+
+def autoscaler(name, minimum):
+    """Return a VerticalPodAutoscaler that rewrites only the requests of a Deployment."""
+    return f"""\
+apiVersion: autoscaling.k8s.io/v1
+kind: VerticalPodAutoscaler
+metadata: {{name: {name}, namespace: shop}}
+spec:
+  targetRef: {{apiVersion: apps/v1, kind: Deployment, name: {name}}}
+  resourcePolicy:
+    containerPolicies:
+      - {{containerName: "*", controlledValues: RequestsOnly, minAllowed: {{memory: {minimum}}}}}
+"""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 
 from qoslint.output.console import Block, styled
-from qoslint.reports.explain.document import NodeScoresJson, PodExplanation
+from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.facts.document import ContainerJson
 
 _MAX_LISTED = 3
@@ -32,12 +32,6 @@ def label_container(pod: PodExplanation, name: str | None) -> str:
     types = (entry["type"] for entry in pod["authored"]["containers"] if entry["name"] == name)
     kind = next(types, "injected")
     return name if kind == "container" else f"{name} ({kind})"
-
-
-def select_nodes(pod: PodExplanation) -> list[NodeScoresJson]:
-    """Return the node profile of `--node`, or else all of them."""
-    rank = pod["rank"]
-    return [node for node in pod["nodes"] if rank is None or node["name"] == rank["node"]]
 
 
 def format_scores(container: ContainerJson, nodes: Collection[str]) -> str:

@@ -75,8 +75,7 @@ def describe_remedies(
             f"To protect it, the {owner} must give {fixed} a {protection['resource']} request "
             "equal to its limit."
         )
-    # A priority is too much to ask for as long as a simpler step is open.
-    if priority and (verbose or not (is_resolved or minimums)):
+    if priority:
         yield from _describe_priority(priority)
 
 
@@ -85,6 +84,8 @@ def _describe_consequences(
 ) -> Iterator[str]:
     if resize["obstacle"]:
         yield f"  But {resize['obstacle']}."
+        if not (protection["measured"] or protection["fixedContainers"] or protection["minimums"]):
+            yield "  With --usage FILE, the request only has to cover the measured peak."
         return
     yield from describe_cost(pod, resize["cost"], verbose)
     effect = "OOM-killed" if protection["resource"] == MEMORY else "evicted"

@@ -30,7 +30,6 @@ from qoslint.reports.explain.text.labels import (
     format_optional,
     format_scores,
     label_container,
-    select_nodes,
 )
 from qoslint.reports.explain.text.node_rank import describe_rank
 from qoslint.reports.explain.text.protection import describe_group, describe_remedies
@@ -194,7 +193,7 @@ def _tabulate_resources(
         footnotes.setdefault(source, f" ({format_file_line(location)})" if location else "")
         return value + "*" * (list(footnotes).index(source) + 1)
 
-    nodes = [node["name"] for node in select_nodes(pod) if node["scores"]]
+    nodes = [node["name"] for node in pod["nodes"] if node["scores"]]
     owners: list[tuple[str | None, ResourcesJson, str]] = [
         (entry["name"], entry, format_scores(entry, nodes)) for entry in evaluation["containers"]
     ]
@@ -251,7 +250,7 @@ def _describe_memory_qos(
 ) -> list[str]:
     lines = [
         f"{label_container(pod, container['name'])} on {node['name']}: {text}"
-        for node in select_nodes(pod)
+        for node in pod["nodes"]
         for container in evaluation["containers"]
         if node["scores"] and (text := format_memory_qos(container["cgroup"][node["name"]]))
     ]
@@ -262,7 +261,7 @@ def _describe_memory_qos(
 def _list_warnings(pod: PodExplanation, evaluation: EvaluationJson, verbose: bool) -> Iterator[str]:
     if pod["authored"] and pod["authored"]["podResourcesIgnored"]:
         yield f"Kubernetes {pod['kubernetes']} ignores pod-level resources (feature gate off)."
-    for node in select_nodes(pod):
+    for node in pod["nodes"]:
         for name in node["tooSmallFor"]:
             yield (
                 f"The pod does not fit on {node['name']}: it requests {name} "
@@ -287,7 +286,7 @@ def _describe_derivation(pod: PodExplanation) -> Iterator[Block]:
             f"Admission in Kubernetes {pod['kubernetes']}", describe_admission(pod)
         )
     if evaluation := pod["result"]["evaluation"]:
-        for node in select_nodes(pod):
+        for node in pod["nodes"]:
             title = f"On node {node['name']}: {node['capacity'][MEMORY]}, kubelet {node['version']}"
             title += f", cgroup {node['cgroup']}" if node["scores"] else ""
             yield from build_section(title, describe_node(pod, evaluation, node))

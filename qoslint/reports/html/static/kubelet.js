@@ -87,15 +87,25 @@ function aggregateRequests(pod, sidecarsKeepRunning = true) {
 }
 
 /**
+ * Return the container with the smallest memory request that its vertical autoscaler may set.
+ * @param {Block} container
+ */
+function applyLeastRequest(container) {
+  const memory = container.leastRequest;
+  return memory ? { ...container, requests: { ...container.requests, memory } } : container;
+}
+
+/**
  * Return the memory request that eviction compares usage with (`GetResourceRequestQuantity`).
  * @param {Pod} pod
  * @param {NodeProfile} node
  */
 export function computeEvictionRequest(pod, node) {
+  const worstCase = { ...pod, containers: pod.containers.map(applyLeastRequest) };
   const block = node.podLevelResources && node.minor >= 34 ? pod.podLevel : null;
   const request = Object.keys({ ...block?.requests, ...block?.limits }).length
     ? getAmount(block, "requests")
-    : aggregateRequests(pod, node.minor >= 34);
+    : aggregateRequests(worstCase, node.minor >= 34);
   return request && request + (parseQuantity(pod.overhead) ?? 0n);
 }
 

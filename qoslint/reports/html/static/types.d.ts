@@ -7,6 +7,7 @@ interface Block extends Record<ResourceList, Record<string, string>> {
   name: string;
   type: "container" | "init" | "sidecar" | "pod";
   sources: Record<string, string>;
+  leastRequest?: string | null;
 }
 
 interface Pod {

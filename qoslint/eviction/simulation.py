@@ -40,7 +40,6 @@ from qoslint.eviction.population import (
     NodePod,
     Population,
     create_population,
-    get_allocatable,
     select_fitting_members,
 )
 from qoslint.eviction.timing import Alternative, explore_timings
@@ -353,6 +352,9 @@ def run_simulation(
     scenario = build_named_scenario(plan.scenario, Signal.MEMORY, candidate_set, leaking)
     usages = list(scenario.resolve_usages(candidate_set.candidates))
     growths = _assign_growths(plan.growths, cluster, population)
+    sample = find_node_sample(cluster, kubelet, measured)
+    machine = _build_node(kubelet, plan.daemons, sample, candidate_set)
+
     unrequested = []
     for index, member in enumerate(population.members):
         # The scenario would put an autoscaled pod at its smallest request, not the written one.
@@ -361,7 +363,8 @@ def run_simulation(
             usages[index] = candidate_set.baseline[index]
             if not member.requests.get(MEMORY) and growths[index] is None:
                 unrequested.append(index)
-    unrequested_usage = _share_free_memory(kubelet, sum(usages), len(unrequested))
+    free = _compute_room_for_pods(kubelet, machine) - sum(usages)
+    unrequested_usage = _share_free_memory(free, len(unrequested))
     for index in unrequested:
         usages[index] = unrequested_usage
     pods: list[SimulatedPod] = []
@@ -370,8 +373,6 @@ def run_simulation(
             member = member._replace(has_stats=True)
         pods.append(build_running_pod(member, kubelet, measured, usages[index], growths[index]))
 
-    sample = find_node_sample(cluster, kubelet, measured)
-    machine = _build_node(kubelet, plan.daemons, sample, candidate_set)
     config = _build_eviction_config(kubelet)
     seconds = plan.seconds
     if seconds is None:
@@ -418,11 +419,22 @@ def _select_population(
     return create_population(eligible.kind, members, excluded, kubelet)
 
 
-def _share_free_memory(kubelet: Kubelet, used: int, count: int) -> int:
+def _compute_room_for_pods(kubelet: Kubelet, machine: SimulatedNode) -> int:
+    """Return the bytes that the simulated pods can use at the start without meeting a threshold."""
+    room = machine.memory - sum(daemon.memory.start for daemon in machine.daemons)
+    if machine.kubepods_limit is not None:
+        room = min(room, machine.kubepods_limit)
+    levels = [0]
+    for threshold in kubelet.resources.thresholds or ():
+        if threshold.signal is Signal.MEMORY:
+            levels.append(threshold.resolve(machine.memory).value())
+    return room - machine.other_pods - max(levels)
+
+
+def _share_free_memory(free: int, count: int) -> int:
     """Return the bytes for each of `count` pods without a request, without overfilling the node."""
     if count == 0:
         return 0
-    free = get_allocatable(kubelet).get(MEMORY, ZERO).value() - used
     whole_mebibytes = free // count // MEBIBYTE * MEBIBYTE
     return max(1, min(_UNREQUESTED_USAGE, whole_mebibytes))
 

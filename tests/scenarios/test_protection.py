@@ -258,6 +258,23 @@ def test_evictions_by_controllers(qoslint, event, headline):
     assert headline in qoslint("explain", "--evicted", f"4m Normal {event}").stdout
 
 
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "daemons: {memory: 160Mi}",
+        "kubelet: {evictionSoft: {memory.available: 260Mi}, "
+        "evictionSoftGracePeriod: {memory.available: 1s}}",
+    ],
+)
+def test_assumed_usage_causes_no_eviction(qoslint, repository, setting):
+    pods = deployment("db", memory(7900)) + deployment("web")
+    repository.write(
+        {".qoslint.yaml": NODE.replace("name: a", f"name: a, {setting}"), "pods.yaml": pods}
+    )
+    document = json.loads(qoslint("simulate", "-ojson").stdout)
+    assert (document["unrequestedUsage"], document["outcome"]["by"]) == ("31Mi", None)
+
+
 def test_qos_class_cannot_be_set(qoslint, repository):
     repository.write({"db.yaml": make_workload(spec="qosClass: Guaranteed")})
     assert "`qosClass` has no effect" in qoslint("check").stdout

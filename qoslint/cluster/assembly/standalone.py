@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
+from itertools import chain
 
 from qoslint.cluster.assembly.inventory import InventoryItem
 from qoslint.cluster.assembly.members import (
@@ -28,6 +29,7 @@ from qoslint.cluster.assembly.members import (
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.core.grouping import group_by
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.discovery.inference.variants import split_variant
@@ -55,6 +57,11 @@ class StandaloneTargets:
             for item in group
             if item.is_supporting and self._can_leave_target(item.object)
         ]
+        self._positions = group_by(
+            range(len(self._exported)),
+            lambda position: split_variant(self._find_variant(self._exported[position].object)),
+        )
+        """The positions in `_exported` by the words of the variant."""
 
     def collect_members(self, spec: ClusterSpec, variant: str) -> ClusterMembers:
         """Return the objects of a variant, with the context that other targets give them."""
@@ -74,11 +81,9 @@ class StandaloneTargets:
                 rivals[key] = distinct
 
         # A target without a variant may be deployed with any of them, and prod-eu with prod.
-        possible, words = list(exported), split_variant(variant)
-        for item in self._exported:
-            other = split_variant(self._find_variant(item.object))
-            if other and (other < words or words < other):
-                possible.append(item)
+        words = split_variant(variant)
+        related = (other for other in self._positions if other and (other < words or words < other))
+        possible = [*exported, *self._list_exported(related)]
         visible = Placement("variant", words), Placement("variant", split_variant(""))
         return ClusterMembers(
             spec.name,
@@ -115,13 +120,19 @@ class StandaloneTargets:
         )
         return members._replace(possible=(*members.possible, *possible))
 
+    def _list_exported(self, variants: Iterable[frozenset[str]]) -> list[InventoryItem]:
+        """Return the objects that can leave their targets, for the words of some variants."""
+        positions = chain.from_iterable(self._positions.get(words, ()) for words in variants)
+        return [self._exported[position] for position in sorted(positions)]
+
     def _list_inherited(
         self, variant: str, own: Iterable[InventoryItem], default_namespace: str
     ) -> list[InventoryItem]:
         """Return the objects of other targets that a variant sees and does not redefine."""
+        visible = {split_variant(variant), split_variant("")} if variant else self._positions
         candidates = [
             item
-            for item in self._exported
+            for item in self._list_exported(visible)
             if self._find_variant(item.object) != variant and self._is_shared(item.object, variant)
         ]
         # Workloads without a variant use the quotas and nodes of every variant.

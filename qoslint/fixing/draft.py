@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import chain
 
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding
+from qoslint.core.span import walk_fields
 from qoslint.engine.fixes import apply_fixes
 from qoslint.fixing.resizing.bounds import ProjectSizes, SizeBounds
 from qoslint.fixing.resizing.planning import ResizePlanner, merge_suggestions
@@ -23,8 +25,11 @@ from qoslint.project.helm_values import build_field_sources
 from qoslint.project.load import load_request
 from qoslint.project.request import Request
 from qoslint.project.state import ProjectState
+from qoslint.render.records import Overlay
+from qoslint.source.document import LocationQuery
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
+from qoslint.source.locations import locate_queries
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
 from qoslint.targets.field_sources import get_document_target
@@ -67,7 +72,7 @@ def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> Fi
         downsizing = [page.code for page in pages if RuleTrait.DOWNSIZING in page.traits]
         extend = (*config.rules.extend, *downsizing)
         config = config._replace(rules=config.rules._replace(extend=extend))
-    draft = _Draft(replace(request, config=config))
+    draft = _Draft(replace(request, config=config), downsize=downsize)
     initial = draft.result
     fixed, skipped = _apply_safe_fixes(draft)
     resized = _resize_containers(draft, downsize=downsize) if resize else None
@@ -83,7 +88,8 @@ def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> Fi
 class _Draft:
     """The project with the edits so far, and the result of checking it."""
 
-    def __init__(self, request: Request) -> None:
+    def __init__(self, request: Request, *, downsize: bool) -> None:
+        self._downsize = downsize
         self._request = request
         self._config = request.config
         self._originals: dict[str, str] = {}
@@ -122,8 +128,23 @@ class _Draft:
 
     def _check(self) -> None:
         self.state = self.try_edits({})
+        if self._downsize:
+            # Lowering needs the source of every amount. Asked at once, they share a trial build.
+            locate_queries(_iter_built_amounts(self.state))
         self.run = run_rules(self.state, self.state.request.rules)
         self.result = build_report(self.run, self.state)
+
+
+def _iter_built_amounts(state: ProjectState) -> Iterator[LocationQuery]:
+    """Yield the requests and limits of the workloads that Kustomize builds."""
+    workloads = chain.from_iterable(cluster.workloads for cluster in state.clusters)
+    for document in dict.fromkeys(item.workload.object.document for item in workloads):
+        target = get_document_target(document)
+        if target is None or not isinstance(target.spec, Overlay):
+            continue
+        for path, _ in walk_fields(document.data):
+            if len(path) > 1 and path[-2] in RESOURCE_LISTS:
+                yield LocationQuery(document, path)
 
 
 def _apply_safe_fixes(draft: _Draft) -> tuple[tuple[Finding, ...], Mapping[Finding, str]]:

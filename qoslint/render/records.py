@@ -157,6 +157,8 @@ class Overlay(NamedTuple):
     """The shim for `helmCharts`, or None to disable chart inflation."""
     empty_files: frozenset[str] = frozenset()
     """Missing files to treat as empty."""
+    needs_origins: bool = True
+    """Whether the objects may be located. Tracking their files makes each patch much slower."""
 
 
 class DroppedSettings(NamedTuple):

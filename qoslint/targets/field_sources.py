@@ -30,7 +30,7 @@ from qoslint.render.helm.sourcemap.value_keys import parse_parameter_path
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.render.parsing import get_kind, get_resource_id
-from qoslint.render.records import ChartSpec, ValuesLayer
+from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, parse_if_text
 from qoslint.source.edit.fields import SourceField, SourceFiles
@@ -38,7 +38,7 @@ from qoslint.source.locations import locate_queries
 from qoslint.source.paths import is_under_any
 from qoslint.source.remote import is_mounted
 from qoslint.targets.location_cache import CachedSourceMap
-from qoslint.targets.patches import iter_patch_fields
+from qoslint.targets.patches import OverlayPatches
 from qoslint.targets.source_maps import find_copied_layer
 
 _MAX_RELATIVES = 4
@@ -66,6 +66,7 @@ class FieldSources:
         self._files = files
         self._can_edit = can_edit
         self._vendored = set(vendored)
+        self._patches: dict[str, OverlayPatches] = {}
 
     def find(self, queries: Iterable[LocationQuery]) -> dict[LocationQuery, list[SourceField]]:
         """Return the fields that can set each scalar, narrowest first. This may render again."""
@@ -93,7 +94,11 @@ class FieldSources:
             return []
         if copied := self._find_copied_values(query, target):
             return [copied]
-        source = query.document.source.id
+        source, rendered = query.document.source.id, query.document.source.rendered
+        if rendered is None or not isinstance(target.spec, Overlay):
+            return []
+        if source not in self._patches:
+            self._patches[source] = OverlayPatches(target, rendered.inputs, self._files)
         readers = self._file_readers[found[0].file] | {source} if found else {source}
         is_editable = bool(found) and self._can_edit(found[0].file)
         is_only_of_kind = self._kind_counts[source, get_kind(query.data)] == 1
@@ -102,7 +107,7 @@ class FieldSources:
             return is_only_of_kind and self._file_readers[file] <= {source}
 
         narrower = []
-        for field in iter_patch_fields(query, target, self._files, is_only_user):
+        for field in self._patches[source].iter_fields(query, is_only_user):
             own = self._file_readers[field.file] | {source}
             # Compare sets: a component may have fewer readers than a base, but different ones.
             if self._can_edit(field.file) and (own < readers if is_editable else own <= readers):

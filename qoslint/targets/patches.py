@@ -7,7 +7,8 @@ name, and a JSON patch gets an `add` operation (api/filters/patchstrategicmerge,
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath, get_at_path
@@ -25,42 +26,56 @@ _MERGED_API_VERSIONS = ("v1", "apps/v1", "batch/v1")
 """For other kinds Kustomize knows no merge keys, so a patch would replace the whole list."""
 
 
-def iter_patch_fields(
-    query: LocationQuery,
-    target: RenderTarget,
-    files: SourceFiles,
-    is_only_user: Callable[[str], bool],
-) -> Iterator[SourceField]:
-    """Yield the field in each patch for this object alone. Later patches take precedence.
+class _Patch(NamedTuple):
+    """A patch, with the kind and name that it selects. An empty name selects any."""
 
-    `is_only_user` says whether a patch in a file can reach no other object of the same kind.
-    """
-    rendered = query.document.source.rendered
-    if rendered is None or not isinstance(target.spec, Overlay):
-        return
-    kustomizations = [
-        files.find_document(file)
-        for file in rendered.inputs
-        if posixpath.basename(file) in KUSTOMIZATION_FILE_NAMES
-    ]
-    identity = get_resource_id(query.data)
-    names = {identity.name}
-    for _ in kustomizations:  # Each may rename the object, in an unknown order.
-        names |= {strip_affixes(name, files.get_value(k)) for name in names for k in kustomizations}
-    lists = []
-    for root in kustomizations:
-        keys = {spell_field(key): key for key in as_mapping(files.get_value(root))}
-        lists += [files.descend(root, (keys[name],)) for name in PATCH_FIELDS if name in keys]
-    if origin := target.spec.addition_origins.get("patches"):
-        declaration = files.find_document(*target.declared_at)
-        lists.append(files.descend(declaration, origin.root))
-    for entries in filter(None, lists):
-        for selector, patch in _iter_patches(entries, files):
-            data = files.get_value(patch)
-            kind = get_str(selector or data, "kind")
-            name = get_str(selector or get_field(data, "metadata"), "name")
+    kind: str
+    name: str
+    root: SourceField
+
+
+class OverlayPatches:
+    """The patches of one build."""
+
+    def __init__(self, target: RenderTarget, inputs: Iterable[str], files: SourceFiles) -> None:
+        """Read the patches of the kustomizations among `inputs`, and those of the deployer."""
+        assert isinstance(target.spec, Overlay), "only an overlay has patches"
+        self._files = files
+        self._renaming: list[object] = []
+        lists = []
+        for file in inputs:
+            if posixpath.basename(file) not in KUSTOMIZATION_FILE_NAMES:
+                continue
+            root = files.find_document(file)
+            content = as_mapping(files.get_value(root))
+            keys = {spell_field(key): key for key in content}
+            lists += [files.descend(root, (keys[name],)) for name in PATCH_FIELDS if name in keys]
+            if "namePrefix" in keys or "nameSuffix" in keys:
+                self._renaming.append(content)
+        if origin := target.spec.addition_origins.get("patches"):
+            lists.append(files.descend(files.find_document(*target.declared_at), origin.root))
+
+        self._patches: list[_Patch] = []
+        for entries in filter(None, lists):
+            for selector, patch in _iter_patches(entries, files):
+                data = files.get_value(patch)
+                name = get_str(selector or get_field(data, "metadata"), "name")
+                self._patches.append(_Patch(get_str(selector or data, "kind"), name, patch))
+
+    def iter_fields(
+        self, query: LocationQuery, is_only_user: Callable[[str], bool]
+    ) -> Iterator[SourceField]:
+        """Yield the field in each patch for this object alone. Later patches take precedence.
+
+        `is_only_user` says whether a patch in a file can reach no other object of the same kind.
+        """
+        identity = get_resource_id(query.data)
+        names = {identity.name}
+        for _ in self._renaming:  # Each may rename the object, in an unknown order.
+            names |= {strip_affixes(name, item) for name in names for item in self._renaming}
+        for kind, name, patch in self._patches:
             is_own = kind == identity.kind and (name in names if name else is_only_user(patch.file))
-            if is_own and (field := _find_in_patch(query, patch, files)):
+            if is_own and (field := _find_in_patch(query, patch, self._files)):
                 yield field
 
 
@@ -105,6 +120,10 @@ def _find_in_patch(
         if not name or get_str(built, "apiVersion") not in _MERGED_API_VERSIONS:
             return None
         items = {get_str(item, "name"): index for index, item in enumerate(as_list(data))}
+        # Kustomize puts the items of a patch first, and init containers run in their order.
+        is_moved = name not in items and step != len(items)
+        if is_moved and path[depth - 1] == "initContainers":
+            return None
         steps.append(items.get(name, NewItem((("name", name),))))
         data = as_list(data)[items[name]] if name in items else None
     return files.descend(patch, tuple(steps))

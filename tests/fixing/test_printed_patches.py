@@ -154,3 +154,33 @@ def test_only_printed_patches_are_tried_and_together(resize, monkeypatch, count)
     resize(files, {f"shop/{name}": PEAK for name in names})
     trial.assert_called_once()
     assert {selector.name for selector in trial.call_args.args[1]} == names
+
+
+@pytest.mark.parametrize(
+    ("order", "is_edited"), [(["app", "setup"], True), (["setup", "app"], False)]
+)
+def test_edit_of_a_patch_keeps_the_order_of_init_containers(resize, order, is_edited):
+    header = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: shop}\n"
+    sidecar = {
+        "image": "a:1",
+        "restartPolicy": "Always",
+        "resources": {"requests": {"memory": "100Mi"}},
+    }
+    pod = {
+        "initContainers": [{"name": name, **sidecar} for name in order],
+        "containers": [{"name": "main", "image": "a:1"}],
+    }
+    labels = {"app": "web"}
+    spec = {
+        "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod},
+    }
+    files = {
+        **BASE,
+        "base/web.yaml": f"# DO NOT EDIT\n{header}spec: {json.dumps(spec)}\n",
+        "prod/kustomization.yaml": "resources: [../base]\npatches: [{path: web.yaml}]\n",
+        "prod/web.yaml": f"{header}spec:\n  replicas: 2\n",
+    }
+    changed, output = resize(files, {"shop/web": PEAK})
+    assert bool(changed) == is_edited
+    assert ("/initContainers/1/resources" in output) != is_edited

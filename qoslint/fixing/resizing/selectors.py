@@ -115,7 +115,9 @@ def _build_selections(
         patches.append({"target": selector.to_fields(), "patch": json.dumps([operation])})
     if isinstance(target.spec, Overlay):
         additions = merge_additions(target.spec.additions, {"patches": patches})
-        marked = target._replace(spec=target.spec._replace(additions=additions))
+        marked = target._replace(
+            spec=target.spec._replace(additions=additions, needs_origins=False)
+        )
     else:
         marked = target._replace(post_renderers=(*target.post_renderers, {"patches": patches}))
     [result] = source_map.render([marked._replace(name=f"{target.name} (selectors)")])

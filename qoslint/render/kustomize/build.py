@@ -359,7 +359,8 @@ def build_overlay(
             texts = [item.text for item in kustomize_documents.split_build_output(output.text)]
             origins = match_declared_objects(texts, index, read_objects)
         if origins is None:
-            output, has_markers = _build_with_markers(marked, partial(build, with_origins=True))
+            annotate = partial(build, with_origins=overlay.needs_origins)
+            output, has_markers = _build_with_markers(marked, annotate)
             texts, origins, chart_objects = _resolve_output(sandbox.root, overlay, inputs, output)
 
         found = set(find_markers(output.text))

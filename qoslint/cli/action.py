@@ -232,14 +232,14 @@ def _format_annotations(run: CheckRun, job: Job, *, is_uploaded: bool) -> str:
 def _select_findings_without_alert(change: ChangeCheckResult) -> Report:
     """Return what code scanning does not annotate in a pull request.
 
-    It lacks the findings about the change, and hides an alert unless its lines are in the diff.
+    It lacks the findings about the change, and hides an alert unless its line is in the diff.
     """
     report, files = change.result.report, change.compared.files
     not_uploaded = change.select_change_findings().findings
     findings = []
     for finding in report.findings:
-        file, span = finding.location.file, finding.location.span
-        is_in_diff = all(files.has_written_line(file, end.line) for end in (span.start, span.end))
+        file, line = finding.location.file, finding.location.span.start.line
+        is_in_diff = files.has_written_line(file, line)
         if not is_in_diff or finding in not_uploaded:
             findings.append(finding)
     return replace(report, findings=tuple(findings))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import posixpath
 import re
@@ -30,6 +31,7 @@ from qoslint.config.snapshot import Snapshot, read_default_snapshots, read_snaps
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import Notice
 from qoslint.core.gaps import Gap
+from qoslint.core.scratch import ScratchDirectory
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.references import RemoteChart, parse_chart_url
@@ -180,6 +182,12 @@ def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOp
     # Fetched sources are inputs, so --no-cache must not hide them.
     with suppress(UsageError):
         cache = resolve_cache_dir({**options, "no_cache": False}, root)
+    if (
+        options.get("fetch")
+        and not options.get("cache_dir")
+        and not (cache and _is_usable_cache(cache))
+    ):
+        cache = _create_temporary_cache().path  # Many containers have no usable home directory.
     if url := options.get("chart_url"):
         chart = [strip_credentials(url), *(f"--values={file}" for file in options["values"])]
         fetch = fetch._replace(lock_command=f"{fetch.lock_command} {shlex.join(chart)}")
@@ -191,6 +199,20 @@ def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOp
         option_mirrors=mirrors,
         option_hosts=(*options.get("allow_hosts", ()), *user_hosts),
     )
+
+
+def _is_usable_cache(directory: Path) -> bool:
+    """Return whether a directory has fetched sources, can be written to, or can be created."""
+    if os.access(directory / "sources", os.R_OK):
+        return True
+    existing = next(path for path in (directory, *directory.parents) if os.path.lexists(path))
+    return os.access(existing, os.W_OK | os.X_OK) and existing.is_dir()
+
+
+@functools.cache
+def _create_temporary_cache() -> ScratchDirectory:
+    """Return a directory that all revisions share, and that is removed when the process exits."""
+    return ScratchDirectory()
 
 
 def _check_option_types(options: Options) -> None:

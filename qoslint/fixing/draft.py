@@ -187,6 +187,8 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
     def explain_uneditable(file: str) -> str:
         if not draft.editable.contains(file):
             return f"{file} is outside the paths being checked"
+        if draft.state.is_secret(file):
+            return f"{file} is encrypted with git-crypt"
         if file in unseen_readers:
             return f"{unseen_readers[file]} reads {file} too, but could not be rendered"
         return f"{file} is generated" if is_generated(files.read_text(file)) else ""

@@ -9,13 +9,14 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import accumulate
 from typing import NamedTuple
 
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES
-from qoslint.git.process import Git, GitError, run_git
+from qoslint.git.partial_clones import FetchedObjects, list_present_objects
+from qoslint.git.process import PARTIAL_CLONE_ADVICE, Git, GitError, run_git
 from qoslint.source.worktree import UnreadableFileError, WorkTree, compute_blob_id
 
 _MAX_BATCH_BYTES = 4 << 20
@@ -43,9 +44,13 @@ class Blob(NamedTuple):
 class BlobReader:
     """A reader that asks Git once for a blob, however many files and revisions have it."""
 
-    def __init__(self, git: Git) -> None:
+    def __init__(self, git: Git, *, may_fetch: bool = False) -> None:
         """Start with an empty cache, which holds at most `MAX_IN_MEMORY_BYTES`."""
         self.git = git
+        self.missing: set[str] = set()
+        """The listed blobs that a partial clone lacks. That is an error only if one is read."""
+        self._may_fetch = may_fetch
+        self._fetched: FetchedObjects | None = None
         self._sizes: dict[str, int] = {}
         self._contents: dict[str, bytes] = {}
         self._free_bytes = MAX_IN_MEMORY_BYTES
@@ -68,23 +73,44 @@ class BlobReader:
 
     def _fill_cache(self) -> None:
         """Read as many of the listed blobs as the cache holds, starting with the smallest."""
-        by_size = sorted(self._sizes, key=self._sizes.__getitem__)
+        by_size = sorted(self._sizes.keys() - self.missing, key=self._sizes.__getitem__)
         totals = accumulate(map(self._sizes.__getitem__, by_size))
         deque(self.read(by_size[: bisect_right([*totals], self._free_bytes)]), maxlen=0)
 
     def find_sizes(self, object_ids: Iterable[str]) -> Mapping[str, int]:
-        """Return the size in bytes of at least these blobs. Raise GitError if one is missing."""
-        if unknown := sorted(set(object_ids) - self._sizes.keys()):
-            for line in self._cat_file("--batch-check", unknown).decode("ascii").splitlines():
-                object_id, kind, *size = line.split(" ")
-                if kind != "blob":
-                    raise _build_missing_object_error(object_id)
-                self._sizes[object_id] = int(size[0])
+        """Return the size in bytes of at least these blobs; 0 for those that are `missing`."""
+        if unknown := set(object_ids) - self._sizes.keys():
+            try:
+                self._read_sizes(unknown)
+            except GitError:
+                self.missing |= unknown - list_present_objects(self.git)
+                self._sizes |= dict.fromkeys(self.missing, 0)
+                self._read_sizes(unknown - self.missing)
         return self._sizes
+
+    def _read_sizes(self, object_ids: Iterable[str]) -> None:
+        for line in (
+            self._cat_file("--batch-check", sorted(object_ids)).decode("ascii").splitlines()
+        ):
+            object_id, kind, *size = line.split(" ")
+            if kind != "blob":
+                raise _build_missing_object_error(object_id)
+            self._sizes[object_id] = int(size[0])
+
+    def fetch(self, object_ids: Collection[str]) -> None:
+        """Download objects that a partial clone lacks, if that is allowed. Raises GitError."""
+        if not (self._may_fetch and object_ids):
+            return
+        self._fetched = self._fetched or FetchedObjects(self.git)
+        self._fetched.fetch(object_ids)
+        self.git = self._fetched.git
+        self._read_sizes(self.missing.intersection(object_ids))
+        self.missing.difference_update(object_ids)
 
     def read(self, object_ids: Sequence[str]) -> Iterator[tuple[str, bytes]]:
         """Yield (object id, content), in no fixed order. Raise GitError if a blob is missing."""
         sizes = self.find_sizes(object_ids)
+        self.fetch(self.missing.intersection(object_ids))
         batch: list[str] = []
         batch_bytes = 0
         for object_id in object_ids:
@@ -121,6 +147,6 @@ class BlobReader:
 
 def _build_missing_object_error(object_id: str) -> GitError:
     return GitError(
-        f"Git object {object_id} is missing (damaged repository or partial clone); run `git fetch "
-        "--refetch --no-filter`"
+        f"Git object {object_id} is missing (damaged repository or partial clone); "
+        f"{PARTIAL_CLONE_ADVICE}"
     )

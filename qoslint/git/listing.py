@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
 from qoslint.git.blobs import Blob, BlobReader
-from qoslint.git.process import Git, run_git
+from qoslint.git.partial_clones import list_missing_objects
+from qoslint.git.process import Git, GitError, run_git
 from qoslint.git.revisions import INDEX, Commit, WorktreeFiles, iter_staged_changes, resolve_head
 from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MAX_DIRECTORY_DEPTH, MAX_FILE_BYTES
@@ -79,8 +80,14 @@ def list_revision(reader: BlobReader, commit: Commit) -> RevisionListing:
         UsageError: The revision exceeds the size limits.
         GitError: An object is missing.
     """
-    git = reader.git
-    entries = _read_index_entries(git) if commit == INDEX else _read_tree_entries(git, commit)
+    if commit == INDEX:
+        entries = _read_index_entries(reader.git)
+    else:
+        try:
+            entries = _read_tree_entries(reader.git, commit)
+        except GitError:  # A partial clone can lack trees too.
+            reader.fetch(list_missing_objects(reader.git, commit.id))
+            entries = _read_tree_entries(reader.git, commit)
     return _build_listing(reader, entries, f"revision {commit.name}")
 
 
@@ -161,6 +168,11 @@ def _build_listing(
         if entry.mode in (*REGULAR_MODES, SYMLINK_MODE) and _is_safe_path(path)
     }
     sizes = reader.find_sizes(regular.values())
+    if reader.missing:  # One download is much faster than one for each file that is read.
+        targets = find_target_directories(regular)
+        needed = (blob for path, blob in regular.items() if not is_harmless_file(path, targets))
+        reader.fetch(reader.missing.intersection(needed))
+        sizes = reader.find_sizes(regular.values())
     blobs = tuple(
         Blob(
             path,

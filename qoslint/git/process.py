@@ -1,4 +1,4 @@
-"""Safe execution of Git plumbing commands. No other module starts Git.
+"""Safe execution of Git plumbing commands. Only this module starts Git in the repository.
 
 The config of an untrusted repository can name programs to run. These commands trigger none of them:
 no hook, filter, textconv, external diff, pager, file system monitor or lazy fetch. The user's own
@@ -39,17 +39,19 @@ _ENVIRONMENT: Mapping[str, str] = MappingProxyType(
         "GIT_NO_REPLACE_OBJECTS": "1",
         "GIT_OPTIONAL_LOCKS": "0",
         "GIT_TERMINAL_PROMPT": "0",
+        # These would write to any file that a .gitconfig names, and HOME can be the checkout.
+        **dict.fromkeys(("GIT_TRACE2", "GIT_TRACE2_EVENT", "GIT_TRACE2_PERF"), "0"),
         "LC_ALL": "C",
     }
 )
 _INHERITED_VARIABLES = (
     "HOME",
     "XDG_CONFIG_HOME",
-    "GIT_CONFIG_GLOBAL",
-    "GIT_CONFIG_SYSTEM",
+    "SUDO_UID",
     # `git commit --all` and `git commit FILE` stage into a temporary index.
     "GIT_INDEX_FILE",
 )
+PARTIAL_CLONE_ADVICE = "pass --fetch, or run `git fetch --refetch --no-filter`"
 _FATAL = re.compile(r"^(?:fatal|error): (?P<message>.+)$", re.MULTILINE)
 _MAX_MESSAGE_LENGTH = 300
 
@@ -60,6 +62,8 @@ class Git(NamedTuple):
     program: Path
     root: Path
     """The top-level directory of the work tree."""
+    more_objects: Path | None = None
+    """An object directory with what was fetched for a partial clone."""
 
 
 class GitError(UsageError):
@@ -111,6 +115,10 @@ def run_git_in_background(git: Git, *arguments: str) -> Iterator[Callable[[], by
 def _start_git(git: Git, arguments: Sequence[str], stdin: bytes) -> Iterator[RunningProcess]:
     options = [part for override in _CONFIG_OVERRIDES for part in ("-c", override)]
     inherited = {name: os.environ[name] for name in _INHERITED_VARIABLES if name in os.environ}
+    # CI containers pass `safe.directory` in GIT_CONFIG_COUNT. The options above take precedence.
+    inherited |= {name: text for name, text in os.environ.items() if name.startswith("GIT_CONFIG_")}
+    if git.more_objects:
+        inherited["GIT_ALTERNATE_OBJECT_DIRECTORIES"] = str(git.more_objects)
     with ExitStack() as stack:
         try:
             process = stack.enter_context(
@@ -149,9 +157,7 @@ def _build_error(git: Git, command: str, result: ProcessResult) -> GitError:
             "inside a complete clone"
         )
     if "promisor" in stderr or "lazy fetching" in stderr or "missing blob" in stderr:
-        return GitError(
-            "objects are missing from this partial clone; run `git fetch --refetch --no-filter`"
-        )
+        return GitError(f"objects are missing from this partial clone; {PARTIAL_CLONE_ADVICE}")
     match = _FATAL.search(stderr)
     message = match["message"] if match else stderr.strip() or f"exit status {result.status}"
     return GitError(f"git {command} failed: {message[:_MAX_MESSAGE_LENGTH]}")

@@ -5,11 +5,12 @@ from __future__ import annotations
 import contextlib
 import os
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from functools import cached_property
 from itertools import repeat
 
+from qoslint.core.errors import UsageError
 from qoslint.git.blobs import BlobReader
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES, create_copy_directory
 from qoslint.git.listing import (
@@ -21,7 +22,7 @@ from qoslint.git.listing import (
     list_sparse_exclusions,
     list_work_tree_submodules,
 )
-from qoslint.git.process import Git
+from qoslint.git.process import Git, find_git
 from qoslint.git.revision_tree import RevisionTree
 from qoslint.git.revisions import Commit, WorktreeFiles, list_tracked_files, list_untracked_files
 from qoslint.source.paths import is_under_any, iter_parents
@@ -40,9 +41,17 @@ _IGNORED_INPUT_SUFFIXES = (
     *(".sourceignore", *TEMPLATE_SUFFIXES),
 )
 """The ignored files that are copied from outside targets. Most others are the output of builds."""
-_LFS_PREFIX = b"version https://git-lfs.github.com/spec/"
-_LFS_POINTER_SIZES = range(120, 150)
-"""A pointer has a version, a SHA-256 digest and a size (git-lfs docs/spec.md)."""
+
+
+def list_ignored_files(tree: WorkTree) -> Collection[str]:
+    """Return the files of a work tree or copy that Git ignores, which a clean clone lacks."""
+    if isinstance(tree, RevisionTree):
+        return tree.ignored
+    try:
+        with ExitStack() as stack:
+            return frozenset(WorktreeFiles(find_git(tree.root), stack).ignored)
+    except UsageError:  # A full run needs neither Git nor a repository.
+        return ()
 
 
 def list_unversioned_files(
@@ -97,12 +106,14 @@ class RevisionCopies:
         *,
         from_work_tree: bool,
         may_execute: bool = False,
+        may_fetch: bool = False,
         context: Sequence[str] = (),
     ) -> None:
         """Start with no copies. Closing `stack` deletes their directories.
 
         `may_execute` says that programs may be run from the copies. A path in `context` that Git
-        does not track was generated for this run, and is added to every copy.
+        does not track was generated for this run, and is added to every copy. `may_fetch` allows
+        downloading what a partial clone lacks.
         """
         self._git = git
         self._stack = stack
@@ -110,14 +121,12 @@ class RevisionCopies:
         self._context = context
         self._work_tree = WorkTree(git.root)
         self._worktree_files = WorktreeFiles(git, stack) if from_work_tree else None
-        self._reader = BlobReader(git)
+        self._reader = BlobReader(git, may_fetch=may_fetch)
         self._by_commit: dict[str, RevisionTree] = {}
         self.trees: list[RevisionTree] = []
         """All copies that were opened."""
         self.submodules: dict[str | None, Mapping[str, str]] = {}
         """The `RevisionListing.submodules` of each opened commit; None is the work tree."""
-        self.lfs_pointers: dict[Commit, tuple[str, ...]] = {}
-        """The files that are only Git LFS pointers, by commit."""
         self.omitted_files: set[str] = set()
         """The unversioned files that exceeded the copy limits."""
 
@@ -132,8 +141,7 @@ class RevisionCopies:
             listing = list_revision(self._reader, commit)
             unversioned = self._list_unversioned(listing)
             tree = self._by_commit[commit.id] = self._create_tree(listing, unversioned)
-            if pointers := self._add_blobs(tree, listing):
-                self.lfs_pointers[commit] = pointers
+            self._add_blobs(tree, listing)
             self._add_unversioned(tree, unversioned)
             self.submodules[commit.id] = listing.submodules
         return self._by_commit[commit.id]
@@ -187,25 +195,21 @@ class RevisionCopies:
         self.trees.append(RevisionTree(directory, self._reader))
         return self.trees[-1]
 
-    def _add_blobs(self, tree: RevisionTree, listing: RevisionListing) -> tuple[str, ...]:
-        """Add the files of a revision, and return those that are Git LFS pointers."""
-        by_id = defaultdict(list)
+    def _add_blobs(self, tree: RevisionTree, listing: RevisionListing) -> None:
+        links = defaultdict(list)
         for blob in listing.blobs:
-            if not blob.is_symlink:
+            if blob.is_symlink:
+                links[blob.id].append(blob.path)
+            else:
                 tree.add_blob(blob)
-            if blob.is_symlink or blob.size in _LFS_POINTER_SIZES:
-                by_id[blob.id].append(blob)
-        pointers = []
-        for object_id, content in self._reader.read(list(by_id)):
-            for blob in by_id[object_id]:
-                if blob.is_symlink:
-                    tree.add_symlink(blob.path, os.fsdecode(content))
-                elif content.startswith(_LFS_PREFIX):
-                    pointers.append(blob.path)
-        return tuple(sorted(pointers))
+        for object_id, content in self._reader.read(list(links)):
+            for path in links[object_id]:
+                tree.add_symlink(path, os.fsdecode(content))
 
     def _add_unversioned(self, tree: RevisionTree, paths: Sequence[str]) -> None:
         """Copy files from the work tree, up to the size and count limits."""
+        if self._worktree_files:
+            tree.ignored = set(self._worktree_files.ignored) - tree.files.keys()
         remaining_bytes = MAX_REVISION_BYTES
         for number, path in enumerate(paths):
             try:

@@ -13,6 +13,7 @@ from functools import cached_property
 
 from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES, CopyDirectory
+from qoslint.git.listing import find_target_directories, is_harmless_file
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import SkipReason, Symlink, WalkRoot, WorkTree
 
@@ -28,7 +29,9 @@ class RevisionTree(WorkTree):
         """File sizes in bytes, by path."""
         self._directory = directory
         self._reader = reader
-        self._blobs: dict[str, Blob] = {}
+        self.blobs: dict[str, Blob] = {}
+        self.ignored: set[str] = set()
+        """The files that were added from the work tree, where Git ignores them."""
         self._contents: dict[str, bytes] = {}
         self._free_bytes = MAX_IN_MEMORY_BYTES
         super().__init__(directory.root, self._contents, files=self.files)
@@ -37,7 +40,7 @@ class RevisionTree(WorkTree):
     def add_blob(self, blob: Blob) -> None:
         """Add a regular file of the revision, without reading it."""
         self.files[blob.path] = blob.size
-        self._blobs[blob.path] = blob
+        self.blobs[blob.path] = blob
 
     def add_file(self, path: str, content: bytes) -> None:
         """Add a file that Git lacks, unless it exists. Beyond the memory limit, it is on disk."""
@@ -50,6 +53,11 @@ class RevisionTree(WorkTree):
         else:
             self._directory.write(path, content)
 
+    def replace_blob(self, path: str, content: bytes) -> None:
+        """Give a file of the revision other content."""
+        del self.blobs[path], self.files[path]
+        self.add_file(path, content)
+
     def add_symlink(self, path: str, target: str) -> None:
         """Add a link, which is resolved in memory and never created on disk."""
         if len(target) < _PATH_MAX:
@@ -58,7 +66,7 @@ class RevisionTree(WorkTree):
     def extract(self, paths: Iterable[str]) -> None:
         """Create those of `paths` that exist under `root`. A directory is created empty."""
         for path in paths:
-            if blob := self._blobs.get(path):
+            if blob := self.blobs.get(path):
                 self._directory.write(path, self.read(path), is_executable=blob.is_executable)
             elif path in self._contents:
                 self._directory.write(path, self._contents[path])
@@ -68,18 +76,25 @@ class RevisionTree(WorkTree):
     def extract_all(self) -> None:
         """Create all directories and regular files under `root`."""
         self.extract(sorted(self._subdirectories))
-        self.extract(self.files)
+        targets = find_target_directories(self.files)
+        missing = self.list_unfetched_files()
+        unneeded = {path for path in missing if is_harmless_file(path, targets)}
+        self.extract(path for path in self.files if path not in unneeded)
+
+    def list_unfetched_files(self) -> set[str]:
+        """See `WorkTree.list_unfetched_files`."""
+        return {path for path, blob in self.blobs.items() if blob.id in self._reader.missing}
 
     def identify(self, path: str) -> str:
         """Return the id of a blob without reading it, if the work tree would give the same."""
-        blob = self._blobs.get(path)
+        blob = self.blobs.get(path)
         if blob and blob.has_sha1_id:
             return blob.id
         return SkipReason.UNREADABLE.value if self._is_absent(path) else super().identify(path)
 
     def resolve(self, path: str) -> str | None:
         """See `WorkTree.resolve`. No parent of a file is a link."""
-        is_known = path in self._blobs or path in self._subdirectories
+        is_known = path in self.blobs or path in self._subdirectories
         return path if is_known else super().resolve(path)
 
     def _is_absent(self, path: str) -> bool:
@@ -88,7 +103,7 @@ class RevisionTree(WorkTree):
         return is_local and path not in self.files
 
     def _read_file(self, path: str) -> bytes:
-        blob = self._blobs.get(path)
+        blob = self.blobs.get(path)
         return self._reader.read_blob(blob) if blob else super()._read_file(path)
 
     def list_subdirectories(self, path: str) -> list[str]:

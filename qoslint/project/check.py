@@ -16,6 +16,7 @@ from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import (
     FieldRef,
+    Finding,
     Location,
     Notice,
     Remark,
@@ -338,7 +339,9 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
         build_findings(rule_run.baseline_match.new, documents), state.read_text
     )
     report = Report(
-        findings=annotate_stdin_findings(tuple(findings), state.config.stdin),
+        findings=annotate_stdin_findings(
+            tuple(_drop_secret_fixes(item, state) for item in findings), state.config.stdin
+        ),
         notices=(
             *state.notices,
             *select_notices(rule_run.remarks),
@@ -375,7 +378,15 @@ def _collect_file_texts(report: Report, state: ProjectState) -> Mapping[str, str
         for location in (finding.location, *(related.location for related in finding.related)):
             if location.file not in texts and (text := state.read_text(location.file)) is not None:
                 texts[location.file] = text
-    return texts
+    return {file: text for file, text in texts.items() if not state.is_secret(file)}
+
+
+def _drop_secret_fixes(finding: Finding, state: ProjectState) -> Finding:
+    """Remove the edits of a decrypted file, which formats such as SARIF would print."""
+    files = {fix.file for fix in finding.fixes} or {finding.location.file}
+    if finding.edits and any(map(state.is_secret, files)):
+        return replace(finding, edits=(), fixes=())
+    return finding
 
 
 def find_rule(name: str, packs: Iterable[RulePack]) -> RulePage | None:

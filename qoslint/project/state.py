@@ -35,6 +35,7 @@ from qoslint.project.request import Request
 from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Selection, get_route
 from qoslint.render.parsing import UnreadReason
+from qoslint.source.attributes import uses_git_crypt
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import DocumentIndex
@@ -190,6 +191,10 @@ class ProjectState:
         if not self.selector.has_cluster(""):
             stated = map(self.selector.router.name_cluster, self.discovery.plan.graph.evidence)
             require_known("cluster", self.selection.cluster, {*self.cluster_names, *stated})
+
+    def is_secret(self, file: str) -> bool:
+        """Return whether git-crypt protects a file, so that it is neither shown nor edited."""
+        return any(uses_git_crypt(state.loader.tree, file) for state in (self, self.base) if state)
 
     def read_text(self, file: str) -> str | None:
         """Return the text of a file, or None for an unreadable or binary file."""

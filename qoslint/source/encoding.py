@@ -10,6 +10,7 @@ from qoslint.source.worktree import SkipReason, UnreadableFileError, WorkTree
 _UTF16_BOMS = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
 _UTF32_BOMS = (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)
 _GIT_CRYPT_HEADER = b"\0GITCRYPT\0"
+_LFS_HEADER = b"version https://git-lfs.github.com/spec/"
 _SOPS_SECTION = re.compile(r'^(?:sops|[ \t]*"sops")[ \t]*:', re.MULTILINE)
 
 
@@ -22,13 +23,20 @@ class NotTextError(Exception):
         self.reason = reason
 
 
+def identify_stand_in(content: bytes) -> SkipReason | None:
+    """Return what the content is if a Git filter has yet to replace it with the real one."""
+    if content.startswith(_GIT_CRYPT_HEADER):
+        return SkipReason.GIT_CRYPT
+    return SkipReason.LFS if content.startswith(_LFS_HEADER) else None
+
+
 def decode_text(content: bytes) -> str:
     """Decode a file and remove its byte order mark (BOM), or raise NotTextError.
 
     Like Kubernetes, accept UTF-8, and UTF-16 with a BOM (yaml_parser_determine_encoding).
     """
-    if content.startswith(_GIT_CRYPT_HEADER):
-        raise NotTextError(SkipReason.GIT_CRYPT)
+    if reason := identify_stand_in(content):
+        raise NotTextError(reason)
     if content.startswith(_UTF32_BOMS):
         # Checked first because the UTF-32 LE BOM starts with the UTF-16 LE BOM.
         raise NotTextError(SkipReason.UTF32)

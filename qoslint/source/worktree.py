@@ -12,7 +12,7 @@ import copy
 import hashlib
 import os
 import stat
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Set
 from enum import StrEnum
 from functools import cache
 from pathlib import Path
@@ -258,6 +258,7 @@ class SkipReason(StrEnum):
     TOO_MANY_LINKS = "reached through too many symbolic links"
     BINARY = "binary"
     GIT_CRYPT = "encrypted with git-crypt"
+    LFS = "a Git LFS pointer"
     NOT_UTF8 = "not UTF-8 text"
     UTF32 = "UTF-32 text, which Kubernetes does not read"
     SOPS = "encrypted with SOPS"
@@ -554,6 +555,10 @@ class WorkTree:
             return compute_blob_id(self.read(path))
         except UnreadableFileError as error:
             return error.reason.value
+
+    def list_unfetched_files(self) -> Set[str]:
+        """Return the files that a partial clone lacks. Reading one downloads it, or fails."""
+        return frozenset()
 
     def memoize(self, function: Callable[[_Key], _Value]) -> Callable[[_Key], _Value]:
         """Return a cached version of a function that reads this tree."""

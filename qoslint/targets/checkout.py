@@ -10,7 +10,7 @@ import hashlib
 import json
 import posixpath
 import re
-from collections.abc import Collection, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cached_property, partial
 from itertools import islice
@@ -42,6 +42,7 @@ from qoslint.source.worktree import (
     UnreadableFileError,
     WorkTree,
 )
+from qoslint.targets.leftover_archives import LeftoverArchives
 from qoslint.targets.local_dependencies import DEPENDENCY_FILES, redirect_dependencies
 
 MAX_BYTES = 512 * 1024 * 1024
@@ -70,10 +71,18 @@ class CopyLimitError(Exception):
 class Checkout:
     """A temporary mirror of selected files, deleted on garbage collection."""
 
-    def __init__(self, tree: WorkTree, remotes: Mapping[str, str] = MappingProxyType({})) -> None:
+    def __init__(
+        self,
+        tree: WorkTree,
+        remotes: Mapping[str, str] = MappingProxyType({}),
+        is_ignored: Callable[[str], bool] = lambda _: False,
+    ) -> None:
         """Start with an empty checkout. `remotes` has local copies of dependencies, by URL."""
         self._remotes = remotes
         self._tree = tree
+        self.leftovers = LeftoverArchives(
+            self.read_text, lambda file: is_ignored(tree.resolve(file) or file)
+        )
         self._copied_bytes = 0
         self._added: dict[str, bool] = {}
         """Whether the copy succeeded, by path."""
@@ -257,9 +266,8 @@ class Checkout:
         }
         if SkipReason.TOO_MANY_LINKS in reasons.values():
             self._truncated_listings.add(directory)
-        return tuple(
-            sorted(path for path in reasons if reasons[path] in (None, SkipReason.NOT_YAML))
-        )
+        files = (path for path in reasons if reasons[path] in (None, SkipReason.NOT_YAML))
+        return tuple(sorted(file for file in files if not self.leftovers.is_hidden(file)))
 
     def _hash_file(self, file: str) -> str | None:
         try:

@@ -21,6 +21,10 @@ from qoslint.render.kustomize.helm_command import write_helm_command
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import HelmCommand, HelmRenderer
 
+_NOEXEC_CACHE = (
+    "programs in the cache cannot be run; set QOSLINT_CACHE_DIR to a directory without noexec"
+)
+
 
 class Renderers:
     """The renderers of a run, each located on first use."""
@@ -98,7 +102,7 @@ class Renderers:
             return path
         if self._options.mounts.install is None:
             raise RendererUnavailableError(f"{error}. Run `qoslint fetch` to install it")
-        problem = self._options.mounts.install(package) or "programs in the cache cannot be run"
+        problem = self._options.mounts.install(package) or _NOEXEC_CACHE
         if path := self._find_package(package):
             return path
         raise RendererDownloadError(f"{error}, and installing it failed: {problem}")

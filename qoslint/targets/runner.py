@@ -52,8 +52,13 @@ class RenderRunner:
         cache: Cache,
         shared: SharedRenders,
         recorder: Recorder,
+        is_secret: Callable[[RenderTarget], bool],
     ) -> None:
-        """Set up the context. `render` is called for cache misses."""
+        """Set up the context. `render` is called for cache misses.
+
+        The output of a target for which `is_secret` is true is kept only in memory.
+        """
+        self._is_secret = is_secret
         self._source_map = CachedSourceMap(
             self.render, self._render_in_full, self._relocate, cache, shared.locations
         )
@@ -215,7 +220,7 @@ class RenderRunner:
             # The copied files may be newer than the files that were hashed for the key.
             if self.context.checkout.has_changed_files:
                 self._recorder.store.is_reliable = False
-            else:
+            elif not self._is_secret(result.target):
                 self._cache.put(key.id, data)
             return
         reason = "the failure may not recur" if result.errors else "it may contain secret data"

@@ -350,6 +350,18 @@ class Builds:
         assert part.rendered is not None
         return part.rendered.parsed_files
 
+    def iter_declaring_inputs(self, target: RenderTarget) -> Iterator[str]:
+        """Yield the inputs of the part that renders a target's deployer, and so on upward."""
+        seen = set()
+        while target.declared_by and (key := self.declarers.get(target.declared_by[0])):
+            if key in seen:  # An Application can deploy itself.
+                return
+            seen.add(key)
+            target_id, file = key
+            build = self.by_id[target_id]
+            yield from (file,) if file else build.inputs.files
+            target = build.target
+
     def list_parts(self, results: Iterable[RenderResult]) -> list[BuildPart]:
         """Return the parts of the targets that `describe` gave these results for."""
         return [part for result in results for part in self.by_id[result.target.id].parts]

@@ -20,7 +20,7 @@ import posixpath
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import StrEnum
-from functools import partial
+from functools import cache, partial
 from itertools import chain
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -115,6 +115,8 @@ class Scanner:
         """
         self._options, self._named, self._filter = options, named, kind_filter
         recorder = Recorder(_open_store(tree, kind_filter, options, shared))
+        list_ignored = cache(partial(_list_ignored_files, tree))
+        is_ignored = recorder.observe("ignored", lambda file: file in list_ignored())
         self._tree = tree = RecordingTree(tree.with_mounts(options.mounts.open), recorder)
         entries = _list_entries(tree, paths, options)
         self._layout = layout = read_layout(tree, _iter_layout_files(tree, paths, entries))
@@ -128,7 +130,9 @@ class Scanner:
             # Plain manifests need none of the renderers and resolvers that this imports.
             from qoslint.discovery.plan.work_list import WorkList
 
-            return WorkList(tree, layout, options, kind_filter, plain, shared, self._variants)
+            return WorkList(
+                tree, layout, options, kind_filter, plain, shared, self._variants, is_ignored
+            )
 
         self._work_list: WorkList | None = None
         is_configured = bool(options.commands or options.remote_releases)
@@ -284,6 +288,12 @@ class Scanner:
         return (
             self._work_list.audit_patches(discovery, selected) if self._work_list else PatchAudit()
         )
+
+
+def _list_ignored_files(tree: WorkTree) -> Collection[str]:
+    from qoslint.git.revision_copies import list_ignored_files  # Only chart archives need Git.
+
+    return list_ignored_files(tree)
 
 
 def _open_store(

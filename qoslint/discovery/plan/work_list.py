@@ -17,8 +17,8 @@ from __future__ import annotations
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
-from functools import partial
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from functools import cache, partial
 from itertools import chain
 from typing import NamedTuple
 
@@ -26,6 +26,7 @@ from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice, Remark
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.serialization import compute_digest, register_types
+from qoslint.core.span import FileLine
 from qoslint.discovery.inference.chart_values import StandaloneCharts
 from qoslint.discovery.inference.failures import (
     TargetOutcomes,
@@ -80,14 +81,17 @@ from qoslint.render.target import (
     RenderTarget,
     UnresolvedTarget,
 )
+from qoslint.source.attributes import uses_git_crypt
 from qoslint.source.document import Document, Route
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import RecordingTree
+from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import CRD_KIND
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, WorkTree
 from qoslint.targets.checkout import Checkout, CopyLimitError
 from qoslint.targets.commands import render_command_target
 from qoslint.targets.context import RenderContext
+from qoslint.targets.estimates import list_existing_inputs
 from qoslint.targets.renderers import Renderers
 from qoslint.targets.rendering import (
     render_chart_targets,
@@ -151,21 +155,28 @@ class WorkList:
         plain: PlainFiles,
         shared: SharedRenders,
         variants: VariantIndex,
+        is_ignored: Callable[[str], bool],
     ) -> None:
         """Find the root targets without rendering them."""
-        checkout = Checkout(tree, options.remotes)
+        checkout = Checkout(tree, options.remotes, is_ignored)
         renderers = Renderers(options, options.work_tree or tree.root)
         create_context = partial(
             RenderContext, tree, checkout, renderers, kind_filter, plain.alias_budget
         )
         self._checkout = checkout
+        self._uses_git_crypt = cache(partial(uses_git_crypt, tree))
         self._options = options
         self._variants = variants
         self._plain = plain
         self._recorder = recorder = tree.recorder
         self._gitops = gitops = GitOpsResolver(tree, checkout, options, renderers, shared)
         self._runner = RenderRunner(
-            create_context, self._render_by_kind, Cache(options.cache), shared, recorder
+            create_context,
+            self._render_by_kind,
+            Cache(options.cache),
+            shared,
+            recorder,
+            self._has_decrypted_input,
         )
         self._builds = Builds(self._runner, gitops.rows, gitops.repository, options)
         self._custom_apis = CustomApis()
@@ -396,7 +407,7 @@ class WorkList:
             classified.results,
             classified.unresolved,
             classified.failures,
-            missing_sources=classified.missing_sources,
+            missing_sources={**self._find_replaced_sources(), **classified.missing_sources},
             raw_inputs=classified.raw_inputs,
             notices=tuple(notices),
             values=tuple(build_values_documents(completed.values())),
@@ -414,6 +425,23 @@ class WorkList:
         parts = self._iter_parts(batch.results, outlines, statuses)
         releases = tuple(self._iter_release_documents(batch, statuses))
         return batch._replace(statuses=statuses, parts=tuple(parts), releases=releases)
+
+    def _find_replaced_sources(self) -> Mapping[RemoteSource, FileLine]:
+        """Return the sources to fetch for which an ignored archive stands in so far."""
+        fetch, files = self._options.fetch, set[str]()
+        for result in self._results:
+            if fetch.is_exhaustive or (fetch.enabled and not result.is_skipped):
+                files.update(self._builds.by_id[result.target.id].inputs.files)
+        return self._checkout.leftovers.find_replaced_sources(sorted(files))
+
+    def _has_decrypted_input(self, target: RenderTarget) -> bool:
+        """Return whether git-crypt protects an input of a target, or of one that declares it."""
+        with self._recorder.pause():
+            files = {target.file, *list_existing_inputs(target, self._checkout)}
+            if isinstance(target.spec, ChartSpec):
+                files.update(self._checkout.list_readable_inputs(target.spec))
+            files.update(self._builds.iter_declaring_inputs(target))
+            return any(map(self._uses_git_crypt, files))
 
     def _iter_release_documents(
         self, batch: RenderBatch, statuses: Sequence[TargetStatus]

@@ -177,8 +177,11 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     base = head.base
     assert base is not None
     before, after = base.loader.tree, head.loader.tree
+    unfetched = before.list_unfetched_files()  # Loading the base did not need these.
     edited = (
-        file for file in base.discovery.files if before.identify(file) != after.identify(file)
+        file
+        for file in base.discovery.files
+        if file not in unfetched and before.identify(file) != after.identify(file)
     )
     files = ChangedFiles(edited, base.read_text, head.read_text)
     head = promote_new_failures(base, head, files)

@@ -38,6 +38,7 @@ from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Baseline, Notice, Remark
 from qoslint.core.text import join_truncated
 from qoslint.engine.registry import select_rules
+from qoslint.git.filtered_files import restore_filtered_files
 from qoslint.git.process import Git, find_git
 from qoslint.git.revision_copies import RevisionCopies
 from qoslint.git.revisions import (
@@ -220,6 +221,7 @@ def _open_checkouts(arguments: RevisionArguments, stack: ExitStack) -> _Checkout
         stack,
         from_work_tree=arguments.head is None,
         may_execute=bool(arguments.options.get("allow_exec")),
+        may_fetch=bool(arguments.options.get("fetch")),
         context=context,
     )
 
@@ -232,6 +234,8 @@ def _open_checkouts(arguments: RevisionArguments, stack: ExitStack) -> _Checkout
         head = check_out(head_commit)
     else:
         head = _Checkout(WORK_TREE, copies.open_work_tree())
+    compared = [*base_commits, head_commit] if arguments.head or arguments.staged else base_commits
+    restore_filtered_files(git, [*dict.fromkeys(map(copies.open_commit, compared))])
     trusted = None
     if arguments.config_from:
         trusted = check_out(resolve_revision(git, arguments.config_from))
@@ -501,7 +505,7 @@ def _list_existing(paths: tuple[str, ...], root: Path) -> list[str]:
 
 
 def _report_checkout_gaps(copies: RevisionCopies) -> Iterator[Notice]:
-    """Yield notices about submodules, omitted files and Git LFS pointers."""
+    """Yield notices about submodules and omitted files."""
     if submodules := sorted(set[str]().union(*copies.submodules.values())):
         names = join_truncated(submodules, len(submodules))
         if copies.from_work_tree:
@@ -517,11 +521,6 @@ def _report_checkout_gaps(copies: RevisionCopies) -> Iterator[Notice]:
         yield Notice(
             f"{count:,} ignored or submodule {files} over the copy limit; "
             "targets that use them may appear changed."
-        )
-    for commit, pointers in copies.lfs_pointers.items():
-        yield Notice(
-            f"Git LFS files at {commit.name} were not compared: "
-            f"{join_truncated(pointers)}. Keep manifests and charts out of LFS."
         )
 
 

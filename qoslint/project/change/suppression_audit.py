@@ -170,7 +170,8 @@ def _add_findings(
     findings = build_findings(group_violations(run.violations), change.head_state.documents)
     texts = dict(result.texts)
     for finding in findings:
-        if (text := change.head_state.read_text(finding.location.file)) is not None:
+        text = change.head_state.read_text(finding.location.file)
+        if text is not None and not change.head_state.is_secret(finding.location.file):
             texts.setdefault(finding.location.file, text)
     rules = {item.code: item for item in (rule.describe(), *result.report.rules)}
     report = replace(

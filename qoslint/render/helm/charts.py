@@ -263,15 +263,23 @@ def iter_available_dependencies(
     directory: str, read: Callable[[str], str | None]
 ) -> Iterator[DependencyEntry]:
     """Yield the existing `file://` dependencies and the fetched dependencies of a chart."""
+    for file, number, dependency in iter_declared_dependencies(directory, read):
+        path = dependency.resolve_directory(directory)
+        if path is not None and read(posixpath.join(path, "Chart.yaml")) is not None:
+            yield DependencyEntry(path, file, number)
+
+
+def iter_declared_dependencies(
+    directory: str, read: Callable[[str], str | None]
+) -> Iterator[tuple[str, int, ChartDependency]]:
+    """Yield each dependency of a chart, after the file that declares it and its position there."""
     for name in ("Chart", "requirements"):
         stem = posixpath.join(directory, name)
         with suppress(YamlError):  # reported when the chart is loaded
             metadata = as_mapping(load_yaml_cached(read(f"{stem}.yaml") or "{}"))
             dependencies = parse_dependencies(_apply_lock(metadata, read(f"{stem}.lock") or ""))
             for number, dependency in enumerate(dependencies):
-                path = dependency.resolve_directory(directory)
-                if path is not None and read(posixpath.join(path, "Chart.yaml")) is not None:
-                    yield DependencyEntry(path, f"{stem}.yaml", number)
+                yield f"{stem}.yaml", number, dependency
 
 
 def _apply_lock(metadata: Mapping[str, object], lock: str) -> Mapping[str, object]:

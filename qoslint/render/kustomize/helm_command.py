@@ -54,10 +54,19 @@ class InflatedTemplate(NamedTuple):
 
 
 def write_helm_command(directory: Path, renderer: HelmRenderer, kubernetes: str) -> HelmCommand:
-    """Write the shim to `directory`. `kubernetes` is the default version passed to charts."""
+    """Write the shim to `directory`. `kubernetes` is the default version passed to charts.
+
+    Raises:
+        ResourceError: Programs in `directory` cannot be run.
+    """
     script = directory / "helm"
     script.write_text(_SCRIPT.format(version=renderer.version), "utf-8")
     script.chmod(0o700)
+    if not os.access(script, os.X_OK):
+        raise ResourceError(
+            "cannot render `helmCharts`, because the temporary directory is mounted noexec; "
+            "set TMPDIR to a directory in which programs can run"
+        )
     return HelmCommand(script, renderer, kubernetes)
 
 

@@ -78,8 +78,8 @@ class Project(Repository):
     def git(self, *arguments):
         return subprocess.check_output(["git", *arguments], cwd=self.root, text=True)
 
-    def run_json(self, *arguments):
-        result = self.run(*arguments, "--format=json")
+    def run_json(self, *arguments, **keywords):
+        result = self.run(*arguments, "--format=json", **keywords)
         assert result.returncode in (0, 1), result.stderr
         assert ".qoslint-remote" not in result.stdout + result.stderr
         return json.loads(result.stdout)

@@ -1,0 +1,78 @@
+"""The Git filter that `.gitattributes` files name for a path (gitattributes(5)).
+
+`git check-attr` cannot read a revision before Git 2.40, and a full run does not need Git.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Callable
+from contextlib import suppress
+from functools import lru_cache
+from typing import NamedTuple
+
+from qoslint.source.encoding import read_text
+from qoslint.source.worktree import WorkTree
+
+ATTRIBUTES_FILE = ".gitattributes"
+_LINE = re.compile(r'^[ \t]*(?:"([^"\n]+)"|([^\s#]\S*))[ \t](.*)', re.MULTILINE)
+_MACRO_PREFIX = "[attr]"
+_MAX_RULES = 500
+_MAX_LINE_LENGTH = 2048
+"""Git ignores longer lines (attr.h ATTR_MAX_LINE_LENGTH)."""
+
+
+class _Rule(NamedTuple):
+    matches: Callable[[str], bool]
+    filter: str
+
+
+def find_filter(tree: WorkTree, path: str) -> str:
+    """Return the name of a file's filter, such as `lfs`, or ""."""
+    names = path.split("/")
+    for depth in reversed(range(len(names))):  # The closest file and its last line win.
+        text = read_text(tree, posixpath.join(*names[:depth], ATTRIBUTES_FILE))
+        for rule in reversed(_parse_rules(text or "")):
+            if rule.matches("/".join(names[depth:])):
+                return rule.filter
+    return ""
+
+
+def uses_git_crypt(tree: WorkTree, path: str) -> bool:
+    """Return whether git-crypt encrypts a file, so that any readable content is secret."""
+    # The filter of an additional key is `git-crypt-NAME`.
+    return find_filter(tree, tree.resolve(path) or path).startswith("git-crypt")
+
+
+@lru_cache(maxsize=256)
+def _parse_rules(text: str) -> tuple[_Rule, ...]:
+    """Return the lines that set or unset the filter, directly or with a macro of the same file."""
+    rules: list[_Rule] = []
+    shorthands = {"-filter": "", "!filter": ""}
+    for line in _LINE.finditer(text):
+        pattern, name = line[1] or line[2], None
+        for word in line[3].split():
+            name = (
+                word.removeprefix("filter=")
+                if word.startswith("filter=")
+                else shorthands.get(word, name)
+            )
+        if name is None or len(line[0]) >= _MAX_LINE_LENGTH:
+            continue
+        if pattern.startswith(_MACRO_PREFIX):
+            shorthands[pattern.removeprefix(_MACRO_PREFIX)] = name
+        elif len(rules) == _MAX_RULES:
+            # Matching would be too slow, and dropping rules could reveal a secret.
+            return (_Rule(lambda _: True, "git-crypt" if "filter=git-crypt" in text else name),)
+        else:
+            with suppress(re.error, ValueError, RecursionError):
+                rules.append(_Rule(_compile_pattern(pattern), name))
+    return tuple(rules)
+
+
+def _compile_pattern(pattern: str) -> Callable[[str], bool]:
+    from wcmatch import glob  # Most repositories have no filter.
+
+    anchored = pattern.removeprefix("/") if "/" in pattern else f"**/{pattern}"
+    return glob.compile(anchored, flags=glob.GLOBSTAR | glob.DOTGLOB | glob.FORCEUNIX).match

@@ -21,6 +21,7 @@ from qoslint.cluster.manifests.api_types import is_builtin_kind
 from qoslint.cluster.manifests.autoscalers import SCALER_KINDS, VPA_KIND, parse_target_reference
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects, truncate_label
 from qoslint.cluster.manifests.placeholders import has_placeholder
+from qoslint.core.doubts import has_unknown_input
 from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
@@ -141,7 +142,7 @@ class AutoscalerTarget:
     def _is_release_complete(self) -> bool:
         own = self.autoscaler
         info, target = own.document.source.rendered, self._target
-        if info is None or target is None or info.is_partial or target.caveat:
+        if info is None or target is None or info.is_partial or has_unknown_input(target.doubts):
             return False
         if (info.target, own.route) in self.cluster.inventory.targets_with_invalid_documents:
             return False

@@ -24,6 +24,7 @@ from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, iter_children
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.core.text import join_truncated
+from qoslint.gitops.known_fields import iter_misspelled_fields
 from qoslint.render.parsing import has_setting
 from qoslint.source.document import parse_if_text
 from qoslint.source.locations import find_overridden_keys
@@ -43,7 +44,7 @@ _UNRELATED_FIELDS = frozenset({
 """Fields that hold arbitrary keys, or resources other than those of a container."""
 
 _APPLICATION = "argoproj.io", "Application"
-VALUES_FIELDS = {
+_VALUES_FIELDS = {
     ("helm.toolkit.fluxcd.io", "HelmRelease"): (("spec",), "values"),
     _APPLICATION: (("spec.source.helm", "spec.sources[].helm"), "valuesObject"),
 }
@@ -74,10 +75,12 @@ def find_misplaced_fields(declared: DeclaredObject) -> Iterator[MisplacedField]:
     for stray in find_stray_settings(obj, declared.kind, declared.workloads):
         if stray.destinations:
             found.append(_describe_stray(stray))
+    if (obj.group, obj.kind) in _VALUES_FIELDS:
+        found += _check_release(obj)
+    for path, advice in iter_misspelled_fields(obj.group, obj.kind, obj.data):
+        found.append(MisplacedField(path, advice))
     # One field can size several containers.
     yield from {field.path: field for field in found}.values()
-    if (obj.group, obj.kind) in VALUES_FIELDS:
-        yield from _check_release(obj)
     if (obj.group, obj.kind) == _APPLICATION:
         yield from _find_replaced_fields(as_mapping(obj.data.get("spec")))
 
@@ -181,7 +184,7 @@ def _check_block(
 
 def _check_release(obj: KubeObject) -> Iterator[MisplacedField]:
     """Find values that are indented out of the field for values."""
-    patterns, field = VALUES_FIELDS[obj.group, obj.kind]
+    patterns, field = _VALUES_FIELDS[obj.group, obj.kind]
     for pattern in patterns:
         for parent, options in match_path_pattern(obj.data, parse_path_pattern(pattern)):
             siblings = {**as_mapping(options), field: None, "values": None, "postRenderers": None}

@@ -35,7 +35,7 @@ def report_rejection(
         evaluated.workload.data_ref(rejection.path),
         f"{rejection.rejecter} rejects {subject}{container}: {rejection.message.rstrip('.')}.",
         related=(*rejection.related, *locate_defaults(defaults)),
-        severity=rejection.severity,
+        doubts=rejection.doubts,
     )
 
 
@@ -66,7 +66,7 @@ def report_missing_class(
     field, effect, reason = _CLASS_REFERENCES[kind]
     unknowns = evaluated.effective.primary_outcome.unknowns if evaluated.effective else ()
     if rejection := next((item for item in evaluated.rejections if item.reason is reason), None):
-        severity = rejection.severity or rejected_severity
+        severity = rejected_severity
         message = (
             f"The API server rejects {evaluated.pods_phrase}: "
             f"{kind} {name!r} does not exist{rejection.condition}."
@@ -84,7 +84,14 @@ def report_missing_class(
         suggestion = f"Use a class of your own; its name cannot start with `{SYSTEM_PREFIX}`."
     ref = evaluated.workload.field_ref((field,))
     entry_text = "" if rejection else repr(name)
-    yield Problem(ref, message, severity=severity, help=suggestion, entry_text=entry_text)
+    yield Problem(
+        ref,
+        message,
+        severity=severity,
+        help=suggestion,
+        entry_text=entry_text,
+        doubts=rejection.doubts if rejection else (),
+    )
 
 
 def suggest_class_name(name: str, known: Collection[str]) -> str | None:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.doubts import Doubts
 from qoslint.core.gaps import Gap, GapGroup, GapKey
 from qoslint.core.span import FieldPath, Span, format_field_path
 from qoslint.core.text import join_with_and
@@ -143,6 +144,8 @@ class Problem:
     """Internal: what a list under the rule's summary says instead of the message."""
     gap: GapKey | None = None
     """Internal: the gap that the problem reports, if it reports one."""
+    doubts: Doubts = ()
+    """Internal: why the problem may not happen in the cluster."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -302,6 +305,8 @@ class Notice:
     file: str | None = None
     line: int | None = None
     kind: NoticeKind = NoticeKind.INFO
+    may_hide_pods: bool = False
+    """Whether it answers a template's condition. A change that adds such a condition has a gap."""
 
 
 Remark: TypeAlias = Notice | Gap

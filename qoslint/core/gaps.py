@@ -42,7 +42,12 @@ class Cause(StrEnum):
 
     # Likely mistakes: something was meant to be deployed, and is not.
     LOST = "no longer checked as deployed", "object", SEE_FINDINGS, "QOS008"
-    LEFT_CLUSTER = "left its cluster", "input", "State the cluster's `paths` under `clusters`."
+    LOWERED_ERROR = (
+        "the change adds a doubt that lowers an error",
+        "object",
+        "Confirm that it deploys.",
+    )
+    LEFT_CLUSTER = "left its cluster", "file", "State the cluster's `paths` under `clusters`."
     MISSPELLED_FIELD = "misspelled field", "input"
     UNREFERENCED_CONTEXT = (
         "LimitRange, quota or class not listed in a kustomization",
@@ -122,15 +127,15 @@ class Cause(StrEnum):
         "setting",
         "Correct its target, or make the missing parts of the build available.",
     )
+    NEW_CONDITION = (
+        "condition on the cluster",
+        "input",
+        "Review what the template renders otherwise.",
+    )
     CHANGED_SUBMODULE = (
         "submodule changed",
         "input",
         "Check it out, and run qoslint without --since or --staged.",
-    )
-    UNCOMPARED_UPGRADE = (
-        "base revision is not fetched",
-        "input",
-        "Review them with `qoslint pods -o wide`.",
     )
     NESTED_TOO_DEEP = "nested too deeply", "input", "Look for an object that deploys itself."
     RENDERING_DISABLED = "rendering is disabled", "input", "Choose another renderer than `none`."
@@ -149,6 +154,12 @@ class Cause(StrEnum):
         "for a tool that qoslint does not run",
         "file",
         "Pipe the output of the tool to `qoslint check -`" + OR_EXCLUDE,
+    )
+    ASSUMED_EMPTY = (
+        "missing generator input, assumed to be empty",
+        "file",
+        "Create it before the check, or correct its path.",
+        "QOS901",
     )
     TEMPLATE = (
         "a template, not plain YAML",

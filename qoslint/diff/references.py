@@ -31,6 +31,7 @@ from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true
 from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
+from qoslint.core.verdicts import History
 from qoslint.diff.coverage import pair_alike
 from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
@@ -340,7 +341,8 @@ class ReferenceReader:
 
     def _iter_missing_paths(self, failure: InvalidDocument) -> Iterator[Reference]:
         rendered = failure.source.rendered
-        if failure.missing_paths and failure.route and rendered and not failure.is_optional:
+        is_in_use = failure.is_finding and failure.facts.history is not History.PARTLY_DELETED
+        if failure.missing_paths and failure.route and rendered and is_in_use:
             ref = FieldRef(ObjectId(failure.source.id, failure.number, ()), ())
             for cluster in sorted(self.router.find_names(failure.route)):
                 for path, location in failure.missing_paths:

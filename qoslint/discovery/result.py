@@ -117,8 +117,8 @@ class RenderBatch(NamedTuple):
     pairings: Mapping[str, Fields] = MappingProxyType({})
     """See `Discovery.pairings`."""
     left_out: tuple[LeftOut, ...] = ()
-    helmfile_charts: Mapping[str, str] = MappingProxyType({})
-    """See `Discovery.helmfile_charts`."""
+    unevaluated_deployers: Mapping[str, str] = MappingProxyType({})
+    """See `Discovery.unevaluated_deployers`."""
 
 
 class Discovery(NamedTuple):
@@ -154,15 +154,15 @@ class Discovery(NamedTuple):
     possible_values: Mapping[str, str | None] = MappingProxyType({})
     """The unread files that can be Helm values, each with any enclosing chart that fits."""
     left_out: tuple[LeftOut, ...] = ()
-    helmfile_charts: Mapping[str, str] = MappingProxyType({})
-    """By Chart.yaml, the unevaluated helmfile that names the chart."""
+    unevaluated_deployers: Mapping[str, str] = MappingProxyType({})
+    """By Chart.yaml, the file of a helmfile or ApplicationSet that names it, but cannot be run."""
 
     @property
     def guessed_routes(self) -> dict[Route, str]:
         """For each standalone chart that another tool may give other values, that tool's file."""
         files = {route: file for file, gap in self.tools.items() for route in gap.guessed}
-        for target in self.plan.targets if self.helmfile_charts else ():
-            file = self.helmfile_charts.get(target.route.file)
+        for target in self.plan.targets if self.unevaluated_deployers else ():
+            file = self.unevaluated_deployers.get(target.route.file)
             if file and target.definition and target.definition.is_standalone_chart:
                 files.setdefault(target.route, file)
         return files
@@ -235,7 +235,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         raw_inputs=frozenset(batch.raw_inputs),
         pairings=batch.pairings,
         left_out=(*batch.left_out, *files.left_out),
-        helmfile_charts=batch.helmfile_charts,
+        unevaluated_deployers=batch.unevaluated_deployers,
         has_targets=bool(batch.results or batch.unresolved),
     )
 
@@ -246,8 +246,7 @@ def _drop_reported_errors(
     """Drop the first syntax error of each file at which a target that must render has failed."""
     reported: set[str] = set()
     for failure in failures:
-        is_error = failure.reason is Cause.RENDER_FAILED and not failure.is_optional
-        if is_error and failure.source.rendered:
+        if failure.reason is Cause.RENDER_FAILED and failure.is_finding and failure.source.rendered:
             reported.update(failure.source.rendered.inputs)
     for document in invalid:
         source = document.source
@@ -286,6 +285,7 @@ def _describe_result(result: RenderResult) -> TargetStatus:
         inputs=(*result.inputs, *result.unread),
         declared_by=target.declared_by,
         missing_values=result.missing_values,
+        waived=result.waived,
         definition=target,
         is_skipped=result.is_skipped,
         digest=result.digest,
@@ -305,7 +305,7 @@ def _describe_result(result: RenderResult) -> TargetStatus:
 
 def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | None) -> TargetStatus:
     reason = Cause((failure and failure.reason) or target.failure_kind)
-    if failure and failure.is_optional and reason not in _REMOTE_REASONS:
+    if failure and not failure.is_finding and reason in (Cause.RENDER_FAILED, Cause.UNSUPPORTED):
         reason = Cause.STANDALONE
     directories = () if target.directory is None else (target.directory,)
     return TargetStatus(
@@ -337,7 +337,7 @@ def _classify_failure(result: RenderResult) -> Cause:
         return Cause.REMOTE if Cause.REMOTE in reasons else Cause.FETCH_FAILED
     if result.blocked_by:
         return Cause.WITHHELD
-    if all(failure.is_optional for failure in result.failures):
+    if not any(failure.is_finding for failure in result.failures):
         return Cause.STANDALONE
     return Cause.RENDER_FAILED if Cause.RENDER_FAILED in reasons else Cause.UNSUPPORTED
 

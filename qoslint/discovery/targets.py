@@ -55,6 +55,8 @@ class TargetStatus(NamedTuple):
     failure: str = ""
     missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
     """See `RenderResult.missing_values`."""
+    waived: Mapping[str, InvalidDocument] = MappingProxyType({})
+    """See `RenderResult.waived`."""
     definition: RenderTarget | None = None
     """None for an unresolved target. A skipped target may have only an outline."""
     is_skipped: bool = False

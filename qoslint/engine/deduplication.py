@@ -158,7 +158,7 @@ def _build_finding(
         edits=edits,
         is_resizable=first.size is not None and first.size.is_change,
         group_key=first.group_key,
-        help=first.help.replace(OBJECT, first.affected.label),
+        help=_format_help(first),
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
         targets=_list_targets(items, documents),
         is_chart_default=_is_chart_default(items),
@@ -170,6 +170,13 @@ def _build_finding(
         entry_text=first.entry_text,
         gaps=frozenset(item.gap for item in items if item.gap),
     )
+
+
+def _format_help(violation: Violation) -> str:
+    advice = violation.help.replace(OBJECT, violation.affected.label)
+    if explanation := violation.verdict.explanation:
+        return f"{advice or violation.rule.describe().help} {explanation}"
+    return advice
 
 
 def _get_group_order(items: Sequence[Violation]) -> tuple[int, ...]:

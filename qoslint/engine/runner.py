@@ -20,6 +20,7 @@ from qoslint.cluster.admission.assumptions import describe_assumptions
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.config.rule_pages import RuleTrait
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.findings import (
     HERE,
     OBJECT,
@@ -35,6 +36,7 @@ from qoslint.core.findings import (
 from qoslint.core.gaps import GapKey
 from qoslint.core.progress import stage
 from qoslint.core.span import FieldPath, format_field_path, get_line_span
+from qoslint.core.verdicts import Facts, Verdict, decide
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
 from qoslint.engine.kinds import CheckKind
 from qoslint.engine.registry import Rule
@@ -42,6 +44,11 @@ from qoslint.engine.subjects import AffectedObject, CheckSubject
 from qoslint.engine.tracing import find_separate_refs
 
 _MAX_STATED_ASSUMPTIONS = 2
+_FRAGMENT = Doubt(
+    DoubtKind.FRAGMENT,
+    "qoslint does not know what reads this field",
+    "configure its reader under `charts`, `kinds` or `nodes`",
+)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -63,8 +70,10 @@ class Violation:
     values_keys: tuple[FieldPath, ...] = ()
     entry_text: str = ""
     gap: GapKey | None = None
-    is_guessed: bool = False
-    """Whether it would be an error, but rests on Helm values that another tool may replace."""
+    doubts: Doubts = ()
+    """The doubts that its check recorded."""
+    facts: Facts | None = None
+    """What its verdict rests on, if the rule alone would make it an error."""
     details: tuple[str, ...] = ()
     is_separate: bool = False
     """Whether it is a finding of its own, wherever it is located; see `engine.tracing`."""
@@ -75,6 +84,15 @@ class Violation:
     def message(self) -> str:
         """The message with the affected object's label filled in."""
         return self.template.replace(OBJECT, self.affected.label)
+
+    @property
+    def verdict(self) -> Verdict:
+        """The severity, with the reason if it is lowered."""
+        return decide(self.facts) if self.facts else Verdict(self.severity)
+
+    def with_facts(self, facts: Facts) -> Violation:
+        """Return the violation with the severity that follows from the facts."""
+        return replace(self, facts=facts, severity=decide(facts).severity or Severity.NOTE)
 
     @property
     def is_chart_default(self) -> bool:
@@ -149,7 +167,7 @@ def _bind_to_objects(
         for affected in subject.affected_objects:
             bound = _state_assumptions(rule, _bind_problem(problem, affected), affected)
             if subject.may_be_unused:
-                bound = _lower_error(rule, bound)
+                bound = _mark_fragment(rule, bound)
             if _is_repeated_warning(rule, bound, affected):
                 continue
             # A Helm test runs for just a moment, so it only has to be admitted.
@@ -214,7 +232,7 @@ def _adapt_to_operators(
     seen = set()
     for rule, problem, affected, origin in pending:
         if problem.ref.object in guessed:
-            yield rule, _lower_error(rule, problem), affected, origin
+            yield rule, _mark_fragment(rule, problem), affected, origin
         elif not (affected.evaluated and affected.evaluated.workload.built):
             yield rule, problem, affected, origin
         else:
@@ -225,10 +243,10 @@ def _adapt_to_operators(
                 yield rule, replace(problem, edits=()), affected, origin
 
 
-def _lower_error(rule: Rule, problem: Problem) -> Problem:
-    """Turn an error into a warning without a fix."""
+def _mark_fragment(rule: Rule, problem: Problem) -> Problem:
+    """Record that nothing is known to read the field of an error, which is then not edited."""
     is_error = (problem.severity or rule.severity) is Severity.ERROR
-    return replace(problem, severity=Severity.WARNING, edits=()) if is_error else problem
+    return replace(problem, doubts=(*problem.doubts, _FRAGMENT), edits=()) if is_error else problem
 
 
 def _call_checks(
@@ -323,6 +341,7 @@ def _build_violation(
         details=problem.details,
         entry_text=problem.entry_text,
         gap=problem.gap,
+        doubts=problem.doubts,
     )
 
 

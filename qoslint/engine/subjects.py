@@ -16,7 +16,6 @@ from qoslint.analysis.declared_objects import (
     iter_unserved_objects,
 )
 from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
-from qoslint.analysis.misplaced_fields import VALUES_FIELDS
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, Fact
 from qoslint.cluster.admission.node_evaluation import evaluate_node_configurations
@@ -31,6 +30,7 @@ from qoslint.config.loader import Config
 from qoslint.core.findings import FieldRef, Location, ObjectId
 from qoslint.core.grouping import group_by
 from qoslint.discovery.result import PatchAudit, PatchUse, UnreadValue
+from qoslint.gitops.known_fields import DEPLOYER_SPECS
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.plugin.pods import PodView
 from qoslint.plugin.workloads import AdmittedWorkload, NamespaceView, ObjectView, WorkloadView
@@ -166,7 +166,7 @@ def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:
 
 def _iter_podless_objects(run: CheckInput) -> Iterator[tuple[DeclaredObject, str]]:
     """Yield the releases and the objects of rejected types, each with a cluster name or ""."""
-    for kind in VALUES_FIELDS:
+    for kind in DEPLOYER_SPECS:
         for release in run.inventory.by_kind.get(kind, ()):
             yield DeclaredObject(release), ""
     for declared in iter_unserved_objects(run.inventory):

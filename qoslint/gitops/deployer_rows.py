@@ -101,7 +101,7 @@ class DeployerRows:
 
 
 def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
-    """Undo `_to_outline`. The other fields, such as a caveat, may have changed in a later round."""
+    """Undo `_to_outline`. Other fields, such as the doubts, may have changed in a later round."""
     spec = full.spec
     if isinstance(spec, ChartSpec) and isinstance(outline.spec, ChartSpec):
         # The version and the APIs depend on the cluster, and are set after resolution.

@@ -17,7 +17,7 @@ from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_list, as_mapping, as_str, get_field
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.package_data import find_data_dir
-from qoslint.core.span import FieldPath, format_field_path
+from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.core.text import join_with_or
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.render.target import UnresolvedTarget
@@ -29,6 +29,22 @@ _Schema: TypeAlias = Mapping[str, "_Schema | None"]
 A field with a required type also has an entry with `[]` or one of `_TYPES` after its name.
 """
 
+DEPLOYER_SPECS: Mapping[tuple[str, str], Mapping[FieldPath, str]] = {
+    ("argoproj.io", "Application"): {("spec",): "Application"},
+    ("argoproj.io", "ApplicationSet"): {
+        ("spec",): "ApplicationSet",
+        ("spec", "template", "spec"): "Application",
+    },
+    ("helm.toolkit.fluxcd.io", "HelmRelease"): {("spec",): "HelmRelease"},
+    ("kustomize.toolkit.fluxcd.io", "Kustomization"): {("spec",): "Kustomization"},
+}
+"""By group and kind, the parts of an object that have a list of fields, and that list's name."""
+
+_CARRIER = re.compile(
+    r"\b(?:value|parameters|fileParameters|patch|templatePatch|components|postRenderers|postBuild)"
+    r"|\b(?:helm|kustomize)$"
+)
+"""Matches the dotted paths of the fields that carry values or patches."""
 _MAX_GAPS = 10
 _PLACEHOLDER = re.compile(r"\$\{|\{\{")
 _SUFFIX = re.compile(r"(?:\[\]|<\w+>)$")
@@ -77,8 +93,10 @@ def check_fields(
         entry = f"{kind}.{field}"
         cause, remedy = Cause.UNKNOWN_FIELD, ""
         if suggestions := _suggest_fields(names, schema):
+            if (*root, *path) in dict(iter_misspelled_fields(owner.group, owner.kind, owner.data)):
+                continue  # QOS710 reports it.
             cause = Cause.MISSPELLED_FIELD
-            remedy = f"Did you mean {join_with_or(f'`{item}`' for item in suggestions)}?"
+            remedy = _format_suggestions(suggestions)
         yield Gap(
             cause,
             f"{field} of {title or owner.title}",
@@ -87,6 +105,26 @@ def check_fields(
             remedy=remedy,
             arguments={"fields": entry},
         )
+
+
+def iter_misspelled_fields(group: str, kind: str, data: object) -> Iterator[tuple[FieldPath, str]]:
+    """Yield a deployer's near misses of a field that carries values or patches, with advice."""
+    for root, name in DEPLOYER_SPECS.get((group, kind), {}).items():
+        schema = _load_schemas().get(name)
+        for path in islice(_iter_unknown_fields(get_at_path(data, root), schema, ()), _MAX_GAPS):
+            suggestions = _suggest_fields(
+                tuple(key for key in path if isinstance(key, str)), schema
+            )
+            if _has_carrier(suggestions):
+                yield (*root, *path), _format_suggestions(suggestions)
+
+
+def _has_carrier(fields: Iterable[str]) -> bool:
+    return any(_CARRIER.search(field) for field in fields)
+
+
+def _format_suggestions(fields: Iterable[str]) -> str:
+    return f"Did you mean {join_with_or(f'`{field}`' for field in fields)}?"
 
 
 def match_item_fields(kind: str, value: object) -> object:

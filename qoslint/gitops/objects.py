@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Generic, NamedTuple, NoReturn, Protocol, TypeAlias, TypeVar
 
+from qoslint.core.doubts import Doubt, Doubts
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.findings import FieldPart, Remark
 from qoslint.core.gaps import Cause
 from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.gitops.applying import find_apply_method, list_null_fields
+from qoslint.gitops.doubts import OTHER_REVISION, SUSPENDED, UNKNOWN_INPUT, list_placeholder_doubts
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
 from qoslint.render.errors import TemplateError
@@ -57,7 +59,7 @@ def collect_layers(items: Iterable[ValuesLayer | UnresolvedTarget]) -> tuple[Val
     if failures:
         missing = tuple(path for failure in failures for path in failure.missing_paths)
         found = tuple(layer.file for layer in layers if layer.is_file)
-        first = max(failures, key=lambda failure: failure.is_certain)
+        first = max(failures, key=lambda failure: failure.certainty)
         raise UnresolvedTargetError(first._replace(missing_paths=missing, found_paths=found))
     return tuple(layers)
 
@@ -96,8 +98,8 @@ class GitOpsObject(NamedTuple):
     document: Document
     data: Fields
     root: FieldPath
-    assumption: str = ""
-    """An assumption under which the object is resolved, without a final period."""
+    own_doubts: Doubts = ()
+    """The guesses under which the object is resolved."""
     fleet_reason: str = ""
     """As `RenderInfo.fleet_reason`, for the targets that the object declares."""
 
@@ -142,17 +144,21 @@ class GitOpsObject(NamedTuple):
         return Place(source.path, source.id, str(source.route))
 
     @property
-    def caveat(self) -> str:
-        """A reason why the object may not be deployed as it was rendered, or ""."""
+    def doubts(self) -> Doubts:
+        """Why the object may not be deployed as it was rendered."""
         rendered = self.document.source.rendered
-        return self.assumption or (rendered.uncertainty if rendered else "")
+        return (*self.own_doubts, *(rendered.doubts if rendered else ()))
+
+    def add_doubts(self, *doubts: Doubt) -> GitOpsObject:
+        """Return the object with further doubts, which its targets and mistakes inherit."""
+        return self._replace(own_doubts=(*self.own_doubts, *doubts))
 
     @property
     def apply_method(self) -> ApplyMethod:
         """How the object itself reaches the API server. `data` still has any nulls."""
         return find_apply_method(self.document.source, self.data)
 
-    def is_certain(self, error: TemplateError, *, has_exact_parameters: bool) -> bool:
+    def is_mistake(self, error: TemplateError, *, has_exact_parameters: bool) -> bool:
         """Return whether the controller would also get `error` from the object's templates."""
         if error.is_syntax_error:
             return True
@@ -176,23 +182,27 @@ class GitOpsObject(NamedTuple):
         file, line = declaration = self.locate(*path)
         # A target belongs to `self.file`, so a line in another file is of no use.
         line = line if file == self.file else 1
-        is_partial = isinstance(spec, ChartSpec) and spec.has_unknown_values
-        caveat = self.caveat or (
-            "Some Helm values are encrypted or not in Git" if is_partial else ""
-        )
         rendered = self.document.source.rendered
         fleet_reason = self.fleet_reason or (rendered.fleet_reason if rendered else "")
         target = RenderTarget(self.title, self.file, spec, line, declaration=declaration)
-        return target._replace(caveat=caveat, fleet_reason=fleet_reason)
+        return target._replace(doubts=self._list_doubts(spec), fleet_reason=fleet_reason)
+
+    def _list_doubts(self, spec: TargetSpec) -> Doubts:
+        rendered = self.document.source.rendered
+        doubts, inherited = list(self.own_doubts), rendered.doubts if rendered else ()
+        has_inline_values = False
+        if isinstance(spec, ChartSpec):
+            doubts += list_placeholder_doubts(spec)
+            has_inline_values = any(layer.document for layer in spec.layers)
+        # The revision of the parent matters only for what is written in this object.
+        doubts += (doubt for doubt in inherited if has_inline_values or doubt != OTHER_REVISION)
+        return tuple(dict.fromkeys(doubts))
 
     def build_unresolved(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None
     ) -> UnresolvedTarget:
         """Describe what qoslint lacks to render the object, pointing at the field `path`."""
         file, line = self.locate(*path)
-        # Other values would not supply a missing feature.
-        if self.caveat and not remote and not message.endswith(PIPE_ADVICE):
-            message = f"{message}. {self.caveat}"
         parent_file = "" if file == self.file else self.file
         # Tracing renders again, which is not worthwhile for a source that only needs fetching.
         field = self.build_query(*path) if self.document.source.rendered and not remote else None
@@ -206,17 +216,15 @@ class GitOpsObject(NamedTuple):
             parent_file=parent_file,
             field=field,
             failure_kind=kind,
+            doubts=self.doubts,
         )
 
-    def build_error(
-        self, message: str, *path: str | int, is_certain: bool = True
-    ) -> UnresolvedTarget:
-        """Describe a mistake in the field `path`, on which the deployer fails too if `is_certain`.
-
-        No mistake is certain in an object that is suspended, or may be deployed in another form.
-        """
-        unresolved = self.build_unresolved(message, *path)
-        if not is_certain or self.caveat or get_field(self.data, "spec", "suspend"):
+    def build_error(self, message: str, *path: str | int, doubts: Doubts = ()) -> UnresolvedTarget:
+        """Describe a mistake in the field `path`. `doubts` say why the deployer may not fail."""
+        if get_field(self.data, "spec", "suspend"):
+            doubts += (SUSPENDED,)
+        unresolved = self.add_doubts(*doubts).build_unresolved(message, *path)
+        if UNKNOWN_INPUT in doubts:  # Nothing shows that there is a mistake at all.
             return unresolved
         return unresolved._replace(failure_kind=Cause.RENDER_FAILED)
 
@@ -226,15 +234,15 @@ class GitOpsObject(NamedTuple):
         """Raise UnresolvedTargetError with the result of `build_unresolved`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def fail(self, message: str, *path: str | int, is_certain: bool = True) -> NoReturn:
+    def fail(self, message: str, *path: str | int, doubts: Doubts = ()) -> NoReturn:
         """Raise UnresolvedTargetError with the result of `build_error`."""
-        raise UnresolvedTargetError(self.build_error(message, *path, is_certain=is_certain))
+        raise UnresolvedTargetError(self.build_error(message, *path, doubts=doubts))
 
     def build_missing_path(
-        self, missing: str, message: str, *path: str | int, is_certain: bool
+        self, missing: str, message: str, *path: str | int, doubts: Doubts
     ) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
-        error = self.build_error(message, *path, is_certain=is_certain)
+        error = self.build_error(message, *path, doubts=doubts)
         return error.with_missing_path(missing, str(get_at_path(self.data, path)))
 
     def build_layer(self, *path: str | int) -> ValuesLayer:

@@ -15,11 +15,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
+from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings
 from qoslint.core.findings import Notice, NoticeKind, Remark
 from qoslint.core.gaps import Cause
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.gitops.doubts import ASSUMED_REPOSITORY, IGNORED_FILE, UNKNOWN_INPUT
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo_url
@@ -103,6 +105,8 @@ class LocalRepository(NamedTuple):
     """A function from the name of a config management plugin to its command, or "" if unknown."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
+    is_ignored: Callable[[str], bool] = lambda _: False
+    """Whether Git ignores a path."""
     may_be_unlisted: Callable[[str], bool] = lambda _: False
     """Whether a deployer may see a path that `files` omits, as in a sparse checkout."""
     record: Callable[[str, str], None] = lambda *_: None
@@ -149,16 +153,25 @@ class LocalRepository(NamedTuple):
         roots = dict.fromkeys(map(normalize_repo_url, self.origins), ".") | mapped
         return roots.get(normalize_repo_url(url)) in ("", ".")
 
-    def is_certainly_missing(self, path: str) -> bool:
-        """Return whether a path has no placeholder, and is in no checkout of this revision."""
+    def find_path_doubts(self, path: str) -> Doubts:
+        """Return why a path that cannot be read may exist for the deployer."""
         submodules = _LITERAL_PATH.findall(self.read(".gitmodules") or "")
-        return (
-            _LITERAL_PATH.fullmatch(path) is not None
-            and not is_mounted(path)
-            and not (self.is_directory(path) or self.may_be_unlisted(path))
-            # A symlink that was not followed is listed as a file.
-            and not any(p in submodules or self.is_file(p) for p in (path, *iter_parents(path)))
-        )
+        is_literal = _LITERAL_PATH.fullmatch(path) is not None
+        if (
+            not is_literal
+            or is_mounted(path)
+            or self.is_directory(path)
+            or self.may_be_unlisted(path)
+        ):
+            return (UNKNOWN_INPUT,)
+        # A symlink that was not followed is listed as a file.
+        if any(part in submodules or self.is_file(part) for part in (path, *iter_parents(path))):
+            return (UNKNOWN_INPUT,)
+        return (IGNORED_FILE,) if self.is_ignored(path) else ()
+
+    def find_url_doubts(self, url: str) -> Doubts:
+        """Return a doubt unless a URL is known to be this repository."""
+        return () if self.has_url(url) else (ASSUMED_REPOSITORY,)
 
     def list_files(self, directory: str) -> Sequence[str]:
         """Return the sorted paths of the files under a directory, recursively."""
@@ -412,7 +425,7 @@ def report_revision_mismatch(
     name = revision.removeprefix("refs/heads/").removeprefix("refs/tags/")
     is_checked = name in ("", "HEAD", "main", "master") or "${" in name
     if not is_checked and not repository.is_checked_revision(name):
-        message = f"it deploys revision '{revision}', but the working tree was checked instead"
+        message = f"deploys revision '{revision}', but the working tree was checked instead"
         unresolved = owner.build_unresolved(message, *path)
         yield unresolved._replace(failure_kind=Cause.OTHER_REVISION, revision=name)
 

@@ -49,7 +49,7 @@ from qoslint.engine.suppression.filtering import (
     apply_suppressions,
     build_suppressed_findings,
 )
-from qoslint.project.guessed_values import lower_guessed_rejections
+from qoslint.project.error_facts import ErrorFacts
 from qoslint.project.selection.types import Selection, TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.project.undeployed_values import suggest_exclusion
@@ -137,7 +137,7 @@ def run_rules(
     )
 
     filtered = apply_suppressions(
-        tuple(lower_guessed_rejections(run.violations, state)),
+        tuple(map(ErrorFacts(state).apply, run.violations)),
         suppressions,
         scanned,
         RuleContext(rules, config.plugins.rule_packs, settings.strict),
@@ -272,7 +272,7 @@ def _assign_invalid(state: ProjectState) -> Iterator[tuple[InvalidDocument, list
     """Yield each invalid document to report, with the names of its selected clusters."""
     router = state.selector.router
     for item in (*state.selected.invalid, *state.broken_context):
-        if not item.is_optional:
+        if item.is_finding:
             route = get_route(item)
             names = [] if router.is_standalone(route) else sorted(router.find_names(route))
             selected = list(filter(state.selector.has_cluster, names))

@@ -4,7 +4,20 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
+from qoslint.core.verdicts import Fault
 from qoslint.source.document import RemoteDependency
+
+LOOKUP = Doubt(
+    DoubtKind.LOOKUP,
+    "the template calls `lookup`, which finds nothing without a cluster",
+    "set the values that the chart would look up",
+)
+LOAD_RESTRICTION = Doubt(
+    DoubtKind.GUESSED_OPTIONS,
+    "a script may build it with `--load-restrictor LoadRestrictionsNone`",
+    "state its build command under `commands`",
+)
 
 
 class RendererUnavailableError(Exception):
@@ -23,6 +36,10 @@ class HelmCause(NamedTuple):
     """The action that failed, such as `.Values.image.tag`, unless it only includes a template."""
     is_invalid_output: bool = False
     """Whether the templates ran, but Helm cannot parse their output."""
+    is_schema_error: bool = False
+    concerns_placeholder: bool = False
+    """Whether the failing action, or a condition around it, reads a placeholder."""
+    concerns_unset_value: bool = False
 
     def __str__(self) -> str:
         """Join both for a message."""
@@ -41,14 +58,16 @@ class RenderError(Exception):
         remote: RemoteDependency | None = None,
         cacheable: bool = False,
         cause: HelmCause | None = None,
-        depends_on_lookup: bool = False,
+        fault: Fault = Fault.RENDER,
+        doubts: Doubts = (),
+        missing_file: str = "",
     ) -> None:
         """Store the error. `file` is relative to the root, and `line` is 1-based, or 0 if unknown.
 
         `remote` is the dependency that the repository lacks, if any. `cacheable` marks an error
         that recurs for the same inputs, unless they use the time or randomness.
         `cause` is given for one that other Helm values may avoid, unlike a syntax error.
-        `depends_on_lookup` marks one that a cluster may avoid by answering Helm's `lookup`.
+        `doubts` are those that the error itself shows. `missing_file` is the path that it lacks.
         """
         super().__init__(message)
         self.message = message
@@ -57,9 +76,19 @@ class RenderError(Exception):
         self.remote = remote
         self.cacheable = cacheable
         self.cause = cause
-        self.depends_on_lookup = depends_on_lookup
+        self.fault = fault
+        self.doubts = doubts
+        self.missing_file = missing_file
         self.siblings: tuple[RenderError, ...] = ()
         """The other missing dependencies of the same chart."""
+
+
+class BrokenFileError(RenderError):
+    """A syntax error or a missing file, which no values or options avoid."""
+
+    def __init__(self, message: str, file: str, line: int = 0) -> None:
+        """Store the error, as `RenderError` does."""
+        super().__init__(message, file, line, fault=Fault.BROKEN_INPUT)
 
 
 class TemplateError(Exception):

@@ -78,8 +78,8 @@ class ChartSpec(NamedTuple):
     skip_schema: bool = False
     skip_default_values: bool = False
     """Whether the layers replace the chart's values.yaml."""
-    has_unknown_values: bool = False
-    """Whether some values are not in Git, so that the schema and `required` cannot be enforced."""
+    has_placeholders: bool = False
+    """Whether a `${...}` in its values stands for something that is secret or not in Git."""
     is_standalone: bool = False
     """Whether nothing states how it is installed, so that a script may set further values."""
     has_lookup: bool = True
@@ -88,6 +88,11 @@ class ChartSpec(NamedTuple):
     """The files under the chart that Helm must not see, because the cache key lacks them."""
     unread_after: int | None = None
     """If a whole source of values cannot be read, the number of layers that it may override."""
+
+    @property
+    def may_get_more_values(self) -> bool:
+        """Whether a script or unreadable values may supply a value that is unset here."""
+        return self.is_standalone or self.unread_after is not None
 
 
 class RenderedTemplate(NamedTuple):
@@ -172,6 +177,10 @@ class DroppedSettings(NamedTuple):
     advice: str
     line: FileLine | None
     """None if a deployer adds the patch."""
+    identity: tuple[str, str, str]
+    """The kind, namespace and name of the built object."""
+    container: str
+    """The name of the container, or "" if the part is not one."""
 
 
 class PatchResult(NamedTuple):

@@ -8,11 +8,14 @@ import re
 from collections.abc import Iterator
 
 from qoslint.core.fields import as_string_map, get_field, map_leaves
+from qoslint.core.span import walk_fields
 
 UNKNOWN_VALUE = "${unknown-value}"
 """The placeholder for a value that is encrypted or not in Git."""
 
 _ENCRYPTED_VALUE = re.compile(r"ENC\[AES256_GCM,[^\[\]\n]*\]")
+
+_PLACEHOLDER = re.compile(r"\$\{[\w-]+\}?")
 
 _MIN_FRAGMENT_LENGTH = 8
 """Shorter strings are likely to match by coincidence."""
@@ -53,6 +56,14 @@ def mask_encrypted_values(text: str) -> str:
 def mask_encrypted_data(value: object) -> object:
     """Like `mask_encrypted_values`, for a parsed document."""
     return map_leaves(lambda leaf: UNKNOWN_VALUE if is_encrypted_value(leaf) else leaf, value)
+
+
+def iter_placeholders(values: object) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yield each `${NAME}` in Helm values, after the key whose name or value has it."""
+    for path, value in walk_fields(values):
+        for text in (*path[-1:], value):
+            if isinstance(text, str):
+                yield from ((tuple(map(str, path)), name) for name in _PLACEHOLDER.findall(text))
 
 
 def read_data_entries(data: object) -> dict[str, str]:

@@ -10,6 +10,7 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.findings import Notice, NoticeKind, Remark
 from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, FileLine
@@ -118,8 +119,8 @@ class RenderTarget(NamedTuple):
     """Whether defaults apply although `variables` is incomplete: the missing ones are optional."""
     has_values_from: bool = False
     """Whether values come from ConfigMaps or Secrets."""
-    caveat: str = ""
-    """A reason why the target may not be deployed, without a final period; or ""."""
+    doubts: Doubts = ()
+    """Why the deployer may render it differently."""
     deployer: str = ""
     """The kind of the GitOps object that deploys the target; "" for a standalone target."""
     deployer_name: str = ""
@@ -138,8 +139,6 @@ class RenderTarget(NamedTuple):
     application: str = ""
     """The title of the Argo CD Application, if the target is one of its several sources."""
     source_number: int = 0
-    is_other_revision: bool = False
-    """Whether its Flux source follows a revision that the checked files do not represent."""
     declared_by: DocumentKey | None = None
     """The GitOps object that deploys the target."""
     is_chart_copy: bool = False
@@ -185,15 +184,13 @@ class RenderTarget(NamedTuple):
         return f"{self.id}: {name}" if name else self.id
 
     @property
-    def output_caveat(self) -> str:
-        """A reason why the rendered objects may not be deployed, or ""."""
-        is_standalone = self.file == posixpath.join(self.directory, "Chart.yaml")
-        if self.caveat or self.variant or not is_standalone or not isinstance(self.spec, ChartSpec):
-            return self.caveat
-        return (
-            f"{self.name} is rendered only with its default "
-            "values; list its environments under `charts` in the configuration"
-        )
+    def output_doubts(self) -> Doubts:
+        """Why the rendered objects may not be deployed as they are."""
+        is_root_chart = self.file == posixpath.join(self.directory, "Chart.yaml")
+        if self.doubts or self.variant or not (is_root_chart and isinstance(self.spec, ChartSpec)):
+            return self.doubts
+        reason = f"{self.name} is rendered only with its default values"
+        return (Doubt(DoubtKind.GUESSED_OPTIONS, reason, "list its environments under `charts`"),)
 
     @property
     def directory(self) -> str:
@@ -240,15 +237,17 @@ class UnresolvedTarget(NamedTuple):
     directory: str | None = None
     """The local directory that would have been rendered, if it is known."""
     failure_kind: Cause = Cause.UNSUPPORTED
-    """RENDER_FAILED if the deployer is certain to fail too; otherwise what qoslint lacks."""
+    """RENDER_FAILED for a mistake in the repository; otherwise what qoslint lacks."""
     missing_paths: tuple[MissingPath, ...] = ()
     """The values files or chart directory that it needs, and that the repository lacks."""
     has_blank_path: bool = False
     """Whether an empty value seems to stand in a missing path, as in `values-.yaml`."""
     found_paths: tuple[str, ...] = ()
     """The other values files that it needs."""
-    is_pinned: bool = False
-    """Whether it deploys another revision of this repository, which may have `missing_paths`."""
+    doubts: Doubts = ()
+    """Why the deployer may not fail."""
+    path_patterns: tuple[str, ...] = ()
+    """For an ApplicationSet that cannot be evaluated, globs for the paths that it deploys."""
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
     declared_by: DocumentKey | None = None
@@ -271,9 +270,14 @@ class UnresolvedTarget(NamedTuple):
         return (self.parent_file, self.file) if self.parent_file else (self.file,)
 
     @property
-    def is_certain(self) -> bool:
-        """Whether the deployer would fail too."""
+    def is_mistake(self) -> bool:
+        """Whether the repository is at fault, and qoslint does not merely lack something."""
         return self.failure_kind is Cause.RENDER_FAILED
+
+    @property
+    def certainty(self) -> tuple[bool, bool]:
+        """A key that is greatest for the failure that the deployer is most likely to have."""
+        return self.is_mistake, not self.doubts
 
     def with_missing_path(self, missing: str, written: str) -> UnresolvedTarget:
         """Record a path that the repository lacks, and that the object has as `written`."""
@@ -294,8 +298,7 @@ class MissingValue(NamedTuple):
     key: str
     file: str
     line: int
-    depends_on_lookup: bool = False
-    """As `RenderError.depends_on_lookup`."""
+    doubts: Doubts = ()
 
 
 InputRange: TypeAlias = tuple[str, int, int]
@@ -329,6 +332,8 @@ class RenderOutput(NamedTuple):
     stubbed_files: tuple[tuple[str, FileLine], ...] = ()
     """The missing generator inputs that count as empty, each with the line that names it."""
     patches: tuple[PatchResult, ...] = ()
+    rejected_keys: tuple[str, ...] = ()
+    """The Helm values whose placeholder the schema rejects, and that are assumed to be valid."""
 
 
 class RenderResult(NamedTuple):
@@ -350,6 +355,8 @@ class RenderResult(NamedTuple):
     """The output of a fresh chart render, before post renderers; None for any other."""
     missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})
     """For each Helm value with a placeholder, the failure to report if a change introduces it."""
+    waived: Mapping[str, InvalidDocument] = MappingProxyType({})
+    """The same for each of `rejected_keys` and `stubbed_files` in the output."""
     is_skipped: bool = False
     """Whether some or all of the output is not loaded. `target` may then be only an outline."""
     digest: str = ""

@@ -11,10 +11,12 @@ from hashlib import sha256
 from itertools import filterfalse, islice
 from typing import NamedTuple, Protocol, TypeAlias
 
+from qoslint.core.doubts import Doubts
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.gaps import Cause, GapKey
 from qoslint.core.parallel import has_worker_processes, map_in_processes
 from qoslint.core.span import FILE_START, FieldPath, FileLine, Position, Span
+from qoslint.core.verdicts import Facts, Fault, decide
 from qoslint.source import loader
 from qoslint.source.loader import AliasBudget, LoadResult, YamlError
 from qoslint.source.paths import PathSet
@@ -28,6 +30,7 @@ MIN_PARALLEL_CHARACTERS = 150_000
 """Less YAML than this is not worth starting worker processes for."""
 _MAX_CACHED_TEXTS = 50_000
 _MAX_SHARED_VALUES = 50_000
+_SYNTAX_ERROR = Facts(Fault.BROKEN_INPUT)
 
 
 DocumentKey: TypeAlias = tuple[str, int]
@@ -87,8 +90,8 @@ class RenderInfo(NamedTuple):
     """The environment name, if the chart is rendered for several."""
     stubbed_documents: frozenset[int] = frozenset()
     """Indexes of the documents whose data differs from the deployed data."""
-    uncertainty: str = ""
-    """The reason these objects may not be deployed as rendered (no final period), or ""."""
+    doubts: Doubts = ()
+    """Why the objects may not be deployed as they were rendered."""
     destination: str = ""
     """The cluster that the objects are sent to; see `Route`."""
     in_chart_collection: bool = False
@@ -240,26 +243,35 @@ class InvalidDocument:
     """The files that a failed target would have read."""
     missing_paths: tuple[tuple[str, Location], ...] = ()
     """Each of `UnresolvedTarget.missing_paths`, and the line that names it."""
+    missing_file: str = ""
+    """The file that a build lacks."""
     help: str = ""
     """Advice that replaces the general one of the rule."""
-    is_optional: bool = False
-    """Whether nothing shows that it must render, so that it is only listed as unchecked."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
-    is_excused: bool = False
-    """Whether the failure would be an error if something stated how the target is deployed.
+    facts: Facts = _SYNTAX_ERROR
 
-    With `remote`, the server lacks the version. Otherwise, a chart failed with guessed values.
-    """
+    @property
+    def is_finding(self) -> bool:
+        """Whether the verdict is more than to list the failure as unchecked."""
+        return decide(self.facts).severity is not None
+
+    @property
+    def is_broken(self) -> bool:
+        """Whether the input is at fault, and does not merely need something that qoslint lacks."""
+        is_mistake = self.facts.fault in (Fault.BROKEN_INPUT, Fault.RENDER)
+        return is_mistake and self.reason not in (SkipReason.TEMPLATE, Cause.NO_RENDERER)
 
     @property
     def gap_key(self) -> GapKey:
         """The cause and subject of the gap that the failure leaves."""
         source, rendered = self.source, self.source.rendered
+        if self.reason is Cause.ASSUMED_EMPTY:
+            return self.reason, self.missing_file
+        if isinstance(self.reason, Cause):
+            return self.reason, rendered.target if rendered else source.path
         if rendered is None:
             return Cause.INVALID, source.path
-        if isinstance(self.reason, Cause):
-            return self.reason, rendered.target
         is_plain_file = rendered.inputs[:1] == (source.name,)
         return (
             (Cause.INVALID, source.name)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from qoslint.core.findings import Location
 from qoslint.core.process import run_process
 from qoslint.core.span import FILE_START
+from qoslint.core.verdicts import Fault
 from qoslint.render.errors import RenderError
 from qoslint.render.target import (
     CommandSpec,
@@ -47,13 +48,14 @@ def render_command_target(
     spec = target.spec
     assert isinstance(spec, CommandSpec)
 
-    def fail(message: str, caveat: str = "") -> RenderResult:
-        result = context.fail(target._replace(caveat=caveat), RenderError(message, target.file))
+    def fail(message: str) -> RenderResult:
+        result = context.fail(target, RenderError(message, target.file))
         [failure] = result.failures
-        return result._replace(failures=(replace(failure, help=_HELP if is_allowed else ""),))
+        return result._replace(failures=(replace(failure, help=_HELP),))
 
     if not is_allowed:
-        return fail("commands are disabled", "Pass --allow-exec if you trust this revision")
+        message = "commands are disabled. Pass --allow-exec if you trust this revision"
+        return context.fail(target, RenderError(message, target.file, fault=Fault.UNAVAILABLE))
     environment = {name: os.environ[name] for name in ("PATH", *spec.env) if name in os.environ}
     try:
         process = run_process(spec.run, cwd=context.tree.root / spec.cwd, environment=environment)
@@ -72,7 +74,8 @@ def render_command_target(
     result = post_render_and_parse(target, output, _CommandSourceMap(target.file), context)
     if any(file.documents or file.unparsed or file.invalid for file in result.parsed_files):
         return result
-    return fail("it printed no Kubernetes objects", "It must write them to standard output")
+    message = "it printed no Kubernetes objects. It must write them to standard output"
+    return context.fail(target, RenderError(message, target.file, fault=Fault.UNAVAILABLE))
 
 
 def _shorten_error(stderr: str) -> str:

@@ -7,13 +7,22 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple
 
+from qoslint.core.doubts import Doubt, DoubtKind, select_doubts
 from qoslint.core.findings import OBJECT, FieldPart, Location, Remark
 from qoslint.core.gaps import Cause
 from qoslint.core.span import FileLine, format_field_path, get_at_path, get_line_span
+from qoslint.core.verdicts import Facts, Fault
 from qoslint.gitops.argocd.clusters import has_placeholder_word
-from qoslint.gitops.argocd.options import RESTRICTION_ERROR, RESTRICTION_HELP
+from qoslint.gitops.argocd.options import RESTRICTION_HELP
 from qoslint.remote.store import FetchFailure
-from qoslint.render.errors import RendererDownloadError, RenderError, RendererUnavailableError
+from qoslint.render.errors import (
+    LOAD_RESTRICTION,
+    LOOKUP,
+    HelmCause,
+    RendererDownloadError,
+    RenderError,
+    RendererUnavailableError,
+)
 from qoslint.render.helm.error_keys import find_named_key
 from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
@@ -44,7 +53,10 @@ from qoslint.targets.checkout import Checkout
 from qoslint.targets.renderers import Renderers
 from qoslint.targets.source_maps import follow_layer
 
-_LOOKUP_CAVEAT = "The template calls `lookup`, which finds nothing without a cluster"
+_UNPUBLISHED_DEPENDENCY = Doubt(
+    DoubtKind.GUESSED_OPTIONS, "a script may supply the dependency", "list the chart under `charts`"
+)
+_CAUSES = {Fault.UNAVAILABLE: Cause.UNSUPPORTED, Fault.CONSEQUENCE: Cause.WITHHELD}
 _LOOKUP_HELP = "To have the release checked, set the values that the chart would look up."
 
 
@@ -91,8 +103,9 @@ class RenderContext(NamedTuple):
         if not isinstance(error, RendererUnavailableError):
             return result
         # A commit must be possible offline. Elsewhere, a run that rendered nothing must not pass.
-        is_optional = isinstance(error, RendererDownloadError) and self.renderers.is_hook
-        failure = replace(result.failures[0], reason=Cause.NO_RENDERER, is_optional=is_optional)
+        is_offline_hook = isinstance(error, RendererDownloadError) and self.renderers.is_hook
+        facts = Facts(Fault.CONSEQUENCE if is_offline_hook else Fault.BROKEN_INPUT)
+        failure = replace(result.failures[0], reason=Cause.NO_RENDERER, facts=facts)
         return result._replace(failures=(failure,))
 
     def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
@@ -115,42 +128,61 @@ class RenderContext(NamedTuple):
         self, target: RenderTarget, value: MissingValue, inputs: tuple[str, ...]
     ) -> InvalidDocument:
         """Represent a Helm value that the target needs as an invalid document."""
-        key, file, line, depends_on_lookup = value
-        error = RenderError(key, file, line, depends_on_lookup=depends_on_lookup)
+        cause = HelmCause("", concerns_unset_value=True)
+        error = RenderError(value.key, value.file, value.line, cause=cause, doubts=value.doubts)
         [invalid] = self._iter_failures(target, [error])
         message = f"{OBJECT} does not render without {value.key}, which no values file sets"
-        return replace(invalid, message=message, inputs=inputs, depends_on_values=True)
+        return replace(invalid, message=message, inputs=inputs)
+
+    def report_rejected_key(self, target: RenderTarget, key: str) -> InvalidDocument:
+        """Represent a placeholder that the chart's schema rejects as an invalid document."""
+        cause = HelmCause("", is_schema_error=True, concerns_placeholder=True)
+        [invalid] = self._iter_failures(
+            target, [RenderError(key, *target.declared_at, cause=cause)]
+        )
+        message = f"The chart's schema rejects the placeholder in {key} of {OBJECT}"
+        return replace(invalid, message=message, help="Make sure that the real value is valid.")
 
     def report_unresolved(self, targets: Sequence[UnresolvedTarget]) -> Iterator[InvalidDocument]:
         """Represent each unresolved target as an invalid document, at the line to edit."""
         fields = [*dict.fromkeys(target.field for target in targets if target.field)]
         traced = dict(zip(fields, self.source_map.locate(fields), strict=True))
         for target in targets:
-            message, remote = self._describe_failure(target.message, target.remote)
-            if target.layers and remote:
-                message += ". Only the quantities and PriorityClass names in its values are checked"
             location = FileLine(target.file, target.line)
             if target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
-            reason = self._classify_remote(target, remote) if remote else target.failure_kind
-            if target.needs_program and not remote:
-                reason = Cause.NEEDS_PROGRAM
-            if error := _find_values_error(target):  # The values fail with any chart.
-                message, remote = self._describe_failure(error.message, None)
-                location, reason = FileLine(error.file, error.line), Cause.RENDER_FAILED
-            files = tuple(dict.fromkeys((*target.files, location.file)))
-            invalid = self._build_invalid_document(target, message, location, reason, files)
-            # A change cannot remove a file from another revision.
-            missing = () if target.is_pinned and not target.is_certain else target.missing_paths
-            located = tuple((item.path, self._locate_path(item, target)) for item in missing)
-            if reason is Cause.OTHER_REVISION:  # The target is rendered, but from other files.
-                advice = reason.remedy.format(revisions=[target.revision])
-                message = (
-                    f"{OBJECT} deploys revision '{target.revision}', "
-                    "but the working tree was checked instead"
-                )
-                invalid = replace(invalid, message=message, help=advice)
-            yield replace(invalid, remote=remote, missing_paths=located)
+            yield self._report_unresolved(target, location)
+
+    def _report_unresolved(self, target: UnresolvedTarget, location: FileLine) -> InvalidDocument:
+        message, remote = self._describe_failure(target.message, target.remote)
+        revision_doubts = select_doubts(target.doubts, DoubtKind.OTHER_REVISION)
+        if error := _find_values_error(target):  # The values fail with any chart.
+            message, remote = self._describe_failure(error.message, None)
+            location, reason = FileLine(error.file, error.line), Cause.RENDER_FAILED
+            facts = Facts(Fault.BROKEN_INPUT, doubts=revision_doubts)
+        elif remote:
+            reason, facts = self._classify_remote(target, remote)
+            if target.layers:
+                message += ". Only the quantities and PriorityClass names in its values are checked"
+        else:
+            reason = Cause.NEEDS_PROGRAM if target.needs_program else target.failure_kind
+            facts = Facts(
+                Fault.BROKEN_INPUT if target.is_mistake else Fault.UNAVAILABLE, doubts=target.doubts
+            )
+        files = tuple(dict.fromkeys((*target.files, location.file)))
+        invalid = self._build_invalid_document(target, message, location, reason, files)
+        if reason is Cause.OTHER_REVISION:  # The target is rendered, but from other files.
+            advice = reason.remedy.format(revisions=[target.revision])
+            return replace(invalid, message=f"{OBJECT} {message}", help=advice, facts=facts)
+        missing = target.missing_paths
+        if missing and revision_doubts:
+            # The object must keep naming the path that its revision has, even if the files move.
+            missing, facts = (
+                (),
+                facts.add_doubts(revision_doubts[0]._replace(kind=DoubtKind.UNKNOWN_INPUT)),
+            )
+        located = tuple((item.path, self._locate_path(item, target)) for item in missing)
+        return replace(invalid, remote=remote, missing_paths=located, facts=facts)
 
     def _locate_path(self, missing: MissingPath, target: UnresolvedTarget) -> Location:
         file, line = target.file, missing.line
@@ -165,17 +197,16 @@ class RenderContext(NamedTuple):
         self, target: RenderTarget, errors: Iterable[RenderError]
     ) -> Iterable[InvalidDocument]:
         for error in errors:
-            caveat = "" if _is_independent_of_placeholders(target, error) else target.caveat
-            if error.depends_on_lookup:
-                caveat = _LOOKUP_CAVEAT
-            local_reason = Cause.UNSUPPORTED if caveat else Cause.RENDER_FAILED
-            reason = self._classify_remote(target, error.remote) if error.remote else local_reason
+            if error.remote:
+                reason, facts = self._classify_remote(target, error.remote)
+            else:
+                reason = _CAUSES.get(error.fault, Cause.RENDER_FAILED)
+                facts = Facts(error.fault, doubts=tuple(_iter_doubts(target, error)))
             message, remote = self._describe_failure(error.message, error.remote)
             source_id, inner = split_mount(error.file)
             if source_id:
                 position = f"{inner}:{error.line}" if error.line else inner
                 message += f" (remote file {position})"
-            message = f"{message}. {caveat}" if caveat else message
             location = self.checkout.find_reference(target, FileLine(error.file, error.line))
             if target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
@@ -185,13 +216,13 @@ class RenderContext(NamedTuple):
                 target, message, key_line or location, reason, tuple(sorted(files))
             )
             advice = ""
-            if RESTRICTION_ERROR in message:
+            if LOAD_RESTRICTION in error.doubts:
                 advice = RESTRICTION_HELP
-            elif caveat == _LOOKUP_CAVEAT:  # The named key may be right, such as a Secret's name.
+            elif LOOKUP in error.doubts:  # The named key may be right, such as a Secret's name.
                 advice = _LOOKUP_HELP
             elif key_advice:
                 advice = key_advice
-            elif source_id and error.cause and not caveat:
+            elif source_id and error.cause:
                 advice = "Adapt your values to this version of the chart, or use another version."
             elif error.cause and error.cause.is_invalid_output:
                 advice = (
@@ -202,7 +233,8 @@ class RenderContext(NamedTuple):
                 help=advice,
                 remote=remote,
                 depends_on_values=error.cause is not None,
-                is_excused=reason is Cause.FETCH_FAILED and self._is_missing(remote),
+                missing_file=error.missing_file,
+                facts=facts,
             )
 
     def _locate_named_key(
@@ -232,19 +264,17 @@ class RenderContext(NamedTuple):
             return "", None
         return advice, FileLine(found.file, found.span.start.line)
 
-    def _is_missing(self, remote: RemoteDependency | None) -> bool:
-        failure = self.fetch_errors.get(remote.source.id) if remote and remote.source else None
-        return failure is not None and failure.is_missing
-
     def _classify_remote(
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
-    ) -> Cause:
-        if not remote.source or remote.source.id not in self.fetch_errors:
-            return Cause.REMOTE
-        # The real installer would not find the source either.
-        if self._is_missing(remote) and (target.deployer or target.is_configured):
-            return Cause.RENDER_FAILED
-        return Cause.FETCH_FAILED
+    ) -> tuple[Cause, Facts]:
+        failure = self.fetch_errors.get(remote.source.id) if remote.source else None
+        if failure is None or not failure.is_missing:
+            return Cause.FETCH_FAILED if failure else Cause.REMOTE, Facts(Fault.UNAVAILABLE)
+        # The server has answered, so the real installer would not find the source either.
+        if target.deployer or target.is_configured:
+            doubts = select_doubts(target.doubts, DoubtKind.OTHER_REVISION)
+            return Cause.RENDER_FAILED, Facts(Fault.BROKEN_INPUT, doubts=doubts)
+        return Cause.FETCH_FAILED, Facts(Fault.BROKEN_INPUT, doubts=(_UNPUBLISHED_DEPENDENCY,))
 
     def _describe_failure(
         self, message: str, remote: RemoteDependency | None
@@ -286,6 +316,25 @@ class RenderContext(NamedTuple):
         )
 
 
+def _iter_doubts(target: RenderTarget, error: RenderError) -> Iterator[Doubt]:
+    """Yield the doubts of an error, and those of its target that bear on the error."""
+    for doubt in error.doubts:
+        # The build options of Argo CD and Flux are read from Git, and are no guess.
+        if not (doubt == LOAD_RESTRICTION and target.deployer):
+            yield doubt
+    if _is_independent_of_placeholders(target, error):
+        yield from select_doubts(target.doubts, DoubtKind.OTHER_REVISION)
+        return
+    cause = error.cause or HelmCause("")
+    for doubt in target.doubts:
+        if doubt.kind is DoubtKind.UNREADABLE_VALUES:
+            yield doubt._replace(is_in_complaint=cause.concerns_unset_value)
+        elif doubt.kind is not DoubtKind.PLACEHOLDER:
+            yield doubt
+        elif cause.concerns_placeholder or not cause.is_schema_error:  # A schema names its keys.
+            yield doubt._replace(is_in_complaint=cause.concerns_placeholder)
+
+
 def _is_independent_of_placeholders(target: RenderTarget, error: RenderError) -> bool:
     """Return whether the target has placeholders, but would get `error` with any values."""
     if error.remote or error.cause:
@@ -295,7 +344,10 @@ def _is_independent_of_placeholders(target: RenderTarget, error: RenderError) ->
     spec = target.spec
     if isinstance(spec, ChartSpec):
         is_template = any(item.file == error.file and "${" in item.text for item in spec.layers)
-        return bool(target.fleet_reason or spec.has_unknown_values) and not is_template
+        return (
+            bool(target.fleet_reason or spec.has_placeholders or spec.unread_after is not None)
+            and not is_template
+        )
     is_literal = isinstance(spec, Overlay) and not has_placeholder_word(str(spec.additions))
     return bool(target.fleet_reason) and is_literal
 

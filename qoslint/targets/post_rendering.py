@@ -87,6 +87,7 @@ def parse_output(
         failures=tuple(context.report_omitted(target, error) for error in output.omitted),
         sources=sources,
         output=output,
+        waived={key: context.report_rejected_key(target, key) for key in output.rejected_keys},
         missing_values={
             item.key: context.report_missing(target, item, inputs) for item in output.missing_values
         },
@@ -110,7 +111,7 @@ def _describe_render(
         destination=target.destination,
         apply_method=target.apply_method,
         has_unknown_variables=has_encrypted_variables or not target.all_variables_known,
-        uncertainty=target.output_caveat,
+        doubts=target.output_doubts,
         declared_by=target.declared_by,
         declared_at=target.declared_at,
         origins=() if target.post_renderers else output.origins,

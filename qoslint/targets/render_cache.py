@@ -192,7 +192,7 @@ def _hide_secret_values(
     return hidden
 
 
-register_types(RenderOutput, MissingValue, Notice, NoticeKind)
+register_types(RenderOutput, MissingValue, HelmCause, Notice, NoticeKind)
 
 
 def encode_cache_entry(entry: RenderOutput) -> object:
@@ -216,12 +216,13 @@ def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
 
 
 def _encode_error(error: RenderError) -> object:
-    causes = error.cause, error.depends_on_lookup
-    return [error.message, error.file, error.line, error.remote, *causes]
+    facts = encode_record((error.cause, error.fault, error.doubts, error.missing_file))
+    return [error.message, error.file, error.line, error.remote, facts]
 
 
 def _decode_error(data: CachedJson) -> RenderError:
-    message, file, line, remote, cause, depends_on_lookup = data
+    message, file, line, remote, facts = data
+    cause, fault, doubts, missing_file = decode_record(facts)
     if remote:
         url, is_chart, source, undefined_source, alternative = remote
         source = source and RemoteSource(*source)
@@ -232,8 +233,10 @@ def _decode_error(data: CachedJson) -> RenderError:
         line,
         remote=remote,
         cacheable=True,
-        cause=cause and HelmCause(*cause),
-        depends_on_lookup=depends_on_lookup,
+        cause=cause,
+        fault=fault,
+        doubts=doubts,
+        missing_file=missing_file,
     )
 
 

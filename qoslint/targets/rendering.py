@@ -188,13 +188,16 @@ class _PreparedChart(NamedTuple):
     assumptions: tuple[Notice, ...] = ()
     value_errors: tuple[MissingValueError, ...] = ()
     """The failures that led to placeholders."""
+    rejected_keys: tuple[str, ...] = ()
+    """See `RenderOutput.rejected_keys`."""
 
     def add_placeholders(self, error: MissingValueError) -> _PreparedChart:
         """Set the values that the chart lacks. A placeholder need not satisfy the schema."""
         parameters = (*self.chart.parameters, *error.placeholders)
         return self._replace(
             chart=self.chart._replace(parameters=parameters, skip_schema=True),
-            value_errors=(*self.value_errors, error),
+            value_errors=(*self.value_errors, error) if error.placeholders else self.value_errors,
+            rejected_keys=(*self.rejected_keys, *error.rejected_keys),
         )
 
     def find_culprit(self, text: str) -> RenderError | None:
@@ -211,8 +214,8 @@ class _PreparedChart(NamedTuple):
                     error.file,
                     error.line,
                     cacheable=error.cacheable,
-                    cause=HelmCause(message),
-                    depends_on_lookup=error.depends_on_lookup,
+                    cause=HelmCause(message, concerns_unset_value=True),
+                    doubts=error.doubts,
                 )
         return None
 
@@ -224,7 +227,7 @@ class _PreparedChart(NamedTuple):
             return culprit
         earlier = [item for item in self.value_errors if item.file == error.file]
         # A placeholder can break the YAML of its template, at a line that only the output has.
-        if "yaml: " in error.message:
+        if error.cause and error.cause.is_invalid_output:
             return (earlier or self.value_errors)[-1]
         return next((item for item in reversed(earlier) if item.line == error.line), error)
 
@@ -300,8 +303,9 @@ def _parse_chart_output(
         tuple(notices),
         rendered.omitted,
         tested_groups=rendered.tested_groups,
+        rejected_keys=prepared.rejected_keys,
         missing_values=tuple(
-            MissingValue(parameter.name, error.file, error.line, error.depends_on_lookup)
+            MissingValue(parameter.name, error.file, error.line, error.doubts)
             for error in prepared.value_errors
             for parameter in error.placeholders
         ),

@@ -138,7 +138,7 @@ class TestGitOpsExample:
 def test_second_remote_base_is_new_and_hides_no_pod(repository, gate):
     overlay = "resources:\n- pod.yaml\n- https://git.example/a/one.git\n"
     repository.write({"kustomization.yaml": overlay, "pod.yaml": GOOD}).commit()
-    assert gate({"pod.yaml": LARGE}, "--require-complete")[0] == 0
+    assert gate({"other/pod.yaml": LARGE}, "other", "--require-complete")[0] == 0
     change = {"kustomization.yaml": f"{overlay}- https://git.example/a/two.git\n"}
     assert gate(change, "--require-complete")[0] == 1
     assert "QOS201" in gate({"pod.yaml": BAD})[1]
@@ -217,10 +217,10 @@ def test_require_complete_fails_only_on_new_gaps(repository, gate, change, expec
         ({"apps/pod.yaml": LARGE}, False),
         ({"apps/other.yaml": JOB.replace("migrate", "other")}, False),
         ({"apps/cache.yaml": UNMODELED % "2Gi"}, True),
-        ({"apps/limits.yaml": LIMITS % "8Gi"}, True),
+        ({"apps/limits.yaml": LIMITS % "8Gi"}, False),
     ],
 )
-def test_old_gap_is_listed_only_if_the_change_reaches_it(repository, gate, change, is_listed):
+def test_old_gap_is_listed_only_if_the_change_edits_it(repository, gate, change, is_listed):
     base = {"apps/pod.yaml": GOOD, "apps/cache.yaml": UNMODELED % "1Gi", "apps/job.yaml": JOB}
     repository.write({CONFIG: CLUSTER % "", **base}).commit()
     status, output = gate(change)

@@ -463,8 +463,8 @@ def test_oci_chart_of_a_templated_helmfile_is_a_remote_source(pods, check):
     )
     _, output = check({**CHART, "helmfile.yaml.gotmpl": text}, "--allow-exec")
     assert len(pods({}, "--allow-exec")) == 1
-    assert "2 targets (remote source)" in output
-    assert "Run `qoslint fetch --allow-exec`" in output
+    assert "Objects: helmfile release default/a, helmfile release default/b." in output
+    assert "`qoslint fetch --allow-exec`" in output
     config = {".qoslint.yaml": "remotes: {'oci://registry.example/charts': charts}"}
     assert len(pods(config, "--allow-exec")) == 3
 
@@ -524,4 +524,4 @@ def test_edited_input_of_a_command_that_did_not_run_is_unchecked(repository, che
     repository.write({**config, "Makefile": "", "src/pod.txt": "a"})
     repository.commit().write({"src/pod.txt": "b"}).commit()
     status, output = check({}, "--since=HEAD~1", "--require-complete")
-    assert (status, "src/pod.txt" in output) == (1, True), output
+    assert (status, "Not checked: command `make`" in output) == (1, True), output

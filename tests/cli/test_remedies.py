@@ -86,7 +86,7 @@ EXCLUDABLE = {
         "charts/values-prod.yaml": VALUES % "1Gi",
     },
     "a template": {"my [app].j2": WEB + "{% endif %}"},
-    "does not parse": {"web.yaml": WEB + "- ["},
+    "does not parse": {"examples/web.yaml": WEB + "- ["},
     "SOPS": {
         "web.yaml": WEB.replace("Pod", "ENC[AES256_GCM,data:a]")
         + "sops:\n  mac: ENC[AES256_GCM,data:a]\n"
@@ -186,7 +186,7 @@ def test_one_option_removes_a_directory_but_nothing_that_is_checked(read_remedy,
 
 def test_options_that_are_too_long_are_printed_with_verbose(repository, qoslint):
     repository.write({"web.yaml": WEB} | {f"job-{n}.yaml": PROW_JOB for n in range(20)})
-    assert "pass the --exclude options that -v shows" in qoslint("check").stdout
+    assert "Add -v to see the remedy" in qoslint("check").stdout
     [options] = re.findall("`(--exclude .*)`", qoslint("check", "-v").stdout)
     assert_complete(qoslint, *shlex.split(options))
 
@@ -221,9 +221,9 @@ def test_unlisted_file_is_checked_once_it_is_in_resources(repository, qoslint, f
 
 def test_failure_that_is_printed_needs_no_command(repository, qoslint):
     repository.write({"overlays/prod/kustomization.yaml": "resources: [gone.yaml]"})
-    gap = qoslint("check").stdout.partition("Not checked: ")[2]
-    assert "see QOS901 above" in gap
-    assert "qoslint check" not in gap
+    output = qoslint("check").stdout
+    assert "error QOS901" in output
+    assert "Not checked" not in output
 
 
 def test_printed_remote_confirms_the_assumed_repository(repository, qoslint):
@@ -309,7 +309,7 @@ def test_printed_command(read_remedy, repository, qoslint):
                     f"helmfile.d/{name}.yaml": UNSIZED_RELEASE.replace("name: web", f"name: {name}")
                     for name in "abcd"
                 },
-                ".gitignore": "size.*",
+                ".gitmodules": "path = size.yaml",
             },
             "size.yaml' is not in the repository",
             {"size.yaml": VALUES % "1Gi"},
@@ -377,9 +377,11 @@ def test_overlay_with_a_broken_base_is_excluded_by_the_name_in_the_error(reposit
     overlay = {"overlays/prod/kustomization.yaml": "resources: [../../base]"}
     repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, **base, **overlay})
     output = qoslint("check").stdout
-    [name] = re.findall(r"error QOS901 (\S+)", output)
+    [name] = re.findall(r"warning QOS901 (\S+)", output)
     assert "`--exclude` its kustomization file" in output
-    assert qoslint("check", "--exclude", f"{name}/kustomization.yaml").returncode == 0
+    assert (
+        f"QOS901 {name}" not in qoslint("check", "--exclude", f"{name}/kustomization.yaml").stdout
+    )
 
 
 def test_exclusion_is_not_offered_for_what_an_application_deploys(repository, qoslint):
@@ -404,9 +406,9 @@ def test_fix_is_not_offered_for_a_field_that_a_template_misplaces(repository, qo
     assert "--fix" not in output
 
 
-def test_undeployed_syntax_error_gets_advice_about_syntax(repository, qoslint):
+def test_undeployed_syntax_error_is_listed_at_its_line(repository, qoslint):
     repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, "old/a.yaml": WEB + "- ["})
-    assert "help: Check the indentation" in qoslint("check").stdout
+    assert "(does not parse) at old/a.yaml:14: " in qoslint("check").stdout
 
 
 @pytest.mark.usefixtures("real_tools")
@@ -426,7 +428,7 @@ def test_values_of_a_failed_helmfile_are_not_offered_for_exclusion(repository, q
     files = {"helmfile.yaml.gotmpl": '{{ fail "a" }}', "sizes/web.yaml.gotmpl": PRESET_VALUES}
     repository.write(files)
     result = qoslint("check", "--allow-exec", "--require-complete")
-    assert (result.returncode, result.stdout.count("Not checked")) == (1, 1)
+    assert (result.returncode, result.stdout.count("Not checked")) == (1, 0)
     assert "--exclude" not in result.stdout
 
 

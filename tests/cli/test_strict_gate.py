@@ -41,10 +41,10 @@ def attempt(repository, gate):
     return run
 
 
-def test_new_assumption_is_a_gap(attempt):
+def test_lost_generator_input_fails(attempt):
     base = {"data/kustomization.yaml": DATA % "a.txt", "data/a.txt": "a"}
     status, output = attempt({"data/kustomization.yaml": DATA % "b.txt"}, base)
-    assert (status, "assumed to be empty: data/b.txt" in output) == (1, True), output
+    assert (status, "data/b.txt does not exist" in output) == (1, True), output
 
 
 def test_harmless_change_passes(attempt):
@@ -133,7 +133,7 @@ def test_values_of_a_chart_that_is_not_fetched_are_not_rendered(attempt):
     remote = (REMOTE % "cache").replace("1.0.0", "1.0.0, helm: {valuesObject: {size: 1Gi}}")
     edited = remote.replace("1Gi", "64Gi")
     status, output = attempt({"remote.yaml": edited}, {"remote.yaml": remote})
-    assert (status, "Not checked: Application cache" in output) == (0, True), output
+    assert (status, "Not checked: Application cache" in output) == (1, True), output
 
 
 @pytest.mark.parametrize(

@@ -241,7 +241,7 @@ def test_tools_with_the_same_remedy_share_one_line(check):
     files = {"a.tf": 'resource "kubernetes_deployment" "a" {}', "Tiltfile": "helm_remote('db')"}
     status, _, [group] = check(files, "--require-complete")
     assert (status, group["names"]) == (1, ["Tiltfile", "a.tf"])
-    assert group["cause"] == "qoslint does not run Terraform or Tilt"
+    assert group["cause"] == "qoslint does not run Tilt or Terraform"
 
 
 @pytest.mark.parametrize(
@@ -349,7 +349,7 @@ def test_guess_excuses_only_a_rejection_that_was_already_there(check, repository
 def test_stating_the_real_values_ends_a_guess(repository):
     report = repository.write(REJECTED | TOOL).commit().check()
     [finding], [group] = report.findings, report.coverage.unchecked
-    assert finding.help.endswith("if infra/main.tf sets others, list them under `charts`.")
+    assert "infra/main.tf may set others. To make it an error, list them" in finding.help
     config = json.dumps(group.setting).replace('"set": {}', '"set": {"app.memory": "1Gi"}')
     assert not repository.write({".qoslint.yaml": config}).check().findings
 

@@ -6,6 +6,7 @@ import pytest
 
 from qoslint.core.findings import Location
 from qoslint.core.span import Position, Span
+from qoslint.gitops.doubts import SUSPENDED
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.helm.values import merge_layers
 from qoslint.source.document import RenderInfo, Source, parse_documents
@@ -68,10 +69,10 @@ def test_parameter_is_located_without_another_render(rendered_application, monke
     assert target.spec.parameters[0].location.file == "apps/templates/web.yaml"
 
 
-@pytest.mark.parametrize(("uncertainty", "directory"), [("", "charts/web"), ("A guess", None)])
-def test_uncertain_failure_leaves_the_chart_to_be_checked(application, uncertainty, directory):
+@pytest.mark.parametrize(("doubts", "directory"), [((), "charts/web"), ((SUSPENDED,), None)])
+def test_uncertain_failure_leaves_the_chart_to_be_checked(application, doubts, directory):
     text = application("path: charts/web\nhelm: {valueFiles: [gone.yaml]}")
-    rendered = RenderInfo("apps", FixedSourceMap(), (), uncertainty=uncertainty)
+    rendered = RenderInfo("apps", FixedSourceMap(), (), doubts=doubts)
     documents = list(parse_documents(Source("apps!web", "apps/Chart.yaml", text, rendered)))
     (unresolved,) = resolve_documents(resolve_argocd, documents, REPOSITORY)
     assert unresolved.directory == directory

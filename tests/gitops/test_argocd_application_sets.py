@@ -379,7 +379,7 @@ def test_other_clusters_are_assumed_if_only_the_hub_is_in_git(argo, generator, i
     targets = argo({**APPS, "hub.yaml": HUB_SECRET, "set.yaml": text})
     if any(is_assumed.values()):
         assert "clusters are not in Git" in targets.pop().message
-    assert {item.name.split("/")[1]: bool(item.caveat) for item in targets} == is_assumed
+    assert {item.name.split("/")[1]: bool(item.doubts) for item in targets} == is_assumed
 
 
 def test_plain_files_with_secrets_of_the_hub_are_one_instance(argo):
@@ -411,7 +411,7 @@ def test_selector_that_matches_no_known_cluster_is_reported(argo):
 def test_path_that_depends_on_unknown_cluster_is_unresolved(argo):
     text = make_application_set("- clusters: {}", "'apps/{{metadata.labels.app}}'")
     unresolved, _ = argo({**APPS, "set.yaml": text})
-    assert "The cluster is a placeholder" in unresolved.message
+    assert unresolved.doubts[0].reason == "the cluster is a placeholder"
 
 
 @pytest.mark.slow
@@ -433,7 +433,7 @@ def test_pull_request_generator_uses_placeholders(argo):
     text += "        targetRevision: '{{head_sha}}'\n"
     text += "        helm: {parameters: [{name: tag, value: '{{head_short_sha}}'}]}\n"
     (target,) = argo({"charts/web/Chart.yaml": "", "set.yaml": text})
-    assert (target.spec.release, target.spec.has_unknown_values) == ("web-unknown-pr", True)
+    assert (target.spec.release, target.spec.has_placeholders) == ("web-unknown-pr", True)
     assert [item.value for item in target.spec.parameters] == ["${unknown-sha}"]
 
 
@@ -604,7 +604,7 @@ def test_exceeded_size_limit_is_not_cached(repository, monkeypatch):
 def test_failure_is_certain_unless_it_needs_unknown_metadata(argo, hub, path, expected):
     text = make_application_set("- clusters: {}", path, "'{{name}}'")
     failures = argo({**CLUSTER_SECRETS, "hub.yaml": hub, "set.yaml": text})
-    assert [item.is_certain for item in failures] == [expected] * 3
+    assert [all(item.certainty) for item in failures] == [expected] * 3
 
 
 @pytest.mark.parametrize(("url", "is_certain"), [(ORIGIN, True), ("https://git.test/a", False)])
@@ -612,7 +612,7 @@ def test_copy_of_the_repository_of_a_generator_may_be_out_of_date(argo, url, is_
     text = make_application_set(f"- git: {{repoURL: {url}, directories: [path: db]}}", "gone")
     files = {"db/a.yaml": "", "copy/db/a.yaml": "", "set.yaml": text}
     (unresolved,) = argo(files, remotes={"https://git.test/a": "copy"})
-    assert unresolved.is_certain is is_certain
+    assert all(unresolved.certainty) is is_certain
 
 
 LIST = "list: {elements: [a: b]}"
@@ -688,14 +688,14 @@ def test_malformed_override_file_of_an_assumed_application_is_no_error(argo, gen
         "set.yaml": make_application_set(f"- {generator}", "apps/web"),
     }
     (error,) = (item for item in argo(files) if isinstance(item, UnresolvedTarget))
-    assert not error.is_certain
+    assert not all(error.certainty)
 
 
 @pytest.mark.slow
 def test_failure_is_uncertain_if_a_function_reads_unknown_metadata(argo):
     path = """'gone/{{ dig "labels" "app" "web" (.metadata | default dict) }}'"""
     text = make_application_set("- clusters: {}", path, "'{{.name}}'", "goTemplate: true")
-    assert {item.is_certain for item in argo({**CLUSTER_SECRETS, "set.yaml": text})} == {False}
+    assert {all(item.certainty) for item in argo({**CLUSTER_SECRETS, "set.yaml": text})} == {False}
 
 
 @pytest.mark.slow

@@ -634,7 +634,7 @@ def test_malformed_override_file_fails_only_at_the_checked_revision(
         "app.yaml": application(f"path: charts/web\ntargetRevision: {revision}"),
     }
     (error,) = (item for item in argo(CHART | files) if item.file != "app.yaml")
-    assert error.is_certain is is_certain
+    assert all(error.certainty) is is_certain
 
 
 @pytest.mark.parametrize(("override", "files"), [("[]", []), ("[{patch: a}]", ["app.yaml"])])
@@ -686,7 +686,7 @@ def test_optional_file_of_helm_secrets_may_be_missing(argo, application):
 def test_missing_values_file_is_certain_without_a_variable(argo, application, file, is_certain):
     text = application(f"path: charts/web\nref: OWN\nhelm: {{valueFiles: [{file}]}}")
     (unresolved,) = argo({**CHART, "app.yaml": text})
-    assert (unresolved.is_certain, unresolved.directory) == (is_certain, "charts/web")
+    assert (all(unresolved.certainty), unresolved.directory) == (is_certain, "charts/web")
 
 
 def test_override_file_replaces_a_values_string(argo, application):

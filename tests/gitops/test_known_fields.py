@@ -5,7 +5,7 @@ import json
 import pytest
 from jsonschema import Draft202012Validator
 
-from qoslint.core.gaps import Gap
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.package_data import find_data_dir
 from qoslint.source.document import load_yaml
 from tests.gitops.test_argocd_application_sets import APPS, make_application_set
@@ -43,26 +43,31 @@ def test_application_and_its_override_file(argo, application):
         "charts/web/.argocd-source.yaml": "helm: {new: 1}",
     }
     resolutions = argo(files)
-    assert list_fields(resolutions) == ["source.helm.valuesFiles", "helm.new"]
-    assert (resolutions[0].file, resolutions[0].line) == ("app.yaml", 13)
+    assert list_fields(resolutions) == ["helm.new"]  # QOS710 reports `valuesFiles`.
+    assert (resolutions[0].file, resolutions[0].line) == ("charts/web/.argocd-source.yaml", 1)
 
 
 @pytest.mark.parametrize(
     ("source", "advice"),
     [
-        ("helm: {valuesFiles: [a]}", "Did you mean `source.helm.valueFiles`?"),
-        ("helm: {valuefiles: [a]}", "Did you mean `source.helm.valueFiles`?"),
-        ("valueFiles: [a]", "Did you mean `source.helm.valueFiles`?"),
         ("helm: {targetRevision: a}", "Did you mean `source.targetRevision`?"),
         ("directory: {disableExtensionFilter: true}", "ignoreFields"),
         ("kustomize: {version: v5}", "ignoreFields"),
     ],
 )
 def test_advice_for_an_unknown_field(argo, application, source, advice):
-    notice, *_ = argo({**CHART, "app.yaml": application(f"path: charts/web\n{source}")})
-    assert advice in (notice.remedy or notice.cause.remedy).format(
-        fields=json.dumps([notice.arguments["fields"]])
-    )
+    gap, *_ = argo({**CHART, "app.yaml": application(f"path: charts/web\n{source}")})
+    assert advice in (gap.remedy or gap.cause.remedy)
+
+
+@pytest.mark.parametrize(
+    "source", ["helm: {valuesFiles: [a]}", "helm: {valuefiles: [a]}", "valueFiles: [a]"]
+)
+def test_near_miss_of_a_field_for_values_is_a_finding(repository, application, source):
+    report = repository.write({"app.yaml": application(f"chart: web\n{source}")}).check()
+    [finding] = (item for item in report.findings if item.rule == "QOS710")
+    assert finding.help == "Did you mean `source.helm.valueFiles`?"
+    assert [gap.cause for gap in report.coverage.gaps] == [Cause.REMOTE]
 
 
 def test_application_set_its_generators_and_its_patch(argo):

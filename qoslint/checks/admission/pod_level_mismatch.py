@@ -31,7 +31,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     for rejection in workload.find_rejections(RejectionReason.POD_LEVEL):
         steps = (step for step in defaults if step.path[-1] == rejection.path[-1])
         problem = report_rejection(workload.evaluated, rejection, steps)
-        yield replace(problem, severity=rejection.severity or Severity.ERROR)
+        yield replace(problem, severity=Severity.ERROR)
     if workload.pod is None:
         return
     limits = [step for step in defaults if step.path[-2] == "limits"]

@@ -25,7 +25,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             f"{name} request {request} exceeds the default limit{source}{rejection.condition}.",
             help=f"Set limits.{resource} to at least {request}, or lower the request.",
             related=(RelatedField(step.cause, step.actor),) if step and step.cause else (),
-            severity=rejection.severity,
+            doubts=rejection.doubts,
         )
 
 

@@ -17,10 +17,10 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     A remote chart is only a note, because deploying published charts is common practice.
     """
     remote = document.remote
-    if remote is None or document.reason is Cause.RENDER_FAILED:  # see QOS901
+    if remote is None or document.reason not in (Cause.REMOTE, Cause.FETCH_FAILED):
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
-    if document.is_excused:  # The server has answered, so another try would not help.
+    if document.is_broken:  # The server has answered, so another try would not help.
         advice = MISSING_VERSION_HELP
     elif document.reason is Cause.FETCH_FAILED:
         advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."

@@ -3,25 +3,20 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
-from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
+from qoslint.core.doubts import DoubtKind, select_doubts
+from qoslint.core.findings import FieldRef, ObjectId, Problem
 from qoslint.core.gaps import Cause
 from qoslint.core.span import FILE_START
+from qoslint.core.verdicts import Fault
 from qoslint.render.parsing import (
     INVALID_OUTPUT_HELP,
     MISSING_VERSION_HELP,
-    UnreadReason,
 )
 from qoslint.source.document import InvalidDocument
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason
 
-_SEVERITY: Mapping[object, Severity | None] = {
-    Cause.RENDER_FAILED: None,
-    Cause.NEEDS_PROGRAM: Severity.WARNING,
-    Cause.UNSUPPORTED: Severity.WARNING,
-}
-"""Severity by kind of render failure; None means the rule's default."""
 # Excluding the directory would also drop the overlays below it.
 _OVERLAY_HELP = (
     "Edit this line, or add what it refers to. "
@@ -31,53 +26,25 @@ _SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the 
 
 
 def check_document(document: InvalidDocument) -> Iterator[Problem]:
-    """Report a parse or render failure.
+    """Report a parse or render failure. `core.verdicts` gives the severity.
 
-    Files that are not meant to parse, such as templates, are only counted in the summary.
+    Files that are not meant to parse, such as templates, are only listed as unchecked.
     """
-    ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
-    is_template = document.source.rendered and "/templates/" in f"/{document.source.name}"
-    subject = "the output of this template" if is_template else "this document"
-    syntax_help = INVALID_OUTPUT_HELP if is_template else _SYNTAX_HELP
-    if document.reason in _SEVERITY:
-        period = "" if document.message.endswith(("!", "?")) else "."
-        severity = _SEVERITY[document.reason]
-        yield Problem(
-            ref,
-            document.message + period,
-            severity=severity,
-            help=_get_help(document),
-            gap=document.gap_key,
-        )
+    if document.reason in (SkipReason.TEMPLATE, Cause.REMOTE, Cause.FETCH_FAILED):
+        return
+    message, group_key = document.message, ""
+    if document.reason is None:
+        is_template = document.source.rendered and "/templates/" in f"/{document.source.name}"
+        subject = "the output of this template" if is_template else "this document"
+        message = f"Cannot parse {subject}: {message}"
+        advice = INVALID_OUTPUT_HELP if is_template else _SYNTAX_HELP
     elif document.reason is Cause.NO_RENDERER:
-        advice = "Run `qoslint doctor` to see the available renderers."
-        yield Problem(
-            ref,
-            f"{document.message}.",
-            help=advice,
-            group_key=document.message,
-            gap=document.gap_key,
-        )
-    elif document.reason is Cause.OTHER_REVISION:
-        yield Problem(
-            ref,
-            f"{document.message}.",
-            severity=Severity.WARNING,
-            help=document.help,
-            gap=document.gap_key,
-        )
-    elif document.reason is UnreadReason.UNREACHED:
-        message = f"Cannot parse {subject}, which GitOps does not reach: {document.message}."
-        yield Problem(
-            ref, message, severity=Severity.WARNING, help=syntax_help, gap=document.gap_key
-        )
-    elif document.reason is None:
-        yield Problem(
-            ref,
-            f"Cannot parse {subject}: {document.message}.",
-            help=syntax_help,
-            gap=document.gap_key,
-        )
+        advice, group_key = "Run `qoslint doctor` to see the available renderers.", message
+    else:
+        advice = _get_help(document)
+    ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
+    period = "" if message.endswith(("!", "?")) else "."
+    yield Problem(ref, message + period, help=advice, group_key=group_key, gap=document.gap_key)
 
 
 def _get_help(failure: InvalidDocument) -> str:
@@ -85,7 +52,9 @@ def _get_help(failure: InvalidDocument) -> str:
         return failure.help
     if failure.remote:
         return MISSING_VERSION_HELP
-    if failure.reason in (Cause.UNSUPPORTED, Cause.NEEDS_PROGRAM):
+    if failure.facts.fault is Fault.UNAVAILABLE:
+        if guesses := select_doubts(failure.facts.doubts, DoubtKind.GUESSED_OPTIONS):
+            return f"This may be because {guesses[0].reason}. If so, {guesses[0].remedy}."
         return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()
     if len(files) == 1 and "/templates/" in f"/{files[0]}":

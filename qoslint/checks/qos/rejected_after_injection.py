@@ -41,5 +41,5 @@ def _build_problem(workload: WorkloadView, rejection: WorkloadRejection) -> Prob
         f"{rejection.rejecter} rejects {workload.pods_phrase} after {action} by {names}: "
         f"{rejection.message.rstrip('.')}.",
         related=related,
-        severity=rejection.severity,
+        doubts=rejection.doubts,
     )

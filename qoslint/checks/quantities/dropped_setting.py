@@ -12,8 +12,8 @@ from qoslint.plugin import OBJECT, Problem
 def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
     """Report the part of the patch that replaces the settings."""
     assert use.dropped is not None
-    _, part, settings, advice, _ = use.dropped
+    part, advice = use.dropped.part, use.dropped.advice
     owner = f"{part} of {OBJECT}" if part else OBJECT
     yield Problem(
-        use.ref, f"This patch drops {join_truncated(settings)} from {owner}.", help=advice
+        use.ref, f"This patch drops {join_truncated(use.settings)} from {owner}.", help=advice
     )

@@ -51,8 +51,8 @@ from qoslint.cluster.manifests.workloads import (
     Workload,
 )
 from qoslint.cluster.mutation.webhooks import NO_INJECTION, InjectionPlan
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.fields import as_str
-from qoslint.core.findings import Severity
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.chain import admit_pod, validate_workload
 from qoslint.k8s.api.admission_outcome import (
@@ -77,6 +77,16 @@ _TOO_LONG = re.compile(r'"(?P<value>[\w.-]+)": must be no more than (?P<limit>\d
 _MAX_CACHED_WORKLOADS = 10_000
 _admit_cached = lru_cache(maxsize=_MAX_CACHED_WORKLOADS)(admit_pod)
 
+_UNKNOWN_MUTATION = Doubt(
+    DoubtKind.CLUSTER_DEFAULTS,
+    "a policy or injector may change the pod",
+    "describe it under `injectors`, or exempt the pod from it",
+)
+_ASSUMED_DEFAULTS = Doubt(
+    DoubtKind.CLUSTER_DEFAULTS,
+    "the operator's defaults are assumed",
+    "set the amounts in the object",
+)
 _DEFAULTS_CONDITION = ", if the operator has its default configuration"
 
 
@@ -253,6 +263,9 @@ def _collect_pod_rejections(
                 reason = classify_rejection(rejection, path, workload)
             is_assumed = depends_on_defaults(rejection, outcome, workload, namespace_scope.scope)
             condition = order + unless + (_DEFAULTS_CONDITION if is_assumed else "")
+            doubts: Doubts = (_UNKNOWN_MUTATION,) if mutators else ()
+            if is_assumed:
+                doubts += (_ASSUMED_DEFAULTS,)
             cause = rejection.cause
             yield WorkloadRejection(
                 stage=rejection.stage,
@@ -263,7 +276,7 @@ def _collect_pod_rejections(
                 cause_name=format_cause(cause, namespace_scope, namespace) if cause else "",
                 condition=condition,
                 injected_container=_find_injected_container(rejection.path, outcome),
-                severity=Severity.WARNING if mutators or is_assumed else None,
+                doubts=doubts,
             )
 
 

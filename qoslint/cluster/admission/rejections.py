@@ -6,8 +6,9 @@ from dataclasses import dataclass
 
 from qoslint.cluster.manifests.quantities import is_numeric
 from qoslint.cluster.manifests.workloads import Workload
+from qoslint.core.doubts import Doubts
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import FieldRef, RelatedField, Severity
+from qoslint.core.findings import FieldRef, RelatedField
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.admission_outcome import AdmissionRejection, AdmissionStage, RejectionReason
 from qoslint.k8s.api.pod import is_hugepage
@@ -31,8 +32,8 @@ class WorkloadRejection:
     """A message suffix such as `, if LimitRange b comes before a`. Empty if unconditional."""
     injected_container: str = ""
     """The name of the rejected container, if an injector added it."""
-    severity: Severity | None = None
-    """A warning if something outside the repository may prevent it, otherwise the rule's own."""
+    doubts: Doubts = ()
+    """Internal: what outside the repository may prevent the rejection."""
 
     @property
     def rejecter(self) -> str:

@@ -231,7 +231,7 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
         )
     for workload in workloads:
         may_be_patch = obj.is_unused or _is_server_side_applied(obj)
-        if not (may_be_patch and _lacks_required_fields(workload)):
+        if not (may_be_patch and _is_fragment(workload)):
             yield workload
         elif workload.pod_spec:  # A patch that leaves the pods alone is no workload.
             yield replace(workload, tags=(*workload.tags, PARTIAL_APPLY))
@@ -358,14 +358,15 @@ def _is_server_side_applied(obj: KubeObject) -> bool:
     )
 
 
-def _lacks_required_fields(workload: Workload) -> bool:
+def _is_fragment(workload: Workload) -> bool:
+    """Return whether a workload can only be a patch. One with a selector and an image is whole."""
+    if workload.is_custom:
+        return False
     obj = workload.object
     containers = as_list(workload.pod_spec.get("containers"))
-    return not workload.is_custom and (
-        not containers
-        or any("image" not in as_mapping(container) for container in containers)
-        or (obj.group == "apps" and get_at_path(obj.data, ("spec", "selector")) is None)
-    )
+    has_image = any("image" in as_mapping(container) for container in containers)
+    lacks_selector = obj.group == "apps" and get_at_path(obj.data, ("spec", "selector")) is None
+    return lacks_selector or not has_image
 
 
 def _extract_at(

@@ -16,14 +16,14 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
+from qoslint.core.doubts import Doubt, DoubtKind
 from qoslint.core.fields import Fields
-from qoslint.core.gaps import Cause
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.inference.failures import downgrade_failures, is_file_error
+from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
@@ -39,6 +39,11 @@ _TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
 _IMAGE_TAG_KEY = re.compile(r"(?:(?<![^._])tag|Tag)$")
 _CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
 """The files that chart-testing installs a chart with."""
+_PARTIAL_VALUES = Doubt(
+    DoubtKind.GUESSED_VALUES,
+    "this values file may need another beneath it",
+    "list the files of each environment under `charts`",
+)
 
 
 class StandaloneCharts:
@@ -47,16 +52,11 @@ class StandaloneCharts:
     def __init__(
         self,
         charts: Mapping[str, Fields],
-        helmfile_charts: Container[str],
         checkout: Checkout,
         options: RenderOptions,
         recorder: Recorder,
     ) -> None:
-        """Store the installable charts, given as the content of Chart.yaml by directory.
-
-        `helmfile_charts` has the Chart.yaml of each chart that an unevaluated helmfile installs.
-        """
-        self._helmfile_charts = helmfile_charts
+        """Store the installable charts, given as the content of Chart.yaml by directory."""
         self.left_out: list[LeftOut] = []
         """The charts whose defaults the last `render` call took for a base."""
         self.matcher = ChartMatcher(charts, checkout, recorder)
@@ -103,12 +103,7 @@ class StandaloneCharts:
             alternatives[result.target.file].append(result)
         self.left_out = []
         for default in root_results:
-            # The helmfile may supply what the chart fails without.
-            lacks_values = default.target.is_standalone_chart and (
-                default.target.file in self._helmfile_charts
-            )
-            checked = downgrade_failures(default) if lacks_values else default
-            yield from self._choose_results(checked, alternatives[default.target.file])
+            yield from self._choose_results(default, alternatives[default.target.file])
 
     def _choose_results(
         self, default: RenderResult, alternatives: Sequence[RenderResult]
@@ -130,7 +125,7 @@ class StandaloneCharts:
             self.left_out.append(LeftOut(LeftOutKind.DEFAULTS, default.target.file, reason))
         # A values file may be meant to be combined with other files, but must parse.
         for result in alternatives:
-            yield result if _has_invalid_values(result) else _excuse_failures(result)
+            yield result if _has_invalid_values(result) else _doubt_failures(result)
 
     def suggest_pairings(self) -> dict[str, Fields]:
         """Return a `charts` setting for each values file that more than one chart may read."""
@@ -238,13 +233,11 @@ class StandaloneCharts:
         return {"charts": [entry]}
 
 
-def _excuse_failures(result: RenderResult) -> RenderResult:
-    """Make a variant's failures warnings, which still fail the change that causes them."""
-    failures = tuple(
-        replace(item, is_excused=True) if item.reason is Cause.RENDER_FAILED else item
-        for item in result.failures
+def _doubt_failures(result: RenderResult) -> RenderResult:
+    failures = (
+        replace(item, facts=item.facts.add_doubts(_PARTIAL_VALUES)) for item in result.failures
     )
-    return downgrade_failures(result._replace(failures=failures))
+    return result._replace(failures=tuple(failures))
 
 
 def _is_usable(result: RenderResult) -> bool:
@@ -281,4 +274,4 @@ def _get_layers(result: RenderResult) -> Sequence[ValuesLayer]:
 def _has_invalid_values(result: RenderResult) -> bool:
     """Return whether a values file has a syntax error, and is not another tool's template."""
     plain = {item.file for item in _get_layers(result) if not _TEMPLATE_SYNTAX.search(item.text)}
-    return any(item.file in plain and is_file_error(item.message) for item in result.errors)
+    return any(item.file in plain and item.fault is Fault.BROKEN_INPUT for item in result.errors)

@@ -1,8 +1,8 @@
-"""The consequences of render failures: which are findings, and which inputs become doubtful.
+"""The facts that discovery knows about render failures, and the inputs that become doubtful.
 
 Repositories hold charts and kustomizations that were never meant to render on their own, such as a
-scaffold that a script completes. A failure is therefore a finding only if something shows that the
-target must render. Any other failure is *optional*, and the target is listed as unchecked.
+scaffold that a script completes. Each failure therefore gets the standing of its target, from which
+`core.verdicts` decides whether it is a finding.
 
 A failure also casts doubt on the files that the target would have read. Suppose that overlays/prod
 patches the HelmRelease in base/release.yaml, and does not build. The release could still be
@@ -11,50 +11,49 @@ rendered from that file, but without the patch, so the release's output is withh
 
 from __future__ import annotations
 
-import posixpath
-import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from enum import StrEnum
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
+from qoslint.core.doubts import Doubt, DoubtKind, has_unknown_input, select_doubts
 from qoslint.core.fields import get_field
-from qoslint.core.findings import Notice
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.span import FileLine
+from qoslint.core.verdicts import Facts, Fault, Standing
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs
+from qoslint.discovery.inference.standing import Standings
+from qoslint.gitops.doubts import IGNORED_FILE
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.remote.references import is_fetchable
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import BrokenFileError, RenderError
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, list_values_files
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
-from qoslint.source.document import InvalidDocument
+from qoslint.source.document import InvalidDocument, Source
 from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role
 from qoslint.source.paths import is_under_any
 from qoslint.source.remote import RemoteSource
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 if TYPE_CHECKING:
+    from qoslint.gitops.repository import LocalRepository
     from qoslint.targets.checkout import Checkout
     from qoslint.targets.context import RenderContext
 
 _ENTRY_POINT_KINDS = frozenset({"Application", "ApplicationSet", "FluxInstance", "Kustomization"})
-_BROKEN_FILE = re.compile(
-    r"syntax error|(?:cannot|does not|unable to) parse|yaml: |invalid YAML|MalformedYAML"
-    r"|unknown field|already registered id|no such file|does not exist",
-    re.IGNORECASE,
+_GENERATOR_INPUT = Doubt(
+    DoubtKind.GENERATOR_INPUT,
+    "a script may create the file first",
+    "add the target to a cluster's `paths`",
 )
-"""Matches the message of a syntax error, a duplicate object or a missing local file."""
+_PATCHED_DEPLOYER = Doubt(
+    DoubtKind.UNKNOWN_INPUT, "a kustomization that may patch it does not build", "repair that build"
+)
+_UNCLAIMED = (Standing.UNREACHED, Standing.STANDALONE)
 _MODIFYING_FIELDS = (*PATCH_FIELDS, "components", "replacements", "transformers")
-
-
-def is_file_error(message: str) -> bool:
-    """Return whether a render error is about a broken file, which no values or script can fix."""
-    return _BROKEN_FILE.search(message) is not None
 
 
 def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> FailedInputs:
@@ -67,7 +66,7 @@ def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> F
             continue
         target = result.target
         has_patches = _has_patches(target, checkout)
-        is_abandoned = _is_broken_standalone_overlay(result)
+        is_abandoned = is_broken_standalone_overlay(result)
         for file in list_target_inputs(target, checkout):
             readers[file].append(target)
             if has_patches and file != target.file:
@@ -78,7 +77,8 @@ def find_failed_inputs(results: Iterable[RenderResult], checkout: Checkout) -> F
     return FailedInputs(dict(readers), patchers, frozenset(readers.keys() - in_use))
 
 
-def _is_broken_standalone_overlay(result: RenderResult) -> bool:
+def is_broken_standalone_overlay(result: RenderResult) -> bool:
+    """Return whether a kustomization that nothing deploys has a mistake."""
     if result.target.deployer or not isinstance(result.target.spec, Overlay):
         return False
     return any(failure.reason is Cause.RENDER_FAILED for failure in result.failures)
@@ -104,208 +104,175 @@ def _has_patches(target: RenderTarget, checkout: Checkout) -> bool:
     return any(get_field(content, key) for content in contents for key in _MODIFYING_FIELDS)
 
 
-@dataclass(frozen=True)
-class _FailurePolicy:
-    """The decision whether a target must render."""
-
-    graph: DeploymentGraph
-    checkout: Checkout
-    named: frozenset[str]
-    """The PATH arguments."""
-    has_working_target: bool
-
-    def is_optional(self, result: RenderResult, failure: InvalidDocument) -> bool:
-        """Return whether a failure only leaves its target unchecked, and is not a finding."""
-        target, graph = result.target, self.graph
-        if failure.is_optional:
-            return True
-        if self.is_requested(target):
-            return False
-        is_error = failure.reason is Cause.RENDER_FAILED
-        if is_error and self._is_environment_overlay(target):
-            return False
-        if graph.evidence:
-            return True
-        # Without an entry point, nothing tells the deployed targets from the others.
-        if target.deployer or not is_error or not self.has_working_target:
-            return False
-        if isinstance(target.spec, Overlay) and self.checkout.find_inputs(target.spec).errors:
-            return False
-        return not is_file_error(failure.message)
-
-    def is_requested(self, target: RenderTarget) -> bool:
-        """Return whether the target is deployed, or a PATH names its directory or an input."""
-        if target.is_configured or self.graph.is_deployed(target.route):
-            return True
-        paths = (target.directory or ".", target.file, *list_target_inputs(target, self.checkout))
-        return not self.named.isdisjoint(paths)
-
-    def _is_environment_overlay(self, target: RenderTarget) -> bool:
-        return (
-            isinstance(target.spec, Overlay)
-            and not target.deployer
-            and bool(self.graph.variants.find(target.route))
-            and not self.graph.is_ignored(target.route)
-        )
-
-
 class TargetOutcomes(NamedTuple):
-    """The targets of a round, and their deployment graph."""
+    """The targets of a round, and what is known about their use."""
 
     results: Sequence[RenderResult]
     unresolved: Sequence[UnresolvedTarget]
-    graph: DeploymentGraph
+    standings: Standings
+    has_plain_workloads: bool
 
 
 class ClassifiedFailures(NamedTuple):
     """The targets after `classify_failures`. See `RenderBatch` for the fields."""
 
     results: tuple[RenderResult, ...]
-    unresolved: tuple[UnresolvedTarget, ...]
     failures: tuple[InvalidDocument, ...]
     missing_sources: Mapping[RemoteSource, FileLine]
     raw_inputs: Mapping[str, StrEnum]
 
 
 def classify_failures(
-    outcomes: TargetOutcomes, failed: FailedInputs, context: RenderContext, named: frozenset[str]
+    outcomes: TargetOutcomes, failed: FailedInputs, context: RenderContext
 ) -> ClassifiedFailures:
-    """Decide which failures count, and drop the output that depends on a failed build.
-
-    `named` holds the PATH arguments.
-    """
-    has_working_target = any(not result.errors for result in outcomes.results)
-    policy = _FailurePolicy(outcomes.graph, context.checkout, named, has_working_target)
-
+    """Complete the facts of each failure, and drop the output that depends on a failed build."""
+    checkout, standings = context.checkout, outcomes.standings
+    has_output = outcomes.has_plain_workloads or any(not item.errors for item in outcomes.results)
     explained = [context.explain_fetch_failures(result) for result in outcomes.results]
-    results = _withhold_dependents(explained, failed, context)
-    pinned = _find_pinned_targets(outcomes)
-    results = _downgrade_other_revisions(results, pinned)
-    unresolved = tuple(_confirm_errors(outcomes, pinned, failed))
-    loaded = [target for target in unresolved if not target.digest]
+    results = [
+        _add_standing(result, standings, checkout, is_only_input=not has_output)
+        for result in _withhold_dependents(explained, failed, context)
+    ]
     return ClassifiedFailures(
-        results=tuple(_classify_result(result, policy) for result in results),
-        unresolved=unresolved,
-        failures=tuple(_report_unresolved(loaded, policy, context)),
-        missing_sources=_find_missing_sources(outcomes, context.checkout),
-        raw_inputs=_classify_raw_inputs(failed, policy),
+        results=tuple(results),
+        failures=tuple(_report_unresolved(outcomes, failed, context)),
+        missing_sources=_find_missing_sources(outcomes, checkout),
+        raw_inputs=_classify_raw_inputs(failed, standings, checkout),
     )
 
 
-def report_stubbed_files(
-    result: RenderResult,
-    graph: DeploymentGraph,
-    is_certainly_missing: Callable[[str], bool],
-    context: RenderContext,
+def _add_standing(
+    result: RenderResult, standings: Standings, checkout: Checkout, *, is_only_input: bool
 ) -> RenderResult:
-    """Add a failure or an assumption for the missing generator inputs of a build.
+    if not (result.failures or any(parsed.invalid for parsed in result.parsed_files)):
+        return result
+    target = result.target
+    inputs = tuple(list_target_inputs(target, checkout))
+    if isinstance(target.spec, ChartSpec):
+        inputs += list_values_files(target.spec.layers)
+    standing = standings.find_for_target(target, inputs)
+    is_environment = _is_environment(target, standings.graph)
 
-    Whoever applies a standalone target may create the file first, as may a pipeline if Git ignores
-    the file.
-    """
-    target, failures, notices = result.target, [], []
-    for path, entry in result.output.stubbed_files:
-        if graph.is_deployed(target.route) and is_certainly_missing(path):
-            error = RenderError(f"generator input {path} does not exist", *entry)
-            failures.append(context.report_omitted(target, error))
-        else:
-            message = f"Missing generator input is assumed to be empty: {path}."
-            notices.append(Notice(message, *entry))
-    output = result.output._replace(assumptions=(*result.output.assumptions, *notices))
-    return result._replace(failures=(*result.failures, *failures), output=output)
+    def complete(facts: Facts) -> Facts:
+        row = standing
+        if standing in _UNCLAIMED and _may_be_entry_point(target, facts.fault, checkout):
+            row = Standing.ENTRY_POINT
+        return facts._replace(
+            standing=row, is_environment=is_environment, is_only_input=is_only_input
+        )
 
-
-def _find_pinned_targets(outcomes: TargetOutcomes) -> set[str]:
-    """Return the ids of the targets that deploy a revision other than the checked files."""
-    reported = {
-        (item.name, item.route)
-        for item in outcomes.unresolved
-        if item.failure_kind is Cause.OTHER_REVISION
-    }
-    targets = (result.target for result in outcomes.results)
-    return {
-        item.id for item in targets if item.is_other_revision or (item.name, item.route) in reported
-    }
+    failed_inputs = inputs if result.errors else ()
+    failures = [
+        replace(item, inputs=failed_inputs, facts=complete(item.facts)) for item in result.failures
+    ]
+    output_facts = Facts(
+        Fault.BROKEN_INPUT, doubts=select_doubts(target.doubts, DoubtKind.OTHER_REVISION)
+    )
+    parsed_files = [set_facts(parsed, complete(output_facts)) for parsed in result.parsed_files]
+    return result._replace(failures=tuple(failures), parsed_files=tuple(parsed_files))
 
 
-def _downgrade_other_revisions(
-    results: Iterable[RenderResult], pinned: Collection[str]
-) -> Iterator[RenderResult]:
-    for result in results:
-        if result.failures and result.target.id in pinned:
-            yield downgrade_failures(result, ". It deploys another Git revision, which may differ")
-        else:
-            yield result
+def _is_environment(target: RenderTarget, graph: DeploymentGraph) -> bool:
+    if target.deployer:
+        return False
+    if isinstance(target.spec, Overlay):
+        return bool(graph.variants.find(target.route))
+    # With GitOps, the values files of a chart are for its deployers to combine.
+    return bool(target.variant) and not graph.evidence
+
+
+def _may_be_entry_point(target: RenderTarget, fault: Fault, checkout: Checkout) -> bool:
+    if (
+        target.deployer
+        or fault is Fault.UNAVAILABLE
+        or find_directory_role(target.file, SAMPLE_ROLES)
+    ):
+        return False
+    # A chart that only stops for want of values is not installed with the ones that it was given.
+    is_complete = fault is Fault.BROKEN_INPUT or isinstance(target.spec, Overlay)
+    return is_complete and bool(find_deployers(target, checkout))
+
+
+def find_file_standing(source: Source, standings: Standings) -> Standing:
+    """Return the standing of a plain file that does not parse."""
+    standing = standings.find_for_file(source.path)
+    if standing not in _UNCLAIMED or find_directory_role(source.path, SAMPLE_ROLES):
+        return standing
+    return Standing.ENTRY_POINT if _find_deployer_kinds(source.text) else standing
+
+
+def set_facts(parsed: ParsedFile, facts: Facts) -> ParsedFile:
+    """Return a parsed file with these facts for each of its syntax errors."""
+    return parsed._replace(invalid=tuple(replace(item, facts=facts) for item in parsed.invalid))
 
 
 def _report_unresolved(
-    unresolved: Sequence[UnresolvedTarget], policy: _FailurePolicy, context: RenderContext
+    outcomes: TargetOutcomes, failed: FailedInputs, context: RenderContext
 ) -> Iterator[InvalidDocument]:
-    for target, failure in zip(unresolved, context.report_unresolved(unresolved), strict=True):
-        is_named = target.is_configured or not policy.named.isdisjoint(target.files)
-        yield replace(
-            failure,
-            inputs=list_unresolved_inputs(target, context.checkout),
-            is_optional=policy.graph.is_unreached(target.route) and not is_named,
-        )
+    loaded = [target for target in outcomes.unresolved if not target.digest]
+    for target, failure in zip(loaded, context.report_unresolved(loaded), strict=True):
+        facts = failure.facts._replace(standing=outcomes.standings.find_for_target(target, ()))
+        if target.route.file in failed.patchers:
+            facts = facts.add_doubts(_PATCHED_DEPLOYER)
+        yield replace(failure, inputs=list_unresolved_inputs(target, context.checkout), facts=facts)
 
 
-def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tuple[str, ...]:
-    """Return a target's values files and, after a certain failure, its other local inputs."""
-    files = list_values_files(target.layers)
-    if not target.is_certain:
-        return files
-    chart = () if target.directory is None else checkout.list_chart_files(target.directory)
-    return (*files, *target.found_paths, *chart)
-
-
-def _classify_raw_inputs(failed: FailedInputs, policy: _FailurePolicy) -> dict[str, StrEnum]:
+def _classify_raw_inputs(
+    failed: FailedInputs, standings: Standings, checkout: Checkout
+) -> dict[str, StrEnum]:
     """Return, for each input of a failed target, the reason not to check the file as written."""
+    targets = {target.id: target for readers in failed.readers.values() for target in readers}
+    needed = set()
+    for target in targets.values():
+        standing = standings.find_for_target(target, list_target_inputs(target, checkout))
+        if standing is Standing.DEPLOYED or not standings.graph.evidence:
+            needed.add(target.id)
     reasons: dict[str, StrEnum] = {}
     for file, readers in failed.readers.items():
-        is_needed = not policy.graph.evidence or any(map(policy.is_requested, readers))
+        is_needed = any(reader.id in needed for reader in readers)
         reasons[file] = Cause.RAW_INPUT if is_needed else UnreadReason.UNREACHED
     return reasons
 
 
-def _classify_result(result: RenderResult, policy: _FailurePolicy) -> RenderResult:
-    target = result.target
-    if not (result.parsed_files or result.failures):
-        return result
-    if policy.graph.evidence and not policy.is_requested(target):
-        result = result._replace(parsed_files=tuple(map(mark_unreached, result.parsed_files)))
-    inputs: list[str] = []
-    if result.errors:
-        inputs += list_target_inputs(target, policy.checkout)
-        if isinstance(target.spec, ChartSpec):
-            inputs += list_values_files(target.spec.layers)
-    failures = (
-        replace(item, inputs=tuple(inputs), is_optional=policy.is_optional(result, item))
-        for item in result.failures
-    )
-    return result._replace(failures=tuple(failures))
+def report_missing_files(
+    result: RenderResult,
+    graph: DeploymentGraph,
+    repository: LocalRepository,
+    context: RenderContext,
+) -> RenderResult:
+    """Record the generator inputs that a build lacks, and which missing files Git ignores.
 
-
-def _confirm_errors(
-    outcomes: TargetOutcomes, pinned: Collection[str], failed: FailedInputs
-) -> Iterator[UnresolvedTarget]:
-    """Keep a failure certain only if the failing object is deployed unchanged.
-
-    `pinned` has the ids of the targets that deploy another revision.
+    A generator's input that may still be created counts as empty, so that the pods are checked.
     """
-    graph = outcomes.graph
-    # The source id of an output is the id of its target, with ": NAME" for one of several.
-    pinned_outputs = tuple(f"{target_id}: " for target_id in pinned)
-    for item in outcomes.unresolved:
-        may_differ = item.route.file in failed.patchers or graph.is_example(item.route)
-        if item.declared_by:
-            may_differ |= f"{item.declared_by[0]}: ".startswith(pinned_outputs)
-            # A path that is missing here may be meant for elsewhere, unless the object is deployed.
-            may_differ |= bool(item.missing_paths) and graph.is_unreached(item.route)
-        if item.is_certain and may_differ:
-            yield item._replace(failure_kind=Cause.UNSUPPORTED)
+    target, failures, gaps, waived = result.target, [], [], dict(result.waived)
+    for failure in result.failures:
+        if failure.missing_file and IGNORED_FILE in repository.find_path_doubts(
+            failure.missing_file
+        ):
+            failure = replace(failure, facts=failure.facts.add_doubts(IGNORED_FILE))
+        failures.append(failure)
+    for path, entry in result.output.stubbed_files:
+        error = BrokenFileError(f"generator input {path} does not exist", *entry)
+        error.doubts = repository.find_path_doubts(path)
+        if not graph.is_deployed(target.route):
+            error.doubts += (_GENERATOR_INPUT,)
+        if error.doubts:
+            gaps.append(Gap(Cause.ASSUMED_EMPTY, path, *entry))
+            waived[path] = replace(
+                context.report_omitted(target, error), reason=Cause.ASSUMED_EMPTY, missing_file=path
+            )
         else:
-            yield item
+            failures.append(context.report_omitted(target, error))
+    output = result.output._replace(assumptions=(*result.output.assumptions, *gaps))
+    return result._replace(failures=tuple(failures), output=output, waived=waived)
+
+
+def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tuple[str, ...]:
+    """Return a target's values files and its other local inputs."""
+    files = list_values_files(target.layers)
+    chart = () if target.directory is None else checkout.list_chart_files(target.directory)
+    unreadable = (item.path for item in target.missing_paths if checkout.hash_file(item.path))
+    return tuple(dict.fromkeys((*files, *target.found_paths, *unreadable, *chart)))
 
 
 def _find_missing_sources(
@@ -324,24 +291,6 @@ def _find_missing_sources(
         if remote and remote.source and is_fetchable(remote.source):
             sources[remote.source] = location
     return sources
-
-
-def mark_unreached(parsed: ParsedFile) -> ParsedFile:
-    """Turn the parse errors of a file into warnings, unless the file may be an entry point.
-
-    A broken entry point deploys nothing, and so merely looks unused.
-    """
-    if parsed.invalid:
-        source = parsed.invalid[0].source
-        is_kustomization = (
-            not source.rendered and posixpath.basename(source.path) in KUSTOMIZATION_FILE_NAMES
-        )
-        is_sample = find_directory_role(source.path, SAMPLE_ROLES) is not None
-        if not is_sample and (is_kustomization or _find_deployer_kinds(source.text)):
-            return parsed
-    reason = UnreadReason.UNREACHED
-    invalid = tuple(replace(item, reason=item.reason or reason) for item in parsed.invalid)
-    return parsed._replace(invalid=invalid, reason=reason if parsed.reason else None)
 
 
 def find_deployers(target: RenderTarget, checkout: Checkout) -> set[str]:
@@ -383,7 +332,7 @@ def _find_failed_parent(target: RenderTarget, failed: FailedInputs) -> RenderTar
     if target.is_configured:
         return None
     for reader in failed.readers.get(target.file, ()):
-        if reader.deployer and not reader.caveat:
+        if reader.deployer and not has_unknown_input(reader.doubts):
             return reader
     return None
 
@@ -399,11 +348,10 @@ def _withhold_result(
         # Nothing is broken, and fetching the parent's sources is the remedy for both.
         withheld = context.fail(target, parent_errors[0])
     else:
-        error = RenderError(f"it is part of {parent.name}", target.file, target.line)
-        withheld = context.fail(target._replace(caveat="That target did not render"), error)
-        # The failure of the parent is the finding.
-        failures = tuple(replace(item, is_optional=True) for item in withheld.failures)
-        withheld = withheld._replace(failures=failures)
+        message = f"it is part of {parent.name}, which did not render"
+        withheld = context.fail(
+            target, RenderError(message, target.file, target.line, fault=Fault.CONSEQUENCE)
+        )
     # A comparison must still notice an edit to the target.
     return withheld._replace(
         inputs=result.inputs,
@@ -411,14 +359,3 @@ def _withhold_result(
         digest=result.digest,
         blocked_by=parent.file,
     )
-
-
-def downgrade_failures(result: RenderResult, suffix: str = "") -> RenderResult:
-    """Turn failures into warnings, for a target that may never be rendered in this way."""
-    failures = []
-    for failure in result.failures:
-        if failure.reason is Cause.RENDER_FAILED:
-            message = failure.message + suffix
-            failure = replace(failure, reason=Cause.UNSUPPORTED, message=message)
-        failures.append(failure)
-    return result._replace(failures=tuple(failures))

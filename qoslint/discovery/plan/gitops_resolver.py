@@ -172,9 +172,10 @@ class GitOpsResolver:
         def may_be_unlisted(path: str) -> bool:
             # The walk does not follow every link, such as a link to a parent directory.
             is_linked = self._tree.resolve(path) not in (path, None)
-            if is_linked or is_sparse_checkout(git) or f"{path}/".startswith(unlisted):
-                return True
-            return is_git_ignored(path, self._checkout.read_text)  # It may be generated.
+            return is_linked or is_sparse_checkout(git) or f"{path}/".startswith(unlisted)
+
+        def is_ignored(path: str) -> bool:
+            return is_git_ignored(path, self._checkout.read_text)
 
         def is_checked_revision(name: str) -> bool:
             return any(fnmatchcase(name, pattern) for pattern in revisions)
@@ -188,6 +189,7 @@ class GitOpsResolver:
             origins=parse_remote_urls(git["config"]),
             argo_clusters=self._options.argo_clusters,
             templates=templates,
+            is_ignored=observe("ignored", is_ignored),
             may_be_unlisted=observe("unlisted", may_be_unlisted),
             is_checked_revision=observe("revision", is_checked_revision),
             has_argocd_option=observe("argocd-option", self._has_argocd_option),

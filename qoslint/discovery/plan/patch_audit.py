@@ -12,6 +12,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
+from qoslint.core.doubts import has_unknown_input
 from qoslint.core.fields import as_list
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.gaps import Cause, Gap
@@ -223,7 +224,7 @@ def _may_differ(target: RenderTarget, patch: PatchResult) -> bool:
         return True
     if target.fleet_reason and isinstance(target.spec, Overlay):
         return has_placeholder_word(f"{patch.target} {target.spec.additions.get('components')}")
-    return bool(target.caveat)
+    return has_unknown_input(target.doubts)
 
 
 def _report_undetermined(use: PatchUse) -> Gap:

@@ -30,9 +30,11 @@ from qoslint.core.gaps import Cause
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
-from qoslint.discovery.inference.failures import mark_unreached
+from qoslint.core.verdicts import Facts, Fault, Standing
+from qoslint.discovery.inference.failures import find_file_standing, set_facts
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.other_tools import CheckedInput, ToolFile, find_tool_files
+from qoslint.discovery.inference.standing import Standings
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.discovery.layout import (
     RepositoryLayout,
@@ -88,7 +90,7 @@ if TYPE_CHECKING:
 _Entry: TypeAlias = ManifestFile | SkippedFile
 
 _NEVER_FOR_A_TOOL = frozenset({*NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
-_UNUSED_IF_UNREACHED = (Cause.INVALID, Cause.KUSTOMIZATION, Cause.PATCH)
+_UNUSED_IF_UNREACHED = (Cause.KUSTOMIZATION, Cause.PATCH)
 
 
 class Scanner:
@@ -391,22 +393,26 @@ def _find_other_tools(
 def _iter_unused_files(
     plain: Mapping[str, ParsedFile], batch: RenderBatch, named: frozenset[str]
 ) -> Iterator[tuple[str, ParsedFile]]:
-    """Mark the invalid files, components and patches that nothing deploys, which are not gaps."""
-    needed = PathSet.from_paths(_iter_needed_paths(batch, named))
+    """Give broken files their standing, and skip the components and patches that nothing uses."""
+    standings = Standings(batch.graph, named)
+    needed = PathSet.from_paths(_iter_needed_paths(batch))
+    requested = batch.graph.drop_entry_directories(named)
     for file, parsed in plain.items():
-        if (
-            parsed.reason in _UNUSED_IF_UNREACHED
-            and batch.graph.is_unreached(Route(file))
-            and not needed.contains(file)
-        ):
-            yield file, mark_unreached(parsed)
+        is_unbuilt = parsed.reason in _UNUSED_IF_UNREACHED
+        if not (parsed.invalid or is_unbuilt) or needed.contains(file):
+            continue
+        if parsed.invalid:
+            standing = find_file_standing(parsed.invalid[0].source, standings)
+            yield file, set_facts(parsed, parsed.invalid[0].facts._replace(standing=standing))
+        elif batch.graph.is_unreached(Route(file)) and not requested.contains(file):
+            yield file, parsed._replace(reason=UnreadReason.UNREACHED)
 
 
-def _iter_needed_paths(batch: RenderBatch, named: frozenset[str]) -> Iterator[str]:
-    """Yield the paths that were asked for, or that a target would have read if it had rendered."""
+def _iter_needed_paths(batch: RenderBatch) -> Iterator[str]:
+    """Yield the paths that a deployed target would have read if it had rendered."""
     yield STDIN
-    yield from batch.graph.drop_entry_directories(named).paths
-    yield from batch.raw_inputs
+    if batch.graph.evidence:
+        yield from batch.raw_inputs
     for target in batch.unresolved:
         if batch.graph.is_unreached(target.route):
             continue
@@ -419,7 +425,7 @@ def _iter_needed_paths(batch: RenderBatch, named: frozenset[str]) -> Iterator[st
 def _withhold_objects(parsed_file: ParsedFile, reason: StrEnum) -> ParsedFile:
     """Drop the objects of a failed target's input, which a build could change in any way."""
     if reason is UnreadReason.UNREACHED:
-        invalid = tuple(replace(item, is_optional=True) for item in parsed_file.invalid)
+        invalid = set_facts(parsed_file, Facts(Fault.BROKEN_INPUT, Standing.UNREACHED)).invalid
         return ParsedFile(invalid=invalid, reason=reason)
     if not (parsed_file.documents or parsed_file.has_skipped_documents):
         return parsed_file

@@ -18,6 +18,7 @@ from __future__ import annotations
 import posixpath
 from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 from functools import cache, partial
 from itertools import chain
 from typing import NamedTuple
@@ -33,10 +34,12 @@ from qoslint.discovery.inference.failures import (
     classify_failures,
     find_deployers,
     find_failed_inputs,
+    is_broken_standalone_overlay,
     list_unresolved_inputs,
-    report_stubbed_files,
+    report_missing_files,
 )
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, build_graph
+from qoslint.discovery.inference.standing import Standings
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.discovery.plan.builds import Builds, DiscoveryNeeds
@@ -65,10 +68,10 @@ from qoslint.discovery.result import (
     describe_targets,
 )
 from qoslint.discovery.targets import VALUES_SUMMARY, Part, PartKey, TargetStatus
-from qoslint.gitops.argocd.options import RESTRICTION_ERROR
 from qoslint.gitops.argocd.resolver import list_registered_clusters
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import TargetResolution
+from qoslint.render.errors import LOAD_RESTRICTION
 from qoslint.render.kustomize.references import Kustomizations, find_root_kustomizations
 from qoslint.render.options import RenderOptions
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason
@@ -204,14 +207,14 @@ class WorkList:
             posixpath.join(directory, CHART_FILE): helmfile
             for directory, helmfile in self._releases.templated_charts
         }
-        self._standalone = StandaloneCharts(
-            installable, self._helmfile_charts, checkout, options, recorder
-        )
+        self._standalone = StandaloneCharts(installable, checkout, options, recorder)
         self._remote_releases: list[TargetResolution] = []
         if options.remote_releases:  # Listing the repository takes time.
             self._remote_releases += resolve_remote_releases(options, self._gitops.repository)
 
         claimed = command_inputs | _find_bundle_inputs(self._releases, layout)
+        self._inflated_charts: list[RenderTarget] = []
+        """The charts that are no roots only because `helmCharts` inflates them."""
         self._roots, self.overlay_inputs = self._select_roots(charts, overlays, claimed)
         """The root targets, and the files that the kustomizations among them read."""
 
@@ -237,6 +240,8 @@ class WorkList:
             is_rendered_elsewhere = chart.file in claimed or chart.directory in inflated
             if chart.is_configured or not is_rendered_elsewhere:
                 roots.append(chart)
+            elif chart.file not in claimed:
+                self._inflated_charts.append(chart)
         return [*roots, *overlays], frozenset(overlay_inputs)
 
     def _describe_root(self, root: RenderTarget) -> _Root:
@@ -389,23 +394,28 @@ class WorkList:
         return [*self._unresolved, *_split_resolutions(self._resolutions)[1]]
 
     def build_batch(self, named: frozenset[str]) -> RenderBatch:
-        """Describe the last round, and decide which failures count. `named` has the PATHs."""
+        """Describe the last round, with the facts about its failures. `named` has the PATHs."""
         results, outlines = self._results, self._list_unresolved()
         if self._graph is None:
             self._graph = self._build_graph(results, outlines)
         graph, failed = self._graph
         loaded = list(filter(self._is_loaded, outlines))
         completed = dict(zip(map(id, loaded), self._gitops.rows.complete(loaded), strict=True))
-        results = [self._report_stubbed_files(result, graph) for result in results]
+        results = [self._report_missing_files(result, graph) for result in results]
         notices = self._collect_notices(results)
         notices += (item for item in self._resolutions if isinstance(item, Remark))
         unresolved = [completed.get(id(target), target) for target in outlines]
-        outcomes = TargetOutcomes(drop_overridden_objects(results), unresolved, graph)
+        outcomes = TargetOutcomes(
+            drop_overridden_objects(results),
+            unresolved,
+            Standings(graph, named),
+            self._has_plain_workloads(failed),
+        )
         context = self._runner.context._replace(fetch_errors=self._options.mounts.errors)
-        classified = classify_failures(outcomes, failed, context, named)
+        classified = classify_failures(outcomes, failed, context)
         batch = RenderBatch(
             classified.results,
-            classified.unresolved,
+            tuple(unresolved),
             classified.failures,
             missing_sources={**self._find_replaced_sources(), **classified.missing_sources},
             raw_inputs=classified.raw_inputs,
@@ -418,7 +428,7 @@ class WorkList:
             paired_values=frozenset(self._standalone.iter_paired_values()),
             pairings=self._standalone.suggest_pairings(),
             left_out=(*graph.list_left_out(), *self._standalone.left_out),
-            helmfile_charts=self._helmfile_charts,
+            unevaluated_deployers=self._find_unevaluated_deployers(outlines),
         )
         self._runner.save_locations()
         statuses = tuple(describe_targets(batch))
@@ -443,6 +453,23 @@ class WorkList:
             files.update(self._builds.iter_declaring_inputs(target))
             return any(map(self._uses_git_crypt, files))
 
+    def _has_plain_workloads(self, failed: FailedInputs) -> bool:
+        relevant = self._runner.context.kind_filter.relevant
+        return any(
+            path not in failed.readers and not relevant.isdisjoint(file.contents.summary.kinds)
+            for path, file in self._plain.by_path.items()
+        )
+
+    def _find_unevaluated_deployers(self, unresolved: Iterable[UnresolvedTarget]) -> dict[str, str]:
+        """See `Discovery.unevaluated_deployers`."""
+        deployers = dict(self._helmfile_charts)
+        for target in unresolved:
+            for pattern in target.path_patterns:
+                for root in self._roots:
+                    if root.is_standalone_chart and fnmatchcase(root.directory or ".", pattern):
+                        deployers.setdefault(root.file, target.file)
+        return deployers
+
     def _iter_release_documents(
         self, batch: RenderBatch, statuses: Sequence[TargetStatus]
     ) -> Iterator[Document]:
@@ -461,11 +488,10 @@ class WorkList:
             if releases and not status.is_skipped:
                 yield from iter_release_documents(status, releases, kind_filter, read)
 
-    def _report_stubbed_files(self, result: RenderResult, graph: DeploymentGraph) -> RenderResult:
-        if not result.output.stubbed_files:
+    def _report_missing_files(self, result: RenderResult, graph: DeploymentGraph) -> RenderResult:
+        if not (result.output.stubbed_files or any(item.missing_file for item in result.failures)):
             return result  # Listing the repository takes time.
-        is_missing = self._gitops.repository.is_certainly_missing
-        return report_stubbed_files(result, graph, is_missing, self._runner.context)
+        return report_missing_files(result, graph, self._gitops.repository, self._runner.context)
 
     def find_enclosing_charts(self, files: Iterable[str]) -> dict[str, str]:
         """Return the chart around each file, if the chart could read the file's settings."""
@@ -503,9 +529,9 @@ class WorkList:
                 yield Part(part.key, status, digest, summary, part.is_loaded)
         for target, status in zip(unresolved, statuses[len(results) :], strict=True):
             data: object = target.digest or (target.message, [item.text for item in target.layers])
-            if target.is_certain:  # An edit to one of its inputs is not deployed.
-                inputs = list_unresolved_inputs(target, self._runner.context.checkout)
-                data = data, [*map(self._runner.context.tree.identify, inputs)]
+            # An edit to any input of an unchecked target must report the target.
+            inputs = list_unresolved_inputs(target, self._runner.context.checkout)
+            data = data, [*map(self._runner.context.tree.identify, inputs)]
             missing = [item.path for item in target.missing_paths]
             digest = compute_digest(data, missing, target.found_paths)
             key = _identify_unresolved(target)
@@ -610,8 +636,26 @@ class WorkList:
 
         self._standalone.add_unresolved(unresolved)
         used_files = covered_files.union(_iter_values_files(resolutions))
-        unused_values = _iter_possible_values(self._plain, used_files)
-        return [*self._standalone.render(standalone, unused_values, self._render_roots)]
+        unused_values = list(_iter_possible_values(self._plain, used_files))
+        results = [*self._standalone.render(standalone, unused_values, self._render_roots)]
+        if hidden := self._find_hidden_charts([*deployed, *results], covered_files):
+            return [
+                *self._standalone.render(standalone + hidden, unused_values, self._render_roots)
+            ]
+        return results
+
+    def _find_hidden_charts(
+        self, results: Sequence[RenderResult], covered_files: Container[str]
+    ) -> list[RenderTarget]:
+        """Return the charts that only broken kustomizations inflate, if nothing deploys those."""
+        inflated: set[str] = set()
+        for result in filter(is_broken_standalone_overlay, results):
+            inflated.update(self._describe_root(result.target).charts)
+        charts = [chart for chart in self._inflated_charts if chart.directory in inflated]
+        rendered = _collect_inputs(results) if charts else ()
+        return [
+            item for item in charts if item.file not in rendered and item.file not in covered_files
+        ]
 
     def _render_by_kind(
         self, targets: Sequence[RenderTarget], context: RenderContext
@@ -673,7 +717,7 @@ def _is_as_presumed(loaded: RenderResult, presumed: RenderResult) -> bool:
 
 
 def _has_restriction_error(results: Iterable[RenderResult]) -> bool:
-    return any(RESTRICTION_ERROR in error.message for result in results for error in result.errors)
+    return any(LOAD_RESTRICTION in error.doubts for result in results for error in result.errors)
 
 
 def _lift_load_restriction(root: RenderTarget) -> RenderTarget:

@@ -8,11 +8,13 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, NoReturn
 
+from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_strings
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.applying import list_null_fields
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, is_hub
+from qoslint.gitops.doubts import OTHER_REVISION, UNKNOWN_INPUT
 from qoslint.gitops.globs import has_wildcard
 from qoslint.gitops.known_fields import match_item_fields
 from qoslint.gitops.objects import (
@@ -128,24 +130,25 @@ class ApplicationSource(NamedTuple):
         """Raise UnresolvedTargetError, pointing at the field `path`."""
         raise UnresolvedTargetError(self.build_unresolved(message, *path, remote=remote))
 
-    def build_error(self, message: str, *path: str | int, is_certain: bool) -> UnresolvedTarget:
+    def build_error(self, message: str, *path: str | int, doubts: Doubts) -> UnresolvedTarget:
         """Describe a mistake in the field `path`; see `GitOpsObject.build_error`."""
         owner = self.application.object
-        is_certain = is_certain and self.application.is_exact
-        if is_certain:  # The mistake does not depend on the cluster that a generator assumes.
-            owner = owner._replace(assumption="")
-        error = owner.build_error(message, *self.path, *path, is_certain=is_certain)
+        if not self.application.is_exact:
+            doubts += (UNKNOWN_INPUT,)
+        elif not doubts:  # The mistake does not depend on the cluster that a generator assumes.
+            owner = owner._replace(own_doubts=())
+        error = owner.build_error(message, *self.path, *path, doubts=doubts)
         return error._replace(name=self.title)
 
-    def fail(self, message: str, *path: str | int, is_certain: bool = True) -> NoReturn:
+    def fail(self, message: str, *path: str | int, doubts: Doubts = ()) -> NoReturn:
         """Raise UnresolvedTargetError with the result of `build_error`."""
-        raise UnresolvedTargetError(self.build_error(message, *path, is_certain=is_certain))
+        raise UnresolvedTargetError(self.build_error(message, *path, doubts=doubts))
 
     def build_missing_path(
-        self, missing: str, message: str, *path: str | int, is_certain: bool
+        self, missing: str, message: str, *path: str | int, doubts: Doubts
     ) -> UnresolvedTarget:
         """Describe a missing file or directory, which the field `path` names."""
-        error = self.build_error(message, *path, is_certain=is_certain)
+        error = self.build_error(message, *path, doubts=doubts)
         return error.with_missing_path(missing, str(get_at_path(self.data, path)))
 
     def check_revision(self, context: ArgoContext) -> Iterator[UnresolvedTarget]:
@@ -156,10 +159,11 @@ class ApplicationSource(NamedTuple):
             for item in report_revision_mismatch(owner, path, revision, context.repository):
                 yield item._replace(name=self.title)
 
-    def has_checked_files(self, context: ArgoContext) -> bool:
-        """Return whether the source is this repository at the checked revision."""
-        has_variable = "${" in get_str(self.data, "targetRevision")
-        return self._is_local(context) and not (has_variable or any(self.check_revision(context)))
+    def find_doubts(self, context: ArgoContext) -> Doubts:
+        """Return a doubt unless the source is this repository at the checked revision."""
+        if not self._is_local(context) or "${" in get_str(self.data, "targetRevision"):
+            return (UNKNOWN_INPUT,)
+        return (OTHER_REVISION,) if any(self.check_revision(context)) else ()
 
     def _is_local(self, context: ArgoContext) -> bool:
         root = context.sources.find_root(get_str(self.data, "repoURL"))
@@ -338,13 +342,13 @@ def apply_overrides(
             data = match_item_fields("ApplicationSource", load_yaml(content))
         except YamlError as error:
             message = f"'{path}' is not valid YAML: {error.message}"
-            source.fail(message, "path", is_certain=source.has_checked_files(context))
+            source.fail(message, "path", doubts=source.find_doubts(context))
         if isinstance(data, Mapping):
             files.append(OverrideFile(path, content, data))
             merged = apply_merge_patch(merged, data)
         elif data is not None:
-            is_certain = source.has_checked_files(context)
-            source.fail(f"'{path}' must contain a mapping", "path", is_certain=is_certain)
+            doubts = source.find_doubts(context)
+            source.fail(f"'{path}' must contain a mapping", "path", doubts=doubts)
     overridable = {key: value for key, value in merged.items() if key not in _PROTECTED_FIELDS}
     protected = {key: source.data[key] for key in _PROTECTED_FIELDS if key in source.data}
     return MergedSource({**overridable, **protected}, tuple(files), assumptions)

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import json
+import posixpath
+import re
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
 from typing import NamedTuple
 
+from qoslint.core.doubts import Doubt, DoubtKind
 from qoslint.core.fields import (
     Fields,
     as_list,
@@ -22,7 +25,12 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
 from qoslint.core.text import format_count, join_truncated
-from qoslint.gitops.argocd.application import Application, ArgoContext, iter_application_paths
+from qoslint.gitops.argocd.application import (
+    Application,
+    ArgoContext,
+    iter_application_paths,
+    iter_sources,
+)
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME, PLACEHOLDER_VALUE
 from qoslint.gitops.argocd.generators import (
     GeneratorContext,
@@ -58,10 +66,13 @@ _TEMPLATE_PATH: FieldPath = ("spec", "template")
 _MAX_CHARACTERS = 50_000_000
 
 
+_PARAMETER = re.compile(r"\{\{[^{}]*\}\}")
 _CLUSTERS_ADVICE = (
     "commit the cluster Secrets, or configure `labels` and `annotations` under `clusters`"
 )
-_ASSUMED_CLUSTER = f"The cluster is a placeholder; {_CLUSTERS_ADVICE}"
+_ASSUMED_CLUSTER = Doubt(
+    DoubtKind.GUESSED_OPTIONS, "the cluster is a placeholder", _CLUSTERS_ADVICE
+)
 _UNKNOWN_CLUSTERS = (
     "its ApplicationSet may select clusters that are not in Git (list all of them, with `labels`, "
     "under `clusters` in the configuration)"
@@ -178,13 +189,13 @@ class Expander:
             has_string_values(generator),
         )
         context = GeneratorContext(argo, evaluator, spec, {}, set(), set())
-        remote, is_certain = None, False
+        remote, is_mistake = None, False
         try:
             applications = self._list_applications(obj, number, generator, context)
         except TemplateError as error:
             message = str(error)
             is_exact = not context.assumed and _has_exact_parameters(obj, context)
-            is_certain = obj.is_certain(error, has_exact_parameters=is_exact)
+            is_mistake = obj.is_mistake(error, has_exact_parameters=is_exact)
             path = _find_template(obj, error.template) or path
         except LimitError as error:
             message = str(error)
@@ -208,12 +219,12 @@ class Expander:
                 message = f"{obj.title}: {message} for the known clusters."
                 notice = Notice(message, *obj.locate(*path), kind=NoticeKind.ASSUMPTION)
                 return [notice, _build_gap(obj, ())]
-        if is_certain:
+        if is_mistake:
             return [add_destination(obj.build_error(message, *path), obj)]
         if context.assumed:
-            message = f"{message}. {_ASSUMED_CLUSTER}"
+            obj = obj.add_doubts(_ASSUMED_CLUSTER)
         unresolved = obj.build_unresolved(message, *path, remote=remote)
-        return [add_destination(unresolved, obj)]
+        return [add_destination(unresolved._replace(path_patterns=_list_path_patterns(obj)), obj)]
 
     def _list_applications(
         self, obj: GitOpsObject, number: int, generator: Fields, context: GeneratorContext
@@ -231,7 +242,7 @@ class Expander:
         kinds = (get_generator_kind(item) for _, item in walk_generators([generator]))
         if "clusters" in kinds and not argo.has_all_clusters:
             obj = obj._replace(fleet_reason=_UNKNOWN_CLUSTERS)
-        assumed_owner = obj._replace(assumption=_ASSUMED_CLUSTER)
+        assumed_owner = obj.add_doubts(_ASSUMED_CLUSTER)
         is_exact = _has_exact_parameters(obj, context)
         # A single placeholder stands for a real cluster. Any of several may not exist.
         assumed = list(context.assumed)
@@ -280,6 +291,17 @@ class Expander:
         return GeneratedApplication(data, _is_for_assumed_cluster(parameters, context))
 
 
+def _list_path_patterns(obj: GitOpsObject) -> tuple[str, ...]:
+    """Return the paths in the template, with `*` for each parameter."""
+    template = Application(obj, as_mapping(get_at_path(obj.data, _TEMPLATE_PATH)), _TEMPLATE_PATH)
+    patterns = []
+    for source in iter_sources(template):
+        pattern = posixpath.normpath(_PARAMETER.sub("*", get_str(source.data, "path")) or "*")
+        if pattern.strip("*/"):  # A path that is only a parameter says nothing about any chart.
+            patterns.append(pattern)
+    return tuple(patterns)
+
+
 def _has_exact_parameters(obj: GitOpsObject, context: GeneratorContext) -> bool:
     """Return whether the generators that have run read the same input as in Argo CD."""
     repository = context.argo.repository
@@ -309,7 +331,7 @@ def _drop_missing_clusters(
     """
     kept, missing = [], []
     for application in applications:
-        is_doubtful = application.object.assumption and not application.is_exact
+        is_doubtful = application.object.own_doubts and not application.is_exact
         if is_doubtful and _has_missing_path(application, context):
             missing.append(application)
         else:

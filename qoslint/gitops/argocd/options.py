@@ -12,8 +12,6 @@ from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 LOAD_RESTRICTOR_NONE = "restrictor"
 """Kustomize runs with `--load-restrictor LoadRestrictionsNone`."""
-RESTRICTION_ERROR = "is not in or below"
-"""Part of the error that Kustomize otherwise gives for a file outside a kustomization."""
 RESTRICTION_HELP = (
     "Move the file into the kustomization's directory. If Argo CD lifts this restriction, commit "
     "`kustomize.buildOptions: --load-restrictor LoadRestrictionsNone`, as in its ConfigMap "

@@ -20,6 +20,7 @@ from collections.abc import Iterator, Mapping
 from itertools import chain, islice
 from typing import NamedTuple
 
+from qoslint.core.doubts import Doubts, has_unknown_input
 from qoslint.core.fields import (
     Fields,
     as_list,
@@ -31,7 +32,6 @@ from qoslint.core.fields import (
     iter_strings,
 )
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.gitops.argocd.application import (
     Application,
@@ -49,6 +49,7 @@ from qoslint.gitops.argocd.options import LOAD_RESTRICTOR_NONE
 from qoslint.gitops.argocd.plugins import translate_plugin
 from qoslint.gitops.argocd.templates import format_go_value
 from qoslint.gitops.destinations import add_destination
+from qoslint.gitops.doubts import OTHER_REVISION, UNKNOWN_INPUT
 from qoslint.gitops.globs import (
     compile_doublestar_glob,
     compile_gobwas_glob,
@@ -130,9 +131,9 @@ def _build_chart_spec(
     version = get_str(helm, "kubeVersion").removeprefix("v")
     if not context.repository.is_file(chart_file := posixpath.join(directory, "Chart.yaml")):
         message = f"directory '{directory or '.'}' has no Chart.yaml"
-        is_certain = _is_certainly_missing(source, chart_file, context)
+        doubts = _find_path_doubts(source, chart_file, context)
         raise UnresolvedTargetError(
-            source.build_missing_path(directory or ".", message, "path", is_certain=is_certain)
+            source.build_missing_path(directory or ".", message, "path", doubts=doubts)
         )
     layers = (*collect_layers(files.iter_layers(helm)), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
@@ -146,7 +147,7 @@ def _build_chart_spec(
         kubernetes=version,
         layers=layers,
         parameters=parameters,
-        has_unknown_values=any(map(PLACEHOLDER_VALUE.search, texts)),
+        has_placeholders=any(map(PLACEHOLDER_VALUE.search, texts)),
         api_versions=tuple(iter_strings(helm.get("apiVersions"))),
         skip_crds=is_true(helm, "skipCrds"),
         skip_tests=is_true(helm, "skipTests"),
@@ -155,13 +156,13 @@ def _build_chart_spec(
     )
 
 
-def _is_certainly_missing(source: ApplicationSource, path: str, context: ArgoContext) -> bool:
-    """Return whether `path` is also missing from the repository that Argo CD reads."""
+def _find_path_doubts(source: ApplicationSource, path: str, context: ArgoContext) -> Doubts:
+    """Return why a missing path may exist in the repository that Argo CD reads."""
     if source.application.root:  # Generated fields are final, so a leftover tag is no placeholder.
         path = _UNSET_PARAMETER.sub("-", path)
         if has_placeholder_word(path):
-            return False
-    return source.has_checked_files(context) and context.repository.is_certainly_missing(path)
+            return (UNKNOWN_INPUT,)
+    return source.find_doubts(context) + context.repository.find_path_doubts(path)
 
 
 def _add_available_layers(
@@ -199,7 +200,7 @@ def _add_available_layers(
     except UnresolvedTargetError:
         unread_after = len(layers)
     missing = dict.fromkeys(path for failure in failures for path in failure.missing_paths)
-    cause = max(failures, key=lambda failure: failure.is_certain)
+    cause = max(failures, key=lambda failure: failure.certainty)
     return cause._replace(
         layers=tuple(layers),
         chart=_name_chart(source),
@@ -341,20 +342,21 @@ class _ValueFileResolver:
         if not _REF_NAME.fullmatch(reference) or reference in self._ref_sources:
             return None
         message = f"values file '{name}' needs a source with `ref: {reference[1:]}`"
-        is_certain = not _UNKNOWN_VARIABLE.match(name)
-        return self._source.build_error(message, *field_path, is_certain=is_certain)
+        doubts = (UNKNOWN_INPUT,) if _UNKNOWN_VARIABLE.match(name) else ()
+        return self._source.build_error(message, *field_path, doubts=doubts)
 
     def _build_missing_file(
         self, name: str, path: str, message: str, field_path: FieldPath
     ) -> UnresolvedTarget:
         """Describe the absence of `path`, which the source writes as `name`."""
-        if (undefined := self.check_ref(name, field_path)) and undefined.is_certain:
+        if (undefined := self.check_ref(name, field_path)) and undefined.is_mistake:
             return undefined
         reference, _, relative_path = _HELM_SECRETS.sub("", name, count=1).partition("/")
         holder = self._ref_sources.get(reference)
-        is_certain = not _UNKNOWN_VARIABLE.search(relative_path if holder else name)
-        is_certain &= _is_certainly_missing(holder or self._source, path, self._context)
-        return self._source.build_missing_path(path, message, *field_path, is_certain=is_certain)
+        has_variable = _UNKNOWN_VARIABLE.search(relative_path if holder else name)
+        doubts: Doubts = (UNKNOWN_INPUT,) if has_variable else ()
+        doubts += _find_path_doubts(holder or self._source, path, self._context)
+        return self._source.build_missing_path(path, message, *field_path, doubts=doubts)
 
     def _iter_values_entries(self, helm: Fields) -> Iterator[_ValuesEntry]:
         for number, name in enumerate(as_list(helm.get("valueFiles"))):
@@ -406,9 +408,9 @@ class _ValueFileResolver:
         base = root if path.startswith("/") else directory
         joined = join_under_root(base, path)
         if joined is None or (root and not f"{joined}/".startswith(f"{root}/")):
-            is_certain = self._context.repository.has_url(get_str(self._source.data, "repoURL"))
+            doubts = self._context.repository.find_url_doubts(get_str(self._source.data, "repoURL"))
             message = f"file '{name}' is outside its repository"
-            self._source.fail(message, *field_path, is_certain=is_certain)
+            self._source.fail(message, *field_path, doubts=doubts)
         return joined
 
 
@@ -611,32 +613,32 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
             merged = apply_overrides(source, directory, context)
             spec = _build_spec(source, merged, directory, root, ref_sources, context)
         except UnresolvedTargetError as error:
-            unresolved = _add_known_inputs(error.unresolved, source, ref_sources, context)
-            holders = (source, *ref_sources.values())
-            is_pinned = any(any(holder.check_revision(context)) for holder in holders)
-            yield unresolved._replace(is_pinned=is_pinned)
+            yield _add_known_inputs(error.unresolved, source, ref_sources, context)
         except LimitError as error:
             yield source.build_unresolved(str(error))
         else:
             yield from merged.assumptions
             for override in merged.files:
                 yield from _check_override(source, override, context)
-            yield _build_target(source, spec)
+            target = _build_target(source, spec)
+            holders = (source, *ref_sources.values()) if isinstance(spec, ChartSpec) else (source,)
+            if any(OTHER_REVISION in holder.find_doubts(context) for holder in holders):
+                target = target._replace(doubts=(*target.doubts, OTHER_REVISION))
+            yield target
 
 
 def _check_override(
     source: ApplicationSource, override: OverrideFile, context: ArgoContext
 ) -> Iterator[TargetResolution]:
     owner = source.application.object
-    is_exact = (
-        source.application.is_exact and source.has_checked_files(context) and not owner.caveat
-    )
+    doubts = owner.doubts + source.find_doubts(context)
+    if not source.application.is_exact:
+        doubts += (UNKNOWN_INPUT,)
     for document in parse_valid_documents(override.file, override.text)[:1]:
         file = GitOpsObject(document, override.data, ())
         for item in check_fields(file, "ApplicationSource", override.data, title=source.title):
             if isinstance(item, UnresolvedTarget):
-                kind = item.failure_kind if is_exact else Cause.UNSUPPORTED
-                item = item._replace(parent_file=owner.file, failure_kind=kind)
+                item = item._replace(parent_file=owner.file, doubts=doubts)
             yield item
 
 
@@ -668,7 +670,7 @@ def _add_known_inputs(
     if unresolved.remote or unresolved.missing_paths:
         unresolved = _add_available_layers(unresolved, source, ref_sources, context)
     directory = None
-    if not source.application.object.caveat:
+    if not has_unknown_input(source.application.object.doubts):
         with contextlib.suppress(UnresolvedTargetError):
             _, directory = _locate_source(source, context)
     return unresolved._replace(directory=directory)
@@ -782,12 +784,11 @@ def _locate_directory(source: ApplicationSource, root: str, context: ArgoContext
         source.reject(f"path '{path}' is empty or outside the repository", "path")
     directory = join_under_root(root, relative_path) or ""
     if not context.repository.is_directory(directory):
-        # If the URL is only assumed to be this repository, the assumption may be wrong.
-        is_certain = context.repository.has_url(url)
-        is_certain &= _is_certainly_missing(source, directory, context)
+        doubts = context.repository.find_url_doubts(url)
+        doubts += _find_path_doubts(source, directory, context)
         message = f"directory '{path}' does not exist"
         raise UnresolvedTargetError(
-            source.build_missing_path(directory, message, "path", is_certain=is_certain)
+            source.build_missing_path(directory, message, "path", doubts=doubts)
         )
     return directory
 

@@ -19,6 +19,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from qoslint.core.doubts import Doubt, Doubts
 from qoslint.core.fields import (
     Fields,
     as_list,
@@ -32,6 +33,7 @@ from qoslint.core.fields import (
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.core.text import join_truncated
+from qoslint.gitops.doubts import build_unreadable_doubt, find_variable_doubts
 from qoslint.gitops.flux import artifacts
 from qoslint.gitops.flux.ignore import find_ignore_rules
 from qoslint.gitops.flux.kustomization import translate_common_metadata, translate_patches
@@ -39,13 +41,13 @@ from qoslint.gitops.flux.references import (
     DataObject,
     FluxContext,
     FluxSourceRef,
-    check_source_revision,
     find_data_object,
+    find_missing_path_doubts,
+    find_revision_doubts,
     find_source,
+    find_source_doubts,
     find_source_url,
     find_version_field,
-    has_checked_files,
-    is_missing_from_source,
     parse_source_ref,
 )
 from qoslint.gitops.objects import (
@@ -62,8 +64,9 @@ from qoslint.gitops.repository import (
 )
 from qoslint.remote.references import RemoteChart, build_flux_source
 from qoslint.render.helm.values import merge_maps
+from qoslint.render.parsing import has_setting
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
-from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
+from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values, read_data_entries
 from qoslint.render.target import PostRenderer, RenderTarget, UnresolvedTarget
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
@@ -83,6 +86,8 @@ class ReleaseValues(NamedTuple):
     notices: tuple[Notice, ...]
     unread_after: int | None
     """As `ChartSpec.unread_after`."""
+    doubts: Doubts = ()
+    """A doubt for each source of values that cannot be read at all."""
 
 
 _NO_VALUES = ReleaseValues((), (), (), 0)
@@ -102,7 +107,7 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
     contents: list[Fields] = []
     path_values: list[_TargetPathValue] = []
     notices: list[Notice] = []
-    unread_after = None
+    unread_after, doubts = None, []
     for number, entry in enumerate(as_list(spec.get("valuesFrom"))):
         if number == _MAX_VALUES_REFERENCES:
             obj.reject(f"valuesFrom has more than {number} entries", "spec", "valuesFrom")
@@ -121,13 +126,14 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
             if data_object and not may_exist and _has_final_keys(data_object, obj):
                 keys = join_truncated(data_object.entries)
                 message = f"{data_object.object.title} has no key '{name}', only {keys}"
-                obj.fail(message, "spec", "valuesFrom", number, is_certain="${" not in keys)
+                obj.fail(message, "spec", "valuesFrom", number, doubts=find_variable_doubts(keys))
             notices.append(_build_missing_values_notice(obj, reference, name, number))
             if target_path:
                 parameter = HelmParameter(target_path, UNKNOWN_VALUE, force_string=True)
                 path_values.append(_TargetPathValue(parameter, len(layers)))
             else:
                 unread_after = len(layers)
+                doubts.append(_describe_unreadable(reference, data_object))
         elif target_path:
             literal = is_true(reference, "literal")
             parameter = _build_parameter(target_path, data_object.entries[name], literal)
@@ -141,7 +147,16 @@ def _collect_release_values(obj: GitOpsObject, context: FluxContext) -> ReleaseV
     if inline:
         layers.append(obj.build_layer("spec", "values"))
     masked = tuple(layer._replace(text=mask_encrypted_values(layer.text)) for layer in layers)
-    return ReleaseValues(masked, parameters, tuple(notices), unread_after)
+    if doubts and any(has_setting(layer.text) for layer in layers[unread_after:]):
+        # Later values win, so the unreadable values cannot correct their amounts.
+        doubts = [doubt._replace(may_set_amounts=False) for doubt in doubts]
+    return ReleaseValues(masked, parameters, tuple(notices), unread_after, tuple(doubts))
+
+
+def _describe_unreadable(reference: Fields, data_object: DataObject | None) -> Doubt:
+    entries = read_data_entries(data_object.object.data) if data_object else {}
+    title = f"{get_str(reference, 'kind')} {get_str(reference, 'name')}"
+    return build_unreadable_doubt(title, entries.get(get_values_key(reference), ""))
 
 
 def _has_final_keys(data_object: DataObject, release: GitOpsObject) -> bool:
@@ -164,7 +179,7 @@ def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: i
         return as_mapping(load_yaml(text))
     except YamlError as error:
         message = f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}"
-        obj.fail(message, "spec", "valuesFrom", number, is_certain="${" not in text)
+        obj.fail(message, "spec", "valuesFrom", number, doubts=find_variable_doubts(text))
 
 
 def _build_parameter(target_path: str, value: str, literal: bool) -> HelmParameter:
@@ -288,18 +303,14 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
             parameters=values.parameters,
             unread_after=values.unread_after,
         )
-        directory, is_pinned = None, False
+        directory = None
         with contextlib.suppress(UnresolvedTargetError):
             if chart_ref := _find_chart_ref(obj, context):
                 unresolved = unresolved._replace(chart=_name_chart(chart_ref, context))
                 if set(chart_ref.values_files) - {"values.yaml"}:  # Files of the chart.
                     unresolved = unresolved._replace(unread_after=values.unread_after or 0)
-                source = find_source(chart_ref.source, chart_ref.owner, context.objects)
-                is_pinned = any(check_source_revision(source, context))
                 directory = _resolve_chart_directory(obj, chart_ref, context)
-        raise UnresolvedTargetError(
-            unresolved._replace(directory=directory, is_pinned=is_pinned)
-        ) from error
+        raise UnresolvedTargetError(unresolved._replace(directory=directory)) from error
 
 
 def _name_chart(chart_ref: FluxChartRef, context: FluxContext) -> str:
@@ -308,11 +319,11 @@ def _name_chart(chart_ref: FluxChartRef, context: FluxContext) -> str:
 
 
 def _get_available_values(obj: GitOpsObject, context: FluxContext) -> ReleaseValues:
-    """Return the release's values without resolving its chart. Raise only certain failures."""
+    """Return the release's values without resolving its chart. Raise only for mistakes."""
     try:
         return _collect_release_values(obj, context)
     except UnresolvedTargetError as error:
-        if error.unresolved.is_certain:
+        if error.unresolved.is_mistake:
             raise
         return _NO_VALUES
 
@@ -330,12 +341,12 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     release = _prepend_values_files(release, chart_files)
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     source = find_source(chart_ref.source, chart_ref.owner, context.objects)
+    obj = obj.add_doubts(*values.doubts, *find_revision_doubts(source, context))
     yield obj.build_target(release, *field_path)._replace(
         namespace=release.namespace,
         version_field=_find_version_field(chart_ref, context) if is_mounted(directory) else None,
         post_renderers=tuple(_iter_post_renderers(spec)),
         patch_fields=tuple(_iter_post_renderer_fields(obj)),
-        is_other_revision=any(check_source_revision(source, context)),
         has_values_from=bool(spec.get("valuesFrom")),
     )
 
@@ -358,7 +369,8 @@ def _build_chart_spec(
         skip_tests=not is_true(spec, "test", "enable"),
         skip_schema=is_true(install, "disableSchemaValidation"),
         unread_after=values.unread_after,
-        has_unknown_values=bool(values.notices) or any(map(_has_unknown_value, values.layers)),
+        has_placeholders=any("${" in parameter.value for parameter in values.parameters)
+        or any(map(_has_unknown_value, values.layers)),
     )
 
 
@@ -446,9 +458,9 @@ def _resolve_chart_directory(
     )
     if not context.repository.is_file(chart_file := secure_join(directory, "Chart.yaml")):
         message = f"directory '{chart_ref.chart}' has no Chart.yaml"
-        is_certain = is_missing_from_source(chart_ref.source, chart_file, chart_ref.owner, context)
+        doubts = find_missing_path_doubts(chart_ref.source, chart_file, chart_ref.owner, context)
         raise UnresolvedTargetError(
-            obj.build_missing_path(directory, message, *field_path, is_certain=is_certain)
+            obj.build_missing_path(directory, message, *field_path, doubts=doubts)
         )
     rules = find_ignore_rules(chart_ref.source, chart_ref.owner, context)
     templates = context.repository.list_files(secure_join(directory, "templates"))
@@ -474,11 +486,11 @@ def _iter_values_files(
         if content is not None:
             yield ValuesLayer(path, content)
         elif not chart_ref.ignore_missing_files:
-            is_certain = has_checked_files(chart_ref.source, chart_ref.owner, context)
-            is_certain &= context.repository.is_certainly_missing(path)
+            doubts = find_source_doubts(chart_ref.source, chart_ref.owner, context)
+            doubts += context.repository.find_path_doubts(path)
             message = f"values file '{file}' does not exist"
             entry = _locate_values_file(file, obj, field_path)
-            yield obj.build_missing_path(path, message, *entry, is_certain=is_certain)
+            yield obj.build_missing_path(path, message, *entry, doubts=doubts)
 
 
 def _locate_values_file(file: str, obj: GitOpsObject, chart_field: FieldPath) -> FieldPath:

@@ -17,16 +17,17 @@ from qoslint.core.fields import (
     iter_mappings,
 )
 from qoslint.core.findings import Notice
+from qoslint.gitops.doubts import UNKNOWN_INPUT, find_variable_doubts
 from qoslint.gitops.flux import artifacts
 from qoslint.gitops.flux.ignore import IgnoreRules, find_ignore_rules
 from qoslint.gitops.flux.references import (
     FluxContext,
-    check_source_revision,
     find_data_object,
+    find_missing_path_doubts,
+    find_revision_doubts,
     find_source,
+    find_source_doubts,
     find_version_field,
-    has_checked_files,
-    is_missing_from_source,
     parse_source_ref,
 )
 from qoslint.gitops.flux.substitution import is_variable_name
@@ -122,13 +123,11 @@ def resolve_kustomization(
     if "${" in path:
         obj.reject(f"path '{path}' contains a variable that is not in Git", "spec", "path")
     source = find_source(source_ref, obj, context.objects)
-    is_exact = source is not None and has_checked_files(source_ref, obj, context)
     if not context.repository.is_directory(directory):
-        is_certain = is_missing_from_source(source_ref, directory, obj, context)
+        doubts = find_missing_path_doubts(source_ref, directory, obj, context)
         message = f"directory '{path}' does not exist"
-        missing = obj.build_missing_path(directory, message, "spec", "path", is_certain=is_certain)
-        is_pinned = any(check_source_revision(source, context))
-        raise UnresolvedTargetError(missing._replace(is_pinned=is_pinned))
+        missing = obj.build_missing_path(directory, message, "spec", "path", doubts=doubts)
+        raise UnresolvedTargetError(missing)
     variables = _collect_variables(obj, spec, context)
     for reference in variables.missing:
         yield Notice(
@@ -145,11 +144,15 @@ def resolve_kustomization(
             is_own = any(
                 file == posixpath.join(directory, name) for name in KUSTOMIZATION_FILE_NAMES
             )
-            obj.fail(message, "spec", "path", is_certain=is_exact and not is_own)
+            if is_own or source is None:
+                obj.reject(message, "spec", "path")
+            obj.fail(message, "spec", "path", doubts=find_source_doubts(source_ref, obj, context))
     if source and get_field(source.data, "spec", "include"):
-        obj = obj._replace(assumption=f"The files that {source.title} includes are missing")
+        reason = f"the files that {source.title} includes are missing"
+        obj = obj.add_doubts(UNKNOWN_INPUT._replace(reason=reason))
     origins = find_patch_origins(obj, ("spec",), context.repository)
     overlay = Overlay(directory, additions, origins, load_restrictor_none=True)
+    obj = obj.add_doubts(*find_revision_doubts(source, context))
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
         variables=variables.known,
@@ -157,7 +160,6 @@ def resolve_kustomization(
         version_field=find_version_field(source_ref, obj, context.objects)
         if is_mounted(directory)
         else None,
-        is_other_revision=any(check_source_revision(source, context)),
         all_variables_known=not variables.missing,
         use_variable_defaults=bool(variables.missing)
         and all(is_true(item, "optional") for item in variables.missing),
@@ -232,7 +234,7 @@ def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) ->
     for name in variables:
         if not is_variable_name(name):
             message = f"Flux rejects the postBuild variable name '{name}'"
-            obj.fail(message, "spec", "postBuild", is_certain="${" not in name)
+            obj.fail(message, "spec", "postBuild", doubts=find_variable_doubts(name))
     always = get_str(post_build, "substituteStrategy") == "Always"
     if not variables and not always and not missing:
         return PostBuildVariables(None)

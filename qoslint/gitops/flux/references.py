@@ -6,8 +6,10 @@ import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
+from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, as_string_map, get_field, get_str
 from qoslint.core.span import FieldPath
+from qoslint.gitops.doubts import OTHER_REVISION, UNKNOWN_INPUT
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import (
     GitOpsObject,
@@ -144,31 +146,35 @@ def check_source_revision(
             yield from report_revision_mismatch(source, ("spec", "ref"), name, context.repository)
 
 
-def has_checked_files(source_ref: FluxSourceRef, owner: GitOpsObject, context: FluxContext) -> bool:
-    """Return whether a source has only the files of this repository, at the checked revision."""
+def find_revision_doubts(source: GitOpsObject | None, context: FluxContext) -> Doubts:
+    """Return a doubt if a source is this repository at another revision."""
+    return (OTHER_REVISION,) if any(check_source_revision(source, context)) else ()
+
+
+def find_source_doubts(
+    source_ref: FluxSourceRef, owner: GitOpsObject, context: FluxContext
+) -> Doubts:
+    """Return a doubt unless a source has only this repository's files, at the checked revision."""
     # Other kinds of artifact may contain generated files.
     url = find_source_url(source_ref, owner, context.objects)
     if source_ref.kind != "GitRepository" or context.sources.find_root(url) != "":
-        return False
+        return (UNKNOWN_INPUT,)
     source = find_source(source_ref, owner, context.objects)
     spec = get_field(source and source.data, "spec")
     if get_field(spec, "include") or "${" in str(get_field(spec, "ref")):
-        return False
-    return not any(check_source_revision(source, context))
+        return (UNKNOWN_INPUT,)
+    return find_revision_doubts(source, context)
 
 
-def is_missing_from_source(
+def find_missing_path_doubts(
     source_ref: FluxSourceRef, path: str, owner: GitOpsObject, context: FluxContext
-) -> bool:
-    """Return whether `path` is also missing from the source that Flux reads.
-
-    The result is False for a source that is only assumed to be this repository.
-    """
+) -> Doubts:
+    """Return why a missing path may exist in the source that Flux reads."""
     repository = context.repository
     return (
-        repository.has_url(find_source_url(source_ref, owner, context.objects))
-        and has_checked_files(source_ref, owner, context)
-        and repository.is_certainly_missing(path)
+        *repository.find_url_doubts(find_source_url(source_ref, owner, context.objects)),
+        *find_source_doubts(source_ref, owner, context),
+        *repository.find_path_doubts(path),
     )
 
 

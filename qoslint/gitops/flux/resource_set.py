@@ -74,8 +74,9 @@ def resolve_resource_set(
     except TemplateError as error:
         # A provider adds fields that are not in Git.
         is_exact = not get_field(obj.data, "spec", "inputsFrom")
-        is_certain = obj.is_certain(error, has_exact_parameters=is_exact)
-        return obj.build_error(str(error), "spec", is_certain=is_certain)
+        if obj.is_mistake(error, has_exact_parameters=is_exact):
+            return obj.build_error(str(error), "spec")
+        return obj.build_unresolved(str(error), "spec")
     except LimitError as error:
         return obj.build_unresolved(str(error), "spec")
     except YamlError as error:

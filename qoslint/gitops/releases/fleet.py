@@ -6,6 +6,7 @@ import posixpath
 import re
 from collections.abc import Iterator, Sequence
 
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true, iter_strings
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, collect_layers
 from qoslint.gitops.releases.file_names import FLEET_FILES
@@ -32,6 +33,11 @@ _BUNDLE_KEY = re.compile(
 )
 _CLUSTER_VALUE = re.compile(r"\$\{[^{}\n]*\}|global\.fleet\.clusterLabels\.[\w./-]+")
 _CLUSTER_FILTERS = ("clusterName", "clusterGroup", "clusterGroupSelector")
+_UNMATCHED_DEFAULTS = Doubt(
+    DoubtKind.GUESSED_OPTIONS,
+    "these defaults apply only to clusters that no target customization matches",
+    "add a last customization with an empty `clusterSelector`",
+)
 _UNKNOWN_CLUSTERS = (
     "its Fleet bundle may go to several clusters (give each a target customization with "
     "`clusterName`)"
@@ -57,9 +63,9 @@ def resolve_bundle(file: str, repository: LocalRepository) -> Iterator[TargetRes
 
 def _iter_variants(bundle: GitOpsObject) -> Iterator[tuple[str, Sequence[GitOpsObject]]]:
     """Yield each variant's name and options. Later options take precedence."""
-    caveat = ""
+    doubts: Doubts = ()
     for index, entry in enumerate(as_list(bundle.data.get("targetCustomizations"))):
-        caveat = "These defaults apply only to clusters that no target customization matches"
+        doubts = (_UNMATCHED_DEFAULTS,)
         if not is_true(entry, "doNotDeploy"):
             name = get_str(entry, "name") or get_str(entry, "clusterName") or f"target{index:03}"
             reason = "" if get_str(entry, "clusterName") else _UNKNOWN_CLUSTERS
@@ -70,7 +76,7 @@ def _iter_variants(bundle: GitOpsObject) -> Iterator[tuple[str, Sequence[GitOpsO
             get_field(entry, key) for key in _CLUSTER_FILTERS
         ):
             return
-    yield "", (bundle._replace(assumption=caveat, fleet_reason=_UNKNOWN_CLUSTERS),)
+    yield "", (bundle._replace(own_doubts=doubts, fleet_reason=_UNKNOWN_CLUSTERS),)
 
 
 def _get_option(options: Sequence[GitOpsObject], *path: str) -> object:
@@ -107,14 +113,14 @@ def _resolve_options(
         owner.reject("kustomize.dir has no kustomization.yaml", "kustomize", "dir")
     if chart is None:
         if name := _get_text(options, "helm", "chart"):
-            is_certain = repository.is_certainly_missing(resolve_path(owner, name) or "")
+            doubts = repository.find_path_doubts(resolve_path(owner, name) or "")
             message = f"directory '{name}' has no Chart.yaml"
-            owner.fail(message, "helm", "chart", is_certain=is_certain)
+            owner.fail(message, "helm", "chart", doubts=doubts)
         if _get_option(options, "yaml", "overlays"):
             owner.reject(f"yaml.overlays is not supported; {COMMAND_ADVICE}", "yaml")
         if overlay is not None:
             yield owner.build_target(Overlay(overlay))._replace(namespace=namespace or None)
-        elif not owner.assumption or not _has_custom_sources(owner):
+        elif not owner.own_doubts or not _has_custom_sources(owner):
             spec = _select_manifests(owner, repository)
             yield owner.build_target(spec)._replace(namespace=namespace or None)
         return

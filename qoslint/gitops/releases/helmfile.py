@@ -16,6 +16,7 @@ import re
 from collections.abc import Container, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 
+from qoslint.core.doubts import Doubts
 from qoslint.core.fields import (
     Fields,
     as_list,
@@ -28,6 +29,7 @@ from qoslint.core.fields import (
 from qoslint.core.findings import Notice
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
+from qoslint.gitops.doubts import UNKNOWN_INPUT
 from qoslint.gitops.known_fields import check_fields
 from qoslint.gitops.objects import (
     GitOpsObject,
@@ -324,9 +326,10 @@ class HelmfileResolver:
             entry.reject(f"{field} is not supported; {COMMAND_ADVICE}", field)
         if chart is None:
             name = get_str(fields, "chart")
-            is_certain = name.startswith(".") and self._is_certainly_missing(name, entry, fields)
             message = f"'{name}' is not a chart directory in the repository"
-            entry.fail(message, "chart", is_certain=is_certain)
+            if not name.startswith("."):  # It may name a chart repository of the user's.
+                entry.reject(message, "chart")
+            entry.fail(message, "chart", doubts=self._find_path_doubts(name, entry, fields))
         release = Release(
             get_str(fields, "name"),
             namespace,
@@ -374,10 +377,8 @@ class HelmfileResolver:
                     name = get_str(entry.data, "valuesPathPrefix") + item
                     path = resolve_path(entry, name) or name
                     message = f"values file '{item}' is not in the repository"
-                    is_certain = self._is_certainly_missing(name, entry, fields)
-                    yield part.build_missing_path(
-                        path, message, "values", index, is_certain=is_certain
-                    )
+                    doubts = self._find_path_doubts(name, entry, fields)
+                    yield part.build_missing_path(path, message, "values", index, doubts=doubts)
                 continue
             text, content = self._repository.read(file), next(contents, None)
             if text is not None and not (file.endswith(".gotmpl") and "{{" in text):
@@ -392,12 +393,10 @@ class HelmfileResolver:
                 failure = part.build_unresolved(message, "values", index)
                 yield failure._replace(needs_program=self._program is None)
 
-    def _is_certainly_missing(self, name: str, entry: GitOpsObject, fields: Fields) -> bool:
-        path = resolve_path(entry, name)
-        # A hook may create the path.
-        return bool(
-            path and not fields.get("hooks") and self._repository.is_certainly_missing(path)
-        )
+    def _find_path_doubts(self, name: str, entry: GitOpsObject, fields: Fields) -> Doubts:
+        if fields.get("hooks"):  # A hook may create the path.
+            return (UNKNOWN_INPUT,)
+        return self._repository.find_path_doubts(resolve_path(entry, name) or "")
 
     def _find_values_file(self, entry: GitOpsObject, name: str, index: int) -> str | None:
         """Return the file that an item of `values` names, or None if no file matches."""

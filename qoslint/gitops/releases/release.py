@@ -10,6 +10,7 @@ from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Notice, Remark
 from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, Position, Span, get_at_path
+from qoslint.gitops.doubts import build_unreadable_doubt
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
 from qoslint.gitops.repository import (
     LocalRepository,
@@ -61,8 +62,8 @@ def read_values_file(
     path = resolve_path(owner, name)
     if path is None or (text := repository.read(path)) is None:
         message = f"values file '{name}' is not in the repository"
-        is_certain = path is not None and repository.is_certainly_missing(path)
-        return owner.build_missing_path(path or name, message, *field, is_certain=is_certain)
+        doubts = repository.find_path_doubts(path or "")
+        return owner.build_missing_path(path or name, message, *field, doubts=doubts)
     return ValuesLayer(path, text)
 
 
@@ -127,6 +128,7 @@ def resolve_release(
     if release.missing_values:
         message = f"Release {release.name} is rendered without its {release.missing_values}."
         yield Notice(message, *owner.locate(*field))
+        owner = owner.add_doubts(build_unreadable_doubt(f"its {release.missing_values}"))
     spec = ChartSpec(
         chart,
         release.name,
@@ -138,8 +140,8 @@ def resolve_release(
         skip_tests=True,
         unread_after=unread_after,
         skip_schema=release.skip_schema,
-        has_unknown_values=bool(release.missing_values)
-        or any(UNKNOWN_VALUE in layer.text for layer in release.layers),
+        has_placeholders=any(UNKNOWN_VALUE in layer.text for layer in release.layers)
+        or any(UNKNOWN_VALUE in parameter.value for parameter in release.parameters),
     )
     yield owner.build_target(spec, *field)._replace(
         namespace=release.namespace,

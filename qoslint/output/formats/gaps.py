@@ -27,6 +27,7 @@ _MAX_LISTED = 3
 _MAX_NAMED_FILES = 5
 _MAX_NAMES_LENGTH = 60
 _MAX_REMEDY_LENGTH = 320
+_QUOTED_CAUSES = (Cause.STANDALONE, Cause.FETCH_FAILED, Cause.INVALID, Cause.INVALID_OUTPUT)
 _WORDED_BY_ENTRY = (Cause.FETCH_FAILED, Cause.OTHER_REVISION)
 """The causes whose entry says all that the warnings would."""
 
@@ -116,7 +117,11 @@ def _describe_group(group: GapGroup) -> str:
     if len(group.gaps) == 1:
         return _describe_single_gap(first, group.wording)
     text = f"{format_count(len(group.gaps), group.kind)} ({group.wording})"
-    files = list(dict.fromkeys(gap.file or gap.subject for gap in group.gaps))
+    files = list(
+        dict.fromkeys(
+            gap.subject if group.kind == "file" else gap.file or gap.subject for gap in group.gaps
+        )
+    )
     directory = posixpath.commonpath([posixpath.dirname(file).lstrip("/") for file in files])
     if directory and len(files) > (_MAX_NAMED_FILES if group.kind == "file" else 1):
         return f"{text} in {directory}/"
@@ -129,14 +134,16 @@ def _describe_group(group: GapGroup) -> str:
 
 def _describe_single_gap(gap: Gap, wording: str) -> str:
     text = f"{gap.subject} ({wording})"
-    if gap.file and not gap.file.startswith(gap.subject):
+    if gap.line and _quote_failure(gap):
+        text += f" at {gap.file}:{gap.line}"
+    elif gap.file and not gap.file.startswith(gap.subject):
         text += f" in {gap.file}"
     return text + _quote_failure(gap)
 
 
 def _quote_failure(gap: Gap) -> str:
     """Return the program's message, if no printed finding has it."""
-    return f": {gap.message}" if gap.cause in (Cause.STANDALONE, Cause.FETCH_FAILED) else ""
+    return f": {gap.message}" if gap.message and gap.cause in _QUOTED_CAUSES else ""
 
 
 def _join_fitting(names: Sequence[str]) -> str:

@@ -22,9 +22,9 @@ from qoslint.project.change.files import ChangedFiles
 from qoslint.project.change.gaps import (
     drop_uncompared_workloads,
     list_uncompared_input,
-    promote_new_failures,
     select_coverage_losses,
 )
+from qoslint.project.change.history import add_failure_history
 from qoslint.project.change.lost_settings import find_lost_settings
 from qoslint.project.change.revisions import RevisionArguments, RevisionPair, check_out_revisions
 from qoslint.project.change.submodules import report_changed_submodules
@@ -184,7 +184,7 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
         if file not in unfetched and before.identify(file) != after.identify(file)
     )
     files = ChangedFiles(edited, base.read_text, head.read_text)
-    head = promote_new_failures(base, head, files)
+    head = add_failure_history(base, head, files)
     submodules = report_changed_submodules(pair.base.submodules, pair.head.submodules, head)
     head = replace(head, discovery=head.discovery.add_notices(submodules))
     comparison = drop_uncompared_workloads(

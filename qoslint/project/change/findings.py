@@ -11,7 +11,6 @@ from itertools import chain, product
 
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FindingKey, Severity
-from qoslint.core.gaps import Cause
 from qoslint.diff.matching import pair_clusters
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
 from qoslint.engine.kinds import Input
@@ -112,9 +111,9 @@ class RepairedInput:
 
 
 def _iter_broken(state: ProjectState) -> Iterator[InvalidDocument]:
-    """Yield the failures that are not merely unsupported. A syntax error has no reason."""
+    """Yield the failures that are not merely unsupported."""
     for item in state.discovery.invalid:
-        if item.missing_paths or item.reason in (None, Cause.RENDER_FAILED):
+        if item.missing_paths or item.is_broken:
             yield item
 
 

@@ -10,7 +10,7 @@ A merge is checked against each parent, and a change to the configuration under 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -23,13 +23,17 @@ from qoslint.core.findings import (
     fold_chart_defaults,
     select_gaps,
 )
+from qoslint.core.gaps import Cause, Gap
 from qoslint.core.text import format_count, join_truncated
-from qoslint.engine.deduplication import ViolationGroups
+from qoslint.core.verdicts import History
+from qoslint.engine.deduplication import ViolationGroups, build_findings
 from qoslint.engine.kinds import Input
+from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.project.change.comparison import ComparedRevisions, compare_revisions
 from qoslint.project.change.findings import RepairedInput, is_touched, list_new_groups
 from qoslint.project.change.gaps import select_change_gaps, select_change_notices
+from qoslint.project.change.history import BaseEvidence
 from qoslint.project.change.overlap import list_explained_groups
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
@@ -100,12 +104,14 @@ def _check_against(
     result = build_report(run, head)
     findings, omissions = _select_findings(result.report.findings, run, compared, skipped)
     gaps = select_change_gaps(base, head, compared.losses)
-    gaps += (*report_uncompared_upgrades(base, head), *select_gaps(run.remarks))
+    gaps += select_gaps(run.remarks)
+    gaps += list(_iter_lowered_errors(findings, gaps))
     report = replace(
         result.report,
         findings=_drop_superseded(findings, _list_change_rules(run)),
         notices=(
             *omissions,
+            *report_uncompared_upgrades(base, head),
             *select_change_notices(result.report.notices, base, head),
         ),
         coverage=head.build_coverage(gaps),
@@ -132,21 +138,31 @@ def _select_findings(
     """Keep the findings that the change touches or the base lacks, and count the rest."""
     groups = run.baseline_match.new  # One for each finding.
     touched = [is_touched(group, compared) for group in groups]
-    guessed = [any(violation.is_guessed for violation in group) for group in groups]
     # Any other touched finding is always reported, so its rule need not run at the base.
-    codes = {
-        item.rule
-        for item, is_kept, is_guessed in zip(findings, touched, guessed, strict=True)
-        if is_guessed or not is_kept
-    }
-    new = list_new_groups(groups, _run_rules_at_base(compared.base, codes, skipped), compared)
+    codes = set()
+    for finding, group, is_edited in zip(findings, groups, touched, strict=True):
+        if not is_edited or _is_lowered(group):
+            codes.add(finding.rule)
+    base_groups = _run_rules_at_base(compared.base, codes, skipped)
+    new = list_new_groups(groups, base_groups, compared)
+    base_errors = [
+        [item for item in group if item.severity is Severity.ERROR] for group in base_groups
+    ]
+    was_no_error = list_new_groups(groups, base_errors, compared)
+
+    evidence = BaseEvidence(compared.base, compared.head, compared.files)
     repaired = RepairedInput(compared)
-    reported, promoted, existing, uncovered = [], [], [], []
-    rows = zip(findings, groups, touched, guessed, new, strict=True)
-    for finding, group, is_edited, is_guessed, is_new in rows:
+    reported, existing, uncovered = [], [], []
+    rows = zip(findings, groups, touched, new, was_no_error, strict=True)
+    for finding, group, is_edited, is_new, had_no_error in rows:
+        if is_new and _is_lowered(group):
+            group = [evidence.complete_violation(violation) for violation in group]
+            [decided] = build_findings([group], compared.head.documents)
+            finding = replace(finding, severity=decided.severity, help=decided.help)
         is_minor = finding.severity is not Severity.ERROR
-        if is_new and is_guessed:  # The guess excuses only what was already there.
-            promoted.append(replace(finding, severity=Severity.ERROR))
+        if is_minor and _is_lowered_by_change(group, was_error=not had_no_error):
+            keys = {(Cause.LOWERED_ERROR, label) for label in finding.objects}
+            reported.append((replace(finding, gaps=finding.gaps | keys), group))
         elif not (is_edited or is_new):
             existing.append(finding)
         elif is_minor and not is_edited and repaired.is_uncovered(group):
@@ -159,7 +175,6 @@ def _select_findings(
         for (item, _), is_explained in zip(reported, explained, strict=True)
         if not is_explained
     ]
-    shown += promoted
     notices = []
     if uncovered:
         count = format_count(len(fold_chart_defaults(uncovered)), "older finding")
@@ -170,6 +185,34 @@ def _select_findings(
         base_name = compared.pair.base.revision.label
         notices.append(Notice(f"{count} hidden (unchanged since {base_name})."))
     return shown, notices
+
+
+def _is_lowered(group: Sequence[Violation]) -> bool:
+    return any(violation.verdict.explanation for violation in group)
+
+
+def _is_lowered_by_change(group: Sequence[Violation], *, was_error: bool) -> bool:
+    """Return whether a finding would be an error without a doubt that the change adds."""
+    for violation in group:
+        facts, doubt = violation.facts, violation.verdict.doubt
+        if (
+            facts
+            and doubt
+            and (was_error or (facts.history is History.BROKEN and facts.is_new(doubt)))
+        ):
+            return True
+    return False
+
+
+def _iter_lowered_errors(findings: Sequence[Finding], gaps: Sequence[Gap]) -> Iterator[Gap]:
+    """Yield a gap for each error that the change lowers, unless its subject already has one."""
+    subjects = {gap.subject for gap in gaps}
+    for finding in findings:
+        file, line = finding.location.file, finding.location.span.start.line
+        for cause, subject in sorted(finding.gaps):
+            if cause is Cause.LOWERED_ERROR and subject not in subjects:
+                subjects.add(subject)
+                yield Gap(cause, subject, file, line)
 
 
 def _run_rules_at_base(

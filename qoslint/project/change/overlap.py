@@ -26,7 +26,11 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import ObjectId
 from qoslint.diff.records import LostSettings, WorkloadChange
 from qoslint.discovery.result import PatchUse
-from qoslint.engine.consequences import find_container_path, is_about_workload, may_explain
+from qoslint.engine.consequences import (
+    find_container_path,
+    is_harmed_by,
+    may_explain,
+)
 from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
@@ -99,7 +103,7 @@ def _iter_accounted_workloads(
     uses = [use for use in (*audit.unmatched, *audit.dropping) if use.ref == cause.ref]
     accounted = {}
     for change in compared.comparison.workloads if uses else ():
-        if change.after and is_about_workload(cause, change.after):
+        if change.after and any(is_harmed_by(change.after, use) for use in uses):
             accounted[change.after] = True
     for lost in compared.lost_settings:
         if uses:

@@ -15,8 +15,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.fields import as_list, get_field, get_str
-from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.findings import FieldPart, FieldRef, Location, Notice, NoticeKind, ObjectId
 from qoslint.core.span import FieldPath, get_line_span
 from qoslint.diff.matching import pair_clusters, pair_workloads
 from qoslint.diff.records import (
@@ -108,20 +107,18 @@ def _find_former_names(base: ProjectState, head: ProjectState) -> dict[TargetNam
     return names
 
 
-def report_uncompared_upgrades(base: ProjectState, head: ProjectState) -> Iterator[Gap]:
-    """Yield a gap for each target whose remote source is missing only at the base."""
+def report_uncompared_upgrades(base: ProjectState, head: ProjectState) -> Iterator[Notice]:
+    """Yield a hint for each target whose remote source is missing only at the base."""
     missing = {name_target(item): item.remote for item in base.discovery.invalid if item.remote}
     incomplete = set(map(name_target, head.discovery.invalid))
     for target in head.selected.plan.targets:
         name = target.name, target.route
         if name in missing and name not in incomplete and target.definition:
             message = (
-                f"How the pods of {target.name} change, because the base revision's "
-                f"{missing[name].url} is not fetched."
+                f"The pods of {target.name} are not compared, because the base revision's "
+                f"{missing[name].url} is not fetched. Review them with `qoslint pods -o wide`."
             )
-            yield Gap(
-                Cause.UNCOMPARED_UPGRADE, target.name, *target.definition.declared_at, message
-            )
+            yield Notice(message, *target.definition.declared_at, NoticeKind.HINT)
 
 
 def _list_sources(target: TargetStatus, state: ProjectState) -> list[_Source]:

@@ -49,7 +49,12 @@ def iter_target_gaps(
     failures = {(failure.gap_key, failure.route): failure for failure in reversed(selected.invalid)}
     for target in selected.plan.unrendered:
         gap = _build_target_gap(target, _digest_target(target, documents, tree))
-        failure = failures.get(((gap.cause, gap.subject), target.route))
+        failure = failures.get(
+            (
+                (Cause.RENDER_FAILED if gap.cause is Cause.STANDALONE else gap.cause, gap.subject),
+                target.route,
+            )
+        )
         if (
             failure and not target.blocked_by
         ):  # Its line is traced through a parent that renders it.
@@ -137,6 +142,7 @@ def iter_file_gaps(selected: Discovery, tree: WorkTree) -> Iterator[Gap]:
     tool_files = selected.not_understood.get(Cause.OTHER_TOOL, ())
     helmfiles = {posixpath.dirname(file): file for file in filter(HELMFILE.search, tool_files)}
     failed_helmfiles = _find_failed_helmfiles(selected)
+    failures = {failure.gap_key: failure for failure in reversed(selected.invalid)}
     for reason, files in selected.not_understood.items():
         for file in sorted(files, key=lambda file: not is_production(file)):
             gap = build_file_gap(reason, file, tree)
@@ -148,6 +154,8 @@ def iter_file_gaps(selected: Discovery, tree: WorkTree) -> Iterator[Gap]:
                 yield _attribute_to_tool(gap, helmfiles[root], selected)
             elif is_values_template and find_enclosing(file, failed_helmfiles) is not None:
                 yield replace(gap, cause=Cause.RAW_INPUT)
+            elif failure := failures.get((gap.cause, file)):
+                yield replace(gap, line=failure.span.start.line, message=failure.message)
             else:
                 yield _refine_remedy(gap, selected)
 

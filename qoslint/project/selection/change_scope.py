@@ -279,7 +279,7 @@ def _index_parts(revision: RevisionLoader) -> dict[Hashable, _PartName]:
     for part in plan.parts:
         settings = None
         if definition := part.target and part.target.definition:
-            settings = definition.namespace, definition.apply_method, definition.caveat
+            settings = definition.namespace, definition.apply_method, definition.doubts
         name = _name_part(part)
         index[name, part.digest, selector.locate_route(part.route), settings] = name
     return index
@@ -423,7 +423,7 @@ def _index_objects(
     index: dict[Hashable, tuple[Document | SkippedDocument, Footprint]] = {}
     for document in documents:
         footprint, info = selector.reader.read_effect(document), document.source.rendered
-        settings = info and (info.apply_method, info.uncertainty, info.is_partial)
+        settings = info and (info.apply_method, info.doubts, info.is_partial)
         place = selector.locate_route(document.source.route), footprint.namespaces
         identity = identify_document(document)
         if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:

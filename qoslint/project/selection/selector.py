@@ -24,6 +24,7 @@ from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.core.findings import OBJECT, Remark
 from qoslint.core.gaps import Cause, Gap
+from qoslint.core.verdicts import Facts, Fault
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part, TargetStatus
@@ -33,14 +34,11 @@ from qoslint.project.request import Request
 from qoslint.project.selection.footprint import FootprintReader
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.selection.types import Selection, get_route
-from qoslint.render.parsing import UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
 from qoslint.source.paths import PathSet
 from qoslint.source.text_fields import find_kinds
 
 _CONTEXT_KINDS = frozenset({*SCOPE_KINDS, "Namespace", "ClusterPolicy"})
-_BROKEN = (None, Cause.RENDER_FAILED, UnreadReason.UNREACHED)
-"""The reasons of documents that are invalid, not merely unsupported. None is a syntax error."""
 
 
 class Selector:
@@ -236,7 +234,7 @@ class Selector:
     def iter_broken_context(
         self, selected: Discovery, read: Callable[[str], str | None]
     ) -> Iterator[InvalidDocument]:
-        """Yield, as warnings, the unselected failures that may hide context of the selection.
+        """Yield the unselected failures that may hide context of the selection.
 
         `selected` is the result of `restrict_discovery`. `read` returns a file's text, or None.
         """
@@ -246,7 +244,7 @@ class Selector:
         clusters = {name for route in routes for name in self.router.find_names(route)}
         has_standalone = any(map(self.router.is_standalone, routes))
         for item in self._discovery.invalid:
-            if item.reason not in _BROKEN or item.is_optional or self.has_document(item):
+            if not (item.is_broken and item.is_finding) or self.has_document(item):
                 continue
             route = get_route(item)
             if self._discovery.plan.graph.is_ignored(route):
@@ -258,7 +256,12 @@ class Selector:
             if is_context or (has_standalone and _has_mention(item, find_deploying_kinds, read)):
                 problem = item.message if item.route else f"Cannot parse {OBJECT}: {item.message}"
                 message = f"{problem}. It is not selected, but may affect the selected pods"
-                yield replace(item, message=message, reason=Cause.UNSUPPORTED)
+                yield replace(
+                    item,
+                    message=message,
+                    reason=Cause.BROKEN_CONTEXT,
+                    facts=Facts(Fault.UNAVAILABLE),
+                )
 
     def _may_apply_in(self, route: Route, clusters: set[str]) -> bool:
         graph = self._discovery.plan.graph

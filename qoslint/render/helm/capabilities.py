@@ -18,6 +18,7 @@ from qoslint.source.text_fields import find_kinds
 _CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?>(?:\1 .*+\n?|\n)*)", re.MULTILINE)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
+_EMPTY_LOOKUP = "calls lookup, which is assumed to find nothing"
 _LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')
 _VERSION_TEST = re.compile(rb'semverCompare\s+"([^"\n]{1,256})"[^\n]{0,200}?KubeVersion')
 _POLICY_KINDS = ("LimitRange", "ResourceQuota", "PriorityClass")
@@ -90,7 +91,12 @@ def report_cluster_assumptions(tree: ChartTree, chart: ChartSpec) -> Iterable[No
                 # Each template with a pod counts separately, because the pod may be hidden.
                 notices.setdefault(
                     (assumption, file if b"containers" in content else ""),
-                    Notice(f"Chart {tree.name} {assumption}.", file, line),
+                    Notice(
+                        f"Chart {tree.name} {assumption}.",
+                        file,
+                        line,
+                        may_hide_pods=assumption is not _EMPTY_LOOKUP,
+                    ),
                 )
     return notices.values()
 
@@ -102,7 +108,7 @@ def _affects_pods(template: bytes) -> bool:
 
 def _iter_assumptions(template: bytes, chart: ChartSpec) -> Iterator[tuple[int, str]]:
     if chart.has_lookup and b"lookup" in template and (lookup := _LOOKUP.search(template)):
-        yield lookup.end(), "calls lookup, which is assumed to find nothing"
+        yield lookup.end(), _EMPTY_LOOKUP
     if (absent := find_absent_apis(template, chart)) and _affects_pods(template):
         yield min(absent.values()), f"tests for APIs that are assumed absent: {', '.join(absent)}"
     if chart.kubernetes.count(".") == 1:

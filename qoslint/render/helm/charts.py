@@ -19,7 +19,7 @@ from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath
 from qoslint.remote.references import build_chart_source, parse_repository_alias
 from qoslint.remote.semver import is_version_in_range
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import BrokenFileError, RenderError
 from qoslint.source.document import load_yaml_cached, parse_if_text
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
@@ -429,17 +429,17 @@ def _read_metadata(files: Mapping[str, bytes], display_path: str) -> Mapping[str
 
 def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[str, object]:
     if content is None:
-        raise RenderError("Chart.yaml is missing", display_path)
+        raise BrokenFileError("Chart.yaml is missing", display_path)
     try:
         value = load_yaml_cached(content.decode("utf-8-sig"))
     except YamlError as error:
-        raise RenderError(
+        raise BrokenFileError(
             f"cannot parse Chart.yaml: {error.message}", display_path, error.position.line
         ) from error
     except UnicodeDecodeError as error:
-        raise RenderError("Chart.yaml is not UTF-8 text", display_path) from error
+        raise BrokenFileError("Chart.yaml is not UTF-8 text", display_path) from error
     if not isinstance(value, dict | None):
-        raise RenderError("Chart.yaml is not a mapping", display_path)
+        raise BrokenFileError("Chart.yaml is not a mapping", display_path)
     return value or {}
 
 

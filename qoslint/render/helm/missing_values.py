@@ -22,10 +22,12 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
 from qoslint.render.errors import HelmCause
 from qoslint.render.helm.preparation import PreparedChart
+from qoslint.render.helm.templates.conditions import find_deciding_keys
 from qoslint.render.helm.templates.data_flow import trace_steps
 from qoslint.render.helm.templates.steps import ANY, Key, Step, walk_steps
 from qoslint.render.helm.values import HelmValues, coalesce_values
 from qoslint.render.records import HelmParameter
+from qoslint.render.secrets import iter_placeholders
 from qoslint.source.document import parse_valid_documents
 
 _EMPTY_IMAGE_ERROR = "an image is incomplete"
@@ -37,15 +39,6 @@ _QUOTED_FIELDS = re.compile(r"(?:\.Values\b)?((?:\.\w+){0,20})")
 _DECISIVE_KEY = re.compile(r"resources|requests|limits|memory|cpu|priority", re.IGNORECASE)
 """Matches the values for which "unset" would be a guess about the result."""
 _NIL_VALUE = re.compile(r"nil pointer|untyped nil|invalid value; expected|got interface \{\}")
-_SCHEMA_ERRORS = (
-    # Since Helm 3.18.5
-    re.compile(r"- at '(?P<path>[\w/-]*)': missing propert(?:y|ies) (?P<names>.*)"),
-    re.compile(r"- at '(?P<path>[\w/-]+)': (?:got null|minLength: got 0)(?P<names>)"),
-    # Earlier versions
-    re.compile(r"- (?:\(root\))?(?P<path>[\w.-]*): (?P<names>[\w-]+) is required"),
-    re.compile(r"- (?P<path>[\w.-]+): (?:.*given: null|String length .* to 1$)(?P<names>)"),
-)
-_NAME = re.compile(r"[\w-]+")
 
 
 def iter_incomplete_fields(output: str) -> Iterator[str]:
@@ -78,7 +71,7 @@ def find_missing_values(
         # Creating the parents of a key may be all that the line needs.
         if all(uses.find_unset_parent(key) == key for key in named):
             named = required = _find_blocking_keys(uses, failing, named)
-    elif cause.text == _EMPTY_IMAGE_ERROR or "yaml: " in cause.text:
+    elif cause.text == _EMPTY_IMAGE_ERROR or cause.is_invalid_output:
         # An empty tag leaves `image: web:`.
         images = (step for step in uses.steps if step.action.field_name == "image")
         named = uses.list_keys(walk_steps(images, uses.can_enter)) - optional
@@ -110,7 +103,7 @@ class _UnsetValues:
     def __init__(self, prepared: PreparedChart) -> None:
         self._own = prepared.values
         self._merged = coalesce_values(prepared.tree, prepared.values)
-        top_level = trace_steps(prepared.tree, self._merged)
+        self.top_level = top_level = trace_steps(prepared.tree, self._merged)
         self.all_steps = list(walk_steps(top_level))
         self.steps = list(walk_steps(top_level, self.can_enter))
         """The steps that may run with these values."""
@@ -158,18 +151,39 @@ class _UnsetValues:
         return key
 
 
-def find_missing_properties(schema_error: str) -> tuple[HelmParameter, ...]:
-    """Return parameters for the values that a schema requires, if nothing else is wrong."""
-    keys = []
-    for line in schema_error.splitlines():
-        if not line.startswith("- "):
-            continue
-        match = next(filter(None, (pattern.match(line) for pattern in _SCHEMA_ERRORS)), None)
-        if match is None:
-            return ()
-        path, names = _NAME.findall(match["path"]), _NAME.findall(match["names"])
-        keys += [".".join((*path, name)) for name in names] or [".".join(path)]
-    return tuple(map(_build_placeholder, sorted(keys)))
+def build_schema_placeholders(keys: Iterable[Key]) -> tuple[HelmParameter, ...]:
+    """Return parameters for the values that a schema requires. Digits are indexes into a list."""
+    paths = (tuple(int(name) if name.isdecimal() else name for name in key) for key in sorted(keys))
+    return tuple(_build_placeholder(_format_name(path)) for path in paths)
+
+
+def list_placeholder_keys(prepared: PreparedChart) -> set[Key]:
+    """Return the keys whose values are secret or not in Git."""
+    if not prepared.chart.has_placeholders:
+        return set()
+    # Coalescing copies the global values into each subchart.
+    own = {name for _, name in iter_placeholders(prepared.values)}
+    merged = coalesce_values(prepared.tree, prepared.values)
+    return {key for key, name in iter_placeholders(merged) if name in own}
+
+
+def trace_cause(prepared: PreparedChart, cause: HelmCause, position: FileLine) -> HelmCause:
+    """Record whether a template fails because of a placeholder, or of a value that is unset."""
+    placeholders = list_placeholder_keys(prepared)
+    if not placeholders and prepared.chart.unread_after is None:
+        return cause
+    uses = _UnsetValues(prepared)
+    deciding = find_deciding_keys(uses.top_level, position, cause.text)
+    is_read = any(_is_at_or_under(pattern, key) for pattern in deciding for key in placeholders)
+    return cause._replace(
+        concerns_placeholder=is_read or (bool(placeholders) and "${" in cause.text),
+        concerns_unset_value=bool(uses.resolve(deciding)),
+    )
+
+
+def _is_at_or_under(pattern: Key, key: Key) -> bool:
+    pairs = zip(pattern, key, strict=False)
+    return len(pattern) >= len(key) and all(name in (ANY, step) for name, step in pairs)
 
 
 def _find_required_keys(uses: _UnsetValues, message: str, position: FileLine) -> set[FieldPath]:

@@ -15,6 +15,7 @@ from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import Notice
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
+from qoslint.core.verdicts import Fault
 from qoslint.remote.references import format_remedy
 from qoslint.remote.semver import is_version_in_range
 from qoslint.render.errors import RenderError
@@ -32,7 +33,6 @@ from qoslint.render.helm.charts import (
 from qoslint.render.helm.random_names import pin_random_names
 from qoslint.render.helm.strvals import Int64
 from qoslint.render.records import ChartSpec, build_chart_remote
-from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.source.document import Document, RemoteDependency, Source, load_yaml
 from qoslint.source.locations import locate_field
 from qoslint.source.remote import redact_url
@@ -76,8 +76,6 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
     tree, has_hidden_files = visible, visible != tree
     if chart.skip_default_values:
         tree = tree._replace(files={**tree.files, "values.yaml": b""})
-    if chart.has_unknown_values:
-        tree = _relax_validation(tree)
     release_values = values.build_release_values(chart.layers, chart.parameters, chart.directory)
     omitted = tuple(_check_dependencies(tree, release_values))
     if omitted:
@@ -125,23 +123,6 @@ def _check_dependencies(
             yield error
 
 
-_REQUIRED_CALL = re.compile(
-    rb"([{(|=]-? ?)required +"
-    rb"""(?:"(?>(?:[^"\\\n]|\\.){0,500})"|`[^`\n]{0,500}+`|\$\w+|\([^()\n]*\))"""
-)
-
-
-def _relax_validation(node: ChartTree) -> ChartTree:
-    """Remove the values schemas, and make `required` return a placeholder instead of failing."""
-    replacement = rf'\1default "{UNKNOWN_VALUE}"'.encode()
-    files = {
-        name: _REQUIRED_CALL.sub(replacement, content) if name.startswith("templates/") else content
-        for name, content in node.files.items()
-        if name != "values.schema.json"
-    }
-    return node._replace(files=files, subcharts=tuple(map(_relax_validation, node.subcharts)))
-
-
 def _check_kube_version(tree: ChartTree, chart: ChartSpec) -> None:
     constraint = tree.metadata.get("kubeVersion")
     if not isinstance(constraint, str) or not constraint:
@@ -172,7 +153,9 @@ def _build_dependency_error(tree: ChartTree, index: int, missing: ChartDependenc
         and missing.resolve_directory(tree.file) is not None
     ):
         message = f"dependency {missing.name} was not found at {missing.repository}"
-        return _build_chart_error(tree, message, ("dependencies", index))
+        error = _build_chart_error(tree, message, ("dependencies", index))
+        error.fault = Fault.BROKEN_INPUT
+        return error
     version = f" {missing.version}" if missing.version else ""
     source = f" from {redact_url(missing.repository)}" if missing.repository else ""
     return _build_chart_error(
@@ -261,7 +244,6 @@ def is_copy_needed(prepared: PreparedChart) -> bool:
             for node in walk_charts(prepared.tree)
         )
         or prepared.chart.skip_default_values
-        or prepared.chart.has_unknown_values
         or _build_int64_actions(prepared.values)
     )
 

@@ -13,17 +13,21 @@ from qoslint.core.fields import get_field
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.core.span import FileLine
-from qoslint.render.errors import HelmCause, RenderError
+from qoslint.core.verdicts import Fault
+from qoslint.render.errors import LOOKUP, BrokenFileError, HelmCause, RenderError
 from qoslint.render.helm import renderers
 from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
 from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
 from qoslint.render.helm.missing_values import (
-    find_missing_properties,
+    build_schema_placeholders,
     find_missing_values,
     iter_incomplete_fields,
+    list_placeholder_keys,
+    trace_cause,
 )
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
+from qoslint.render.helm.schema_errors import SCHEMA_ERROR_PREFIX, UnknownValues, parse_schema_error
 from qoslint.render.helm.templates.lookups import may_depend_on_lookup
 from qoslint.render.helm.values import coalesce_values, find_defaults_error
 from qoslint.render.records import (
@@ -46,7 +50,6 @@ _ERROR_CAUSE = re.compile(
     r"|YAML parse error on \S+: (?P<yaml>.*)",
     re.DOTALL,
 )
-_SCHEMA_ERROR_PREFIX = "values don't meet the specifications of the schema"
 
 
 class MissingApiError(RenderError):
@@ -59,57 +62,97 @@ class MissingValueError(RenderError):
     """A failure for lack of values that may be supplied at deploy time."""
 
     placeholders: tuple[HelmParameter, ...] = ()
+    """The parameters that stand in for the missing values."""
+    rejected_keys: tuple[str, ...] = ()
+    """The keys that already have a placeholder, which the schema rejects."""
 
 
 def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderError:
-    """Convert Helm's error output to a one-line error at the failing template line."""
+    """Classify Helm's error output, and convert it to one line at the failing template line."""
     text = response.error.strip().removeprefix("Error: ").split("\n\nUse --debug flag")[0]
-    if len(text) > 2 * _ERROR_EXCERPT_LENGTH:
-        # Keep only both ends of a very deep call stack.
-        text = f"{text[:_ERROR_EXCERPT_LENGTH]}\n{text[-_ERROR_EXCERPT_LENGTH:]}"
-    if "cannot load values.yaml" in text:
-        for node in walk_charts(prepared.tree):
-            if invalid := find_defaults_error(node):
-                return invalid
-    (file, line), preceding = _locate_error(prepared, text)
-    cause, stack = _extract_cause(text), _list_call_stack(text)
-    summary = str(cause)
+    if text.startswith(SCHEMA_ERROR_PREFIX) and not prepared.chart.skip_schema:
+        error = _parse_schema_error(prepared, text)
+    elif "cannot load values.yaml" in text and (invalid := _find_invalid_defaults(prepared)):
+        return invalid
+    else:
+        error = _parse_template_error(prepared, text)
     # Another release may get the same values from a different file, so do not cache this path.
-    is_in_rendered_object = any(
-        layer.document and layer.file == file for layer in prepared.chart.layers
+    layers = prepared.chart.layers
+    is_in_rendered_object = any(layer.document and layer.file == error.file for layer in layers)
+    is_secret = _has_quoted_value(
+        str(error.cause or _extract_cause(text[:_ERROR_EXCERPT_LENGTH])), prepared
     )
-    cacheable = (
-        response.cacheable
-        and not is_in_rendered_object
-        and not _has_quoted_value(summary, prepared)
-    )
-    if len(summary) > _MAX_MESSAGE_LENGTH:
-        summary = f"{summary[:_MAX_MESSAGE_LENGTH]}..."
-    message = f"chart {prepared.tree.name}: {summary}"
-    if "parse error at (" in text:
-        return RenderError(f"syntax error in {message}", file, line, cacheable=cacheable)
-    error = RenderError(message, file, line, cacheable=cacheable, cause=cause)
-    if "execution error at" in text and (absent := find_absent_apis(preceding, prepared.chart)):
-        error = MissingApiError(message, file, line, cacheable=cacheable, cause=cause)
-        error.apis = tuple(absent)
-    elif placeholders := _find_placeholders(prepared, text, stack[-1]):
-        error = MissingValueError(message, file, line, cacheable=cacheable, cause=cause)
-        error.placeholders = placeholders
-    # Without a call stack, no action failed, but the schema or the YAML of the output.
-    if prepared.chart.has_lookup and stack[0].file:
-        merged = coalesce_values(prepared.tree, prepared.values)
-        error.depends_on_lookup = may_depend_on_lookup(prepared.tree, merged, stack[0])
+    error.cacheable = response.cacheable and not is_in_rendered_object and not is_secret
     return error
 
 
+def _find_invalid_defaults(prepared: PreparedChart) -> RenderError | None:
+    return next(filter(None, map(find_defaults_error, walk_charts(prepared.tree))), None)
+
+
+def _parse_schema_error(prepared: PreparedChart, text: str) -> RenderError:
+    layers = prepared.chart.layers
+    file = layers[-1].file if layers else prepared.tree.locate_file("values.yaml")[0]
+    complaints = parse_schema_error(text, prepared.tree)
+    unknown = UnknownValues(list_placeholder_keys(prepared), prepared.chart.may_get_more_values)
+    excused = unknown.excuse(complaints)
+    if not excused:
+        text = " ".join(unknown.iter_unexcused_lines(complaints))
+    summary = " ".join(text.split())[:_ERROR_EXCERPT_LENGTH]
+    cause = HelmCause(summary, is_schema_error=True, concerns_unset_value=bool(excused))
+    if not excused:
+        return RenderError(_format_message(prepared, cause), file, cause=cause)
+    error = MissingValueError(_format_message(prepared, cause), file, cause=cause)
+    error.placeholders = build_schema_placeholders(
+        {key for item in excused for key in item.missing_keys}
+    )
+    error.rejected_keys = tuple(".".join(item.key) for item in excused if not item.missing_keys)
+    return error
+
+
+def _parse_template_error(prepared: PreparedChart, text: str) -> RenderError:
+    if len(text) > 2 * _ERROR_EXCERPT_LENGTH:
+        # Keep only both ends of a very deep call stack.
+        text = f"{text[:_ERROR_EXCERPT_LENGTH]}\n{text[-_ERROR_EXCERPT_LENGTH:]}"
+    (file, line), preceding = _locate_error(prepared, text)
+    cause, stack = _extract_cause(text), _list_call_stack(text)
+    message = _format_message(prepared, cause)
+    if text.startswith("parse error at ("):
+        return BrokenFileError(f"syntax error in {message}", file, line)
+
+    cause = trace_cause(prepared, cause, stack[-1])
+    error = RenderError(message, file, line, cause=cause)
+    if "execution error at" in text and (absent := find_absent_apis(preceding, prepared.chart)):
+        error = MissingApiError(message, file, line, cause=cause)
+        error.apis = tuple(absent)
+    elif placeholders := _find_placeholders(prepared, cause, stack[-1]):
+        error = MissingValueError(
+            message, file, line, cause=cause._replace(concerns_unset_value=True)
+        )
+        error.placeholders = placeholders
+    elif cause.is_invalid_output:
+        error.fault = Fault.BROKEN_INPUT
+    # Without a call stack, no action failed, but the YAML of the output is invalid.
+    if prepared.chart.has_lookup and stack[0].file:
+        merged = coalesce_values(prepared.tree, prepared.values)
+        if may_depend_on_lookup(prepared.tree, merged, stack[0]):
+            error.doubts = (LOOKUP,)
+    return error
+
+
+def _format_message(prepared: PreparedChart, cause: HelmCause) -> str:
+    summary = str(cause)
+    if len(summary) > _MAX_MESSAGE_LENGTH:
+        summary = f"{summary[:_MAX_MESSAGE_LENGTH]}..."
+    return f"chart {prepared.tree.name}: {summary}"
+
+
 def _find_placeholders(
-    prepared: PreparedChart, error: str, position: FileLine
+    prepared: PreparedChart, cause: HelmCause, position: FileLine
 ) -> tuple[HelmParameter, ...]:
-    if not (prepared.chart.is_standalone or prepared.chart.has_unknown_values):
+    if not prepared.chart.may_get_more_values:
         return ()
-    if error.startswith(_SCHEMA_ERROR_PREFIX):
-        return find_missing_properties(error)
-    return find_missing_values(prepared, _extract_cause(error), position)
+    return find_missing_values(prepared, cause, position)
 
 
 def _list_call_stack(error: str) -> list[FileLine]:
@@ -140,10 +183,6 @@ def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:
     preceding = b""
     nodes = {node.path: node for node in walk_charts(prepared.tree)}
     position = (posixpath.join(prepared.tree.file, "Chart.yaml"), 0)
-    if text.startswith(_SCHEMA_ERROR_PREFIX):
-        layers = prepared.chart.layers
-        file = layers[-1].file if layers else prepared.tree.locate_file("values.yaml")[0]
-        return FileLine(file, 0), preceding
     for name, line in _ERROR_POSITION.findall(text):
         path, separator, rest = name.rpartition("/templates/")
         if separator and path in nodes and (line or not preceding):
@@ -310,12 +349,13 @@ def _find_blank_value(
     """Return an error if an unset value leaves a field incomplete, which Helm may not notice."""
     first_templates: dict[str, RenderedTemplate] = {}
     for template in templates:
-        for cause in iter_incomplete_fields(template.text):
-            first_templates.setdefault(cause, template)
-    for cause, (name, file, _, _) in first_templates.items():
+        for text in iter_incomplete_fields(template.text):
+            first_templates.setdefault(text, template)
+    for text, (name, file, _, _) in first_templates.items():
+        cause = HelmCause(text, concerns_unset_value=True)
         if placeholders := _find_placeholders(prepared, cause, FileLine(name, 1)):
             message = f"chart {prepared.tree.name}: {cause}"
-            error = MissingValueError(message, file, cacheable=True, cause=HelmCause(cause))
+            error = MissingValueError(message, file, cacheable=True, cause=cause)
             error.placeholders = placeholders
             return error
     return None

@@ -8,7 +8,7 @@ from typing import TypeAlias
 from qoslint.core.fields import as_mapping, get_field, map_leaves
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath, get_at_path, omit_fields
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import BrokenFileError, RenderError
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartDependency, ChartTree
 from qoslint.render.records import HelmParameter, ValuesLayer
@@ -67,7 +67,7 @@ def _parse_layer(layer: ValuesLayer) -> HelmValues:
     if value is None:
         return {}
     if not isinstance(value, dict):
-        raise RenderError("values must be a mapping", layer.file, layer.line)
+        raise BrokenFileError("values must be a mapping", layer.file, layer.line)
     return as_mapping(omit_fields(value, layer.omitted))
 
 
@@ -94,7 +94,7 @@ def _parse_yaml(text: str, layer: ValuesLayer, path: FieldPath = ()) -> object:
             line = locate_in_text(layer.text, layer.line, path, FieldPart.KEY).start.line
             is_block = "|" in "".join(layer.text.split("\n")[line - layer.line :][:1])
             line += error.position.line if is_block else 0
-        raise RenderError(f"cannot parse values: {error.message}", layer.file, line) from error
+        raise BrokenFileError(f"cannot parse values: {error.message}", layer.file, line) from error
 
 
 def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, object]:
@@ -132,7 +132,7 @@ def find_defaults_error(node: ChartTree) -> RenderError | None:
     try:
         _parse_layer(ValuesLayer(file, text))
     except RenderError as error:
-        return RenderError(error.message, file) if archive_path else error
+        return BrokenFileError(error.message, file) if archive_path else error
     return None
 
 

@@ -30,7 +30,8 @@ from qoslint.core.grouping import group_by
 from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult, run_process
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path
-from qoslint.render.errors import RenderError
+from qoslint.core.verdicts import Fault
+from qoslint.render.errors import LOAD_RESTRICTION, RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.kustomize.declared_objects import index_declared_objects, match_declared_objects
@@ -95,6 +96,12 @@ _QUOTED_CONFIG = re.compile(r" with config: `[^`]*(?:`|\Z)| from \[patch: .*", r
 _MISSING_FILE = re.compile(
     r"evalsymlink failure on '([^']*)'.*no such file or directory", re.DOTALL
 )
+_BROKEN_FILE = re.compile(
+    r"parse error at|(?:cannot|unable to) parse|yaml: |invalid YAML|MalformedYAML"
+    r"|unknown field|already registered id|no such file|does not exist",
+    re.IGNORECASE,
+)
+"""Matches the message of a syntax error, a duplicate object or a missing local file."""
 _QUOTED_LITERAL = re.compile(r"(?:literal|env) source.*?: (?:invalid|line) .*", re.DOTALL)
 _QUOTED_VALUE = re.compile(r": node contents:.*|(?<= is out of bounds) for value .*", re.DOTALL)
 _QUOTED_OBJECT = re.compile(r"map\[string\]interface \{\}\{.*\}", re.DOTALL)
@@ -138,8 +145,15 @@ def _parse_build_error(
     missing = _MISSING_FILE.search(stderr)
     message = f"'{missing[1]}' does not exist" if missing else stderr
     cacheable = result.status == 1 and "no space left" not in stderr.lower()
+    # What follows this phrase was written by the author of a chart under `helmCharts`.
+    own_words = stderr.partition("execution error at (")[0]
     return RenderError(
-        " ".join(message.split())[:_MAX_MESSAGE_LENGTH], *position, cacheable=cacheable
+        " ".join(message.split())[:_MAX_MESSAGE_LENGTH],
+        *position,
+        cacheable=cacheable,
+        fault=Fault.BROKEN_INPUT if _BROKEN_FILE.search(own_words) else Fault.RENDER,
+        doubts=(LOAD_RESTRICTION,) if "is not in or below" in own_words else (),
+        missing_file=missing[1] if missing else "",
     )
 
 

@@ -12,8 +12,9 @@ from typing import Any, NamedTuple, TypeAlias
 from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import FieldPath
+from qoslint.core.verdicts import Fault
 from qoslint.remote.references import build_chart_source, format_remedy, parse_kustomize_url
-from qoslint.render.errors import RenderError
+from qoslint.render.errors import BrokenFileError, RenderError
 from qoslint.render.kustomize.kustomization import (
     ChartEntry,
     InputRole,
@@ -70,10 +71,19 @@ class Omission(NamedTuple):
     remote: RemoteDependency | None = None
     is_secret: bool = False
     """Whether it only creates Secrets, so that the output is complete without it."""
+    missing_file: str = ""
 
     def to_error(self) -> RenderError:
         """Return the error that marks the output as partial."""
-        return RenderError(self.message, self.file, self.line, remote=self.remote, cacheable=True)
+        return RenderError(
+            self.message,
+            self.file,
+            self.line,
+            remote=self.remote,
+            cacheable=True,
+            fault=Fault.BROKEN_INPUT,
+            missing_file=self.missing_file,
+        )
 
 
 class FetchedInput(NamedTuple):
@@ -253,7 +263,12 @@ class _InputCollector:
                 if can_omit and self._is_missing_manifest(directory, reference):
                     message = f"resource {reference.value} does not exist or cannot be read"
                     self.omissions.append(
-                        Omission(message, *locate(reference.field), reference.field)
+                        Omission(
+                            message,
+                            *locate(reference.field),
+                            reference.field,
+                            missing_file=join_path(directory, reference.value),
+                        )
                     )
         for chart in parsed.charts:
             self._visit_chart(directory, chart, locate, can_omit)
@@ -433,7 +448,7 @@ class _InputCollector:
             self.errors.append(omission.to_error())
 
     def _add_error(self, message: str, position: tuple[str, int]) -> None:
-        self.errors.append(RenderError(message, *position))
+        self.errors.append(BrokenFileError(message, *position))
 
 
 @lru_cache(maxsize=4096)

@@ -256,8 +256,9 @@ WITH_SECRET = release("version: 1.0.0", "valuesFrom: [{kind: Secret, name: web}]
 def test_placeholders_do_not_excuse_a_broken_file(check, history, deployer, file, text, is_certain):
     overlay = {"app/kustomization.yaml": "resources: [pod.yaml]", "app/pod.yaml": PLAIN_POD}
     history.commit({**CHART, **overlay, "a.yaml": deployer})
-    expected = [f"QOS901 {file}:1"] if is_certain else []
-    assert check({file: text}) == check({}, "--staged") == expected
+    expected = [f"QOS901 {file}:1"]
+    assert check({file: text}) == (expected if is_certain else [])
+    assert check({}, "--staged") == expected
 
 
 def test_pinned_application_does_not_excuse_its_siblings(check):

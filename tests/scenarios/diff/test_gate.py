@@ -169,9 +169,9 @@ def test_unknown_field_is_accepted_by_the_printed_setting(history):
     history.commit({"a/api.yaml": POD, "app.yaml": make_application("a", "a")})
     history.commit({"app.yaml": make_application("a", "a") + "  newFeature: true\n"})
     status, report = check(history, "--require-complete")
-    (message,) = (item["message"] for item in report["notices"] if "newFeature" in item["message"])
+    [group] = report["coverage"]["unchecked"]
     assert status == 1
-    history.commit({".qoslint.yaml": message.split("`")[1]})
+    history.commit({".qoslint.yaml": group["remedy"].split("`")[1]})
     assert check(history, "--require-complete")[0] == 0
     gate = ("--require-complete", "--since", "HEAD~2")
     assert check(history, *gate)[0] == 0

@@ -194,7 +194,7 @@ def test_reports_unreadable_files_of_base(history):
     history.commit({"api.yaml": API, "broken.yaml": "kind: Pod\nmetadata: {name: [\n"})
     history.commit({"other.yaml": OTHER}, "broken.yaml")
     result = history.run("diff", "HEAD~1")
-    assert "qoslint: not checked at the base revision: 1 file not understood" in result.stderr
+    assert "qoslint: not checked at the base revision: 1 file" in result.stderr
 
 
 LIMITS = """

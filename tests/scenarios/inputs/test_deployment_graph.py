@@ -7,6 +7,7 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.core.findings import Severity
+from qoslint.core.gaps import Cause
 from qoslint.core.schema import validate_json
 from tests.usage.snapshot.manifests import snapshot
 
@@ -416,16 +417,17 @@ def test_clusters_command(run_command):
 
 
 @pytest.mark.parametrize(
-    ("file", "text", "severity"),
+    ("file", "text", "errors"),
     [
-        ("old/x.yaml", pod("x", spec="{"), Severity.WARNING),
-        ("examples/app.yaml", app("x", "a", spec="{"), Severity.WARNING),
-        ("a/x.yaml", pod("x", spec="{"), Severity.ERROR),
-        ("root.yaml", app("x", "a", spec="{"), Severity.ERROR),
+        ("old/x.yaml", pod("x", spec="{"), []),
+        ("examples/app.yaml", app("x", "a", spec="{"), []),
+        ("a/x.yaml", pod("x", spec="{"), ["QOS901"]),
+        ("root.yaml", app("x", "a", spec="{"), ["QOS901"]),
     ],
 )
-def test_invalid_yaml_is_an_error_only_if_it_may_be_deployed(repository, file, text, severity):
-    assert list_rules(repository.write({**FLEET, file: text}), severity=severity) == ["QOS901"]
+def test_invalid_yaml_is_an_error_only_if_it_may_be_deployed(repository, file, text, errors):
+    assert list_rules(repository.write({**FLEET, file: text})) == errors
+    assert file in {gap.subject for gap in repository.check().coverage.gaps}
     assert list_rules(repository, ".", file) == ["QOS901"]
 
 
@@ -562,7 +564,7 @@ def test_flux_entry_point_may_load_files_outside_its_directory(repository):
         "shared/pod.yaml": pod("a"),
     }
     (repository.root / ".git").mkdir()
-    assert list_rules(repository.write(files), "a") == ["QOS901"]
+    assert list_rules(repository.write(files), "a", severity=Severity.WARNING) == ["QOS901"]
     repository.write({"sync/all.yaml": flux("flux-system", "clusters/east") + flux("a", "a")})
     assert list_pods(repository) == {"east": "a"}
     assert list_rules(repository, "a") == []
@@ -621,9 +623,9 @@ def test_numbered_cluster_is_named_with_its_parent(repository):
 @slow
 def test_invalid_output_is_an_error_only_if_deployed(repository):
     repository.write(FLEET | chart(pod("x", spec="hostname: a: b")))
-    (finding,) = (item for item in repository.check().findings if item.rule == "QOS901")
-    assert finding.severity is Severity.WARNING
-    assert "the output of this template" in finding.message
+    report = repository.check()
+    assert "QOS901" not in {finding.rule for finding in report.findings}
+    assert [gap.cause for gap in report.coverage.gaps] == [Cause.INVALID_OUTPUT]
     assert list_rules(repository.write({"argo/x.yaml": app("x", "chart")})) == ["QOS901"]
 
 
@@ -1017,7 +1019,9 @@ def test_change_that_breaks_standalone_target_is_an_error(
     assert (result.return_value, "error" in finding) == (1, True)
     repository.commit()
     repository.write({file: "# A comment\n" + files[file] + addition})
-    assert qoslint(*GATE, "--fail-on", "warning").return_value == 0
+    output = qoslint(*GATE).stdout
+    assert "Not checked" in output
+    assert ": QOS901 " not in output
 
 
 @slow

@@ -74,7 +74,7 @@ def test_severity(repository, files, template, severity):
     repository.write({**CHART, **files, "web/templates/a.yaml": template})
     [finding] = repository.check().findings
     assert (finding.rule, str(finding.severity)) == ("QOS901", severity)
-    assert ("`lookup`" in finding.message) == (severity == "warning")
+    assert ("`lookup`" in finding.help) == (severity == "warning")
 
 
 @pytest.mark.slow
@@ -91,7 +91,7 @@ def test_change_that_causes_it_fails_only_a_complete_check(history, files, templ
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("files", "status"), [(HELMFILE, 1), ({"app.yaml": APPLICATION}, 0)])
-def test_a_new_lookup_is_no_gap_under_argo_cd(history, files, status):
+@pytest.mark.parametrize("files", [HELMFILE, {"app.yaml": APPLICATION}])
+def test_a_new_lookup_is_only_an_assumption(history, files):
     history.commit(CHART | files | {"web/templates/_helpers.tpl": ""}).commit(CHART)
-    assert history.status("check", "--since=HEAD~1", "--require-complete") == status
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from qoslint.core.gaps import Cause
+
 CHART = "{apiVersion: v2, name: web, version: 1.0.0}\n"
 REMOTE = "https://example.org/install.yaml"
 SOPS = "sops: {mac: 'ENC[AES256_GCM,data:x]', version: 3.8.0}\n"
@@ -187,7 +189,7 @@ def test_encrypted_object_does_not_hide_rest_of_kustomization(run_check):
         }
     )
     assert list_pods(report) == ["default/web"]
-    assert any("encrypted with SOPS" in entry.message for entry in report.notices)
+    assert [gap.cause for gap in report.coverage.gaps] == [Cause.ENCRYPTED_OUTPUT]
 
 
 def test_counts_only_application_of_requested_path(run_check):
@@ -229,7 +231,7 @@ def test_recursive_applications_terminate(run_check):
     template = make_application("{{ .Release.Name }}x", "web")
     chart = {"web/Chart.yaml": CHART, "web/templates/app.yaml": template}
     report = run_check(chart | {"app.yaml": make_application("x", "web")})
-    assert any("more than 10 levels deep" in entry.message for entry in report.notices)
+    assert any("more than 10 levels deep" in gap.message for gap in report.coverage.gaps)
 
 
 @pytest.mark.slow
@@ -288,10 +290,7 @@ def test_failure_with_default_values_suggests_environments(run_check):
         "web/Chart.yaml": CHART,
     }
     [finding] = run_check(files).findings
-    assert finding.message.endswith(
-        "apps is rendered only with its default values; "
-        "list its environments under `charts` in the configuration."
-    )
+    assert finding.help.endswith("list its environments under `charts`.")
     config = "charts: [{path: apps, environments: {prod: {values: [site.yaml]}}}]\n"
     [finding] = run_check({**files, ".qoslint.yaml": config}).findings
     assert "values-prod.yaml" in finding.message

@@ -8,6 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from qoslint.core.gaps import Cause
 from tests.programs import require_variable
 
 pytestmark = pytest.mark.slow
@@ -543,7 +544,7 @@ def test_missing_value_is_not_blamed_on_the_template_alone(repository):
 def test_values_of_a_test_suite_are_no_environment(repository):
     repository.write({**chart(), "test/v1/cases/upgrade/values.yaml": LIMIT % "2Gi"})
     assert list_pods(repository) == {"default web 1Gi"}
-    assert "chart is unclear" in join_notices(repository.check())
+    assert [gap.cause for gap in repository.check().coverage.gaps] == [Cause.UNPAIRED]
 
 
 def test_files_with_another_purpose_are_no_environments(repository):
@@ -588,7 +589,7 @@ def test_broken_chart_that_only_default_values_deploy_is_no_error(repository):
     }
     [finding] = repository.write(chart(image="{{ end }}") | files).check().findings
     assert finding.severity.name == "WARNING"
-    assert "only with its default values" in finding.message
+    assert "only with its default values" in finding.help
 
 
 def test_ci_values_are_ignored_if_an_environment_renders(repository):

@@ -32,6 +32,7 @@ from qoslint.render.kustomize.patching.writes import (
     iter_writes,
 )
 from qoslint.render.kustomize.sourcemap.leaves import InputDocument, locate_input_field
+from qoslint.render.parsing import get_resource_id
 from qoslint.render.records import DroppedSettings
 
 _CONTAINER_LISTS = ("containers", "initContainers")
@@ -71,15 +72,17 @@ def iter_dropped_settings(
             writes[number, write.path] = write
     for (number, path, owner), names in lost.items():
         patch, write = applied[number], writes[number, path]
-        label = f"{get_str(built, 'kind')} {get_str(built, 'metadata', 'name')}"
+        _, kind, namespace, name = get_resource_id(built)
         yield (
             number,
             DroppedSettings(
-                truncate(label, _MAX_LENGTH),
+                truncate(f"{kind} {name}", _MAX_LENGTH),
                 _describe_owner(owner, built),
                 tuple(names),
                 _advise(owner, write, built),
                 _locate_write(patch, write),
+                (kind, namespace, name),
+                _get_container_name(owner),
             ),
         )
 
@@ -122,9 +125,14 @@ def _is_accidental(setting: NamedPath, write: Write, source: object, built: obje
     return True
 
 
+def _get_container_name(owner: NamedPath) -> str:
+    is_container = owner[-2:-1] and owner[-2] in _CONTAINER_LISTS
+    return owner[-1][1:-1] if is_container else ""
+
+
 def _describe_owner(owner: NamedPath, built: object) -> str:
-    if owner[-2:-1] and owner[-2] in _CONTAINER_LISTS:
-        return truncate(f"container '{owner[-1][1:-1]}'", _MAX_LENGTH)
+    if container := _get_container_name(owner):
+        return truncate(f"container '{container}'", _MAX_LENGTH)
     is_pod = get_field(get_named_field(built, owner), "containers") is not None
     return "" if is_pod or not owner else f"`{_format_path(owner)}`"
 

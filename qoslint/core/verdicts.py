@@ -1,0 +1,210 @@
+"""The verdict on a failure or rejection: an error, a warning, or only listed as unchecked.
+
+The code that meets a problem records `Facts`, and only `decide` interprets them. Suppose that
+overlays/prod does not build, and that its Application follows a tag:
+
+    Kustomize's error gives     the fault      RENDER
+    the Application gives       a doubt        OTHER_REVISION
+    discovery gives             the standing   DEPLOYED
+
+In a full run that is a warning, because the tag may build. If the overlay built at the base of a
+change, the gate adds the history BROKEN, and the same failure is an error.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum, auto
+from typing import NamedTuple
+
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
+from qoslint.core.findings import Severity
+from qoslint.core.serialization import register_types
+
+
+class Fault(Enum):
+    """What is wrong."""
+
+    RESOURCES = auto()
+    """An error in a request, a limit, a priority or a node."""
+    INVALID_OBJECT = auto()
+    """Any other reason for which the API server rejects an object."""
+    BROKEN_INPUT = auto()
+    """A failure that no values or options avoid, such as a syntax error or a missing file."""
+    RENDER = auto()
+    """Any other failure to render."""
+    UNAVAILABLE = auto()
+    """qoslint lacks a source, a feature or a key. Nothing is known to be wrong."""
+    CONSEQUENCE = auto()
+    """A failure whose cause is not in the target, and is reported elsewhere."""
+
+
+class Standing(Enum):
+    """What is known about the use of a target. The first member that fits counts."""
+
+    DEPLOYED = auto()
+    """Deployed, configured, or itself a PATH."""
+    IGNORED = auto()
+    """Ignored by GitOps, or in a sample or retired directory that no PATH enters."""
+    ENTRY_POINT = auto()
+    """It may be a GitOps entry point, which looks unused while it is broken."""
+    UNREACHED = auto()
+    """Not reached, in a project with GitOps."""
+    STANDALONE = auto()
+    """In a project without GitOps."""
+
+
+class History(Enum):
+    """What the base revision of a change shows."""
+
+    UNCHANGED = auto()
+    """The base has the problem too, or there is no base."""
+    ADDED = auto()
+    """The base does not have the target or object."""
+    BROKEN = auto()
+    """The target rendered, or the object was accepted."""
+    PARTLY_DELETED = auto()
+    """GitOps leaves the application out, and the change deletes some of its files."""
+
+
+class Facts(NamedTuple):
+    """All that a verdict depends on."""
+
+    fault: Fault
+    standing: Standing = Standing.DEPLOYED
+    doubts: Doubts = ()
+    is_environment: bool = False
+    """Whether the target is the overlay of an environment."""
+    is_only_input: bool = False
+    """Whether nothing else in the project renders."""
+    history: History = History.UNCHANGED
+    base_doubts: Doubts = ()
+    """The doubts that the target had at the base revision."""
+
+    def add_doubts(self, *doubts: Doubt) -> Facts:
+        """Return the facts with further doubts."""
+        return self._replace(doubts=(*self.doubts, *doubts))
+
+    def is_new(self, doubt: Doubt) -> bool:
+        """Return whether a change adds a doubt, or edits what the doubt is about."""
+        return all((old.kind, old.digest) != (doubt.kind, doubt.digest) for old in self.base_doubts)
+
+
+register_types(Fault)
+
+
+class Verdict(NamedTuple):
+    """The highest severity that a problem can have."""
+
+    severity: Severity | None
+    """None if the problem is no finding, and is only listed as a gap."""
+    explanation: str = ""
+    """For a lowered error, why it is lowered and how to make it an error."""
+    doubt: Doubt | None = None
+    """The doubt that lowers the error, if one does."""
+
+
+class _Row(NamedTuple):
+    resources: Severity
+    invalid_object: Severity
+    failure: Severity | None
+    environment_failure: Severity | None
+    unavailable: Severity | None
+
+
+_ERROR, _WARNING, _LISTED = Severity.ERROR, Severity.WARNING, None
+_MAXIMUMS: Mapping[Standing, _Row] = {
+    #                          resources  invalid    failure  of an environment  unavailable
+    Standing.DEPLOYED:    _Row(_ERROR,    _ERROR,    _ERROR,  _ERROR,            _WARNING),
+    Standing.IGNORED:     _Row(_WARNING,  _WARNING,  _LISTED, _LISTED,           _LISTED),
+    Standing.ENTRY_POINT: _Row(_ERROR,    _ERROR,    _ERROR,  _ERROR,            _WARNING),
+    Standing.UNREACHED:   _Row(_ERROR,    _WARNING,  _LISTED, _WARNING,          _LISTED),
+    Standing.STANDALONE:  _Row(_ERROR,    _ERROR,    _LISTED, _ERROR,            _WARNING),
+}  # fmt: skip
+
+_REASONS = {
+    Standing.IGNORED: "it is a sample, is retired, or is left out by GitOps",
+    Standing.UNREACHED: "Argo CD and Flux do not reach it",
+}
+_HIDDEN_VALUES = (DoubtKind.PLACEHOLDER, DoubtKind.UNREADABLE_VALUES)
+_BEYOND_GIT = (
+    DoubtKind.LOOKUP,
+    DoubtKind.CLUSTER_DEFAULTS,
+    DoubtKind.UNKNOWN_INPUT,
+    DoubtKind.IGNORED_FILE,
+    DoubtKind.FRAGMENT,
+)
+"""The doubts that a working base revision cannot dispel."""
+
+
+def decide(facts: Facts) -> Verdict:
+    """Return the verdict on a problem that would be an error in a deployed target."""
+    if facts.fault is Fault.CONSEQUENCE:
+        return Verdict(_LISTED)
+    if facts.history is History.PARTLY_DELETED:
+        return _lower(
+            "GitOps does not deploy it, so you can delete its remaining files", "deploy it"
+        )
+
+    standing = _choose_row(facts)
+    if facts.fault is Fault.UNAVAILABLE:
+        return Verdict(_MAXIMUMS[standing].unavailable)
+    maximum = _find_maximum(standing, facts)
+    if maximum is _LISTED:
+        return Verdict(_LISTED)
+    if maximum is _WARNING:
+        return _lower(_REASONS[standing], "add it to a cluster's `paths`, or pass it as a PATH")
+
+    for doubt in facts.doubts:
+        if _can_explain(doubt, facts.fault) and not _is_dispelled(doubt, facts):
+            return _lower(doubt.reason, doubt.remedy)._replace(doubt=doubt)
+    return Verdict(_ERROR)
+
+
+def _choose_row(facts: Facts) -> Standing:
+    if facts.history is History.BROKEN:
+        return Standing.DEPLOYED  # What worked must keep working, wherever it is.
+    if facts.history is History.ADDED and facts.standing is Standing.UNREACHED:
+        return Standing.STANDALONE  # It is no leftover, and a later change may deploy it.
+    return facts.standing
+
+
+def _find_maximum(standing: Standing, facts: Facts) -> Severity | None:
+    row = _MAXIMUMS[standing]
+    if facts.fault is Fault.RESOURCES:
+        return row.resources
+    if facts.fault is Fault.INVALID_OBJECT:
+        return row.invalid_object
+    # A script may complete a standalone target, but it does not repair a file. And a run that
+    # checked nothing must not pass.
+    must_render = facts.fault is Fault.BROKEN_INPUT or facts.is_only_input
+    if standing is Standing.STANDALONE and must_render:
+        return _ERROR
+    return row.environment_failure if facts.is_environment else row.failure
+
+
+def _can_explain(doubt: Doubt, fault: Fault) -> bool:
+    if fault in (Fault.BROKEN_INPUT, Fault.RENDER):
+        return True
+    if doubt.kind is DoubtKind.UNREADABLE_VALUES:
+        return fault is Fault.INVALID_OBJECT or doubt.may_set_amounts
+    # A placeholder that reaches a rejected field makes the pod unknown, so it never gets here.
+    return doubt.kind in (DoubtKind.GUESSED_VALUES, DoubtKind.CLUSTER_DEFAULTS, DoubtKind.FRAGMENT)
+
+
+def _is_dispelled(doubt: Doubt, facts: Facts) -> bool:
+    """Return whether the base revision shows that a doubt does not explain the problem."""
+    if facts.history is History.UNCHANGED or doubt.kind in _BEYOND_GIT:
+        return False
+    if facts.history is History.ADDED:
+        is_rejection = facts.fault in (Fault.RESOURCES, Fault.INVALID_OBJECT)
+        return is_rejection and doubt.kind is DoubtKind.GUESSED_VALUES
+    if doubt.kind in _HIDDEN_VALUES:
+        return not (doubt.is_in_complaint or facts.is_new(doubt))
+    return True
+
+
+def _lower(reason: str, remedy: str) -> Verdict:
+    return Verdict(
+        _WARNING, f"This is only a warning because {reason}. To make it an error, {remedy}."
+    )

@@ -1,0 +1,63 @@
+"""What is known about the use of each target: its row in the table of `core.verdicts`."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import cached_property
+
+from qoslint.core.verdicts import Standing
+from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.source.document import Route
+from qoslint.source.path_roles import UNUSED_ROLES, find_directory_role
+from qoslint.source.paths import find_enclosing
+
+
+@dataclass(frozen=True)
+class Standings:
+    """The standings of the targets of one revision."""
+
+    graph: DeploymentGraph
+    named: frozenset[str]
+    """The PATH arguments."""
+
+    def find_for_file(self, file: str) -> Standing:
+        """Return the standing of a plain manifest."""
+        is_named = file in self.named or posixpath.dirname(file) in self._named_directories
+        return Standing.DEPLOYED if is_named else self._find_for_route(Route(file))
+
+    def find_for_target(
+        self, target: RenderTarget | UnresolvedTarget, inputs: Iterable[str]
+    ) -> Standing:
+        """Return the standing of a target that reads `inputs`. A PATH may name any of them."""
+        paths = {target.route.file, target.file, *inputs}
+        if isinstance(target, RenderTarget):
+            paths.add(target.directory or ".")
+        if target.is_configured or not self.named.isdisjoint(paths):
+            return Standing.DEPLOYED
+        standing = self._find_for_route(target.route)
+        # Without an entry point, nothing tells the deployers in use from the others.
+        if standing is Standing.STANDALONE and target.deployer:
+            return Standing.DEPLOYED
+        return standing
+
+    def _find_for_route(self, route: Route) -> Standing:
+        if self.graph.is_deployed(route):
+            return Standing.DEPLOYED
+        if self.graph.is_ignored(route) or self._is_in_sample(route.file):
+            return Standing.IGNORED
+        return Standing.UNREACHED if self.graph.evidence else Standing.STANDALONE
+
+    def _is_in_sample(self, file: str) -> bool:
+        """Look for a sample or retired directory below the innermost PATH that has the file."""
+        in_project = self.graph.variants.to_project_path(file)
+        path = find_enclosing(file, self.named)
+        below_path = file.removeprefix(f"{path}/") if path else file
+        return find_directory_role(min(in_project, below_path, key=len), UNUSED_ROLES) is not None
+
+    @cached_property
+    def _named_directories(self) -> frozenset[str]:
+        # In a directory with an entry point, GitOps decides what is deployed.
+        return self.graph.drop_entry_directories(self.named).paths

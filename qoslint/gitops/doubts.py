@@ -1,0 +1,71 @@
+"""The doubts that arise while a GitOps object is resolved; see `core.verdicts`."""
+
+from __future__ import annotations
+
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
+from qoslint.core.serialization import compute_digest
+from qoslint.render.errors import RenderError
+from qoslint.render.helm.values import build_release_values
+from qoslint.render.records import ChartSpec
+from qoslint.render.secrets import UNKNOWN_VALUE, iter_placeholders
+
+UNKNOWN_INPUT = Doubt(
+    DoubtKind.UNKNOWN_INPUT,
+    "it depends on input that qoslint cannot read",
+    "make that input available",
+)
+OTHER_REVISION = Doubt(
+    DoubtKind.OTHER_REVISION,
+    "it deploys another Git revision, which may differ",
+    "list that revision under `revisions`",
+)
+IGNORED_FILE = Doubt(
+    DoubtKind.IGNORED_FILE,
+    "Git ignores the missing path, so a script may create it",
+    "take the path out of .gitignore",
+)
+ASSUMED_REPOSITORY = Doubt(
+    DoubtKind.GUESSED_OPTIONS,
+    "its URL is only assumed to be this repository",
+    "map the URL to `.` under `remotes`",
+)
+SUSPENDED = Doubt(DoubtKind.GUESSED_OPTIONS, "the object is suspended", "resume it")
+_PLACEHOLDER = Doubt(
+    DoubtKind.PLACEHOLDER,
+    "some Helm values are encrypted or not in Git",
+    "check the chart with its real values, using -f",
+)
+
+
+def find_variable_doubts(text: str) -> Doubts:
+    """Return a doubt if a text has a variable, whose value may make it valid."""
+    return (UNKNOWN_INPUT,) if "${" in text else ()
+
+
+def list_placeholder_doubts(spec: ChartSpec) -> Doubts:
+    """Return one doubt for each placeholder in a release's values, to tell if a change adds one."""
+    if not spec.has_placeholders:
+        return ()
+    try:
+        values = build_release_values(spec.layers, spec.parameters, spec.directory)
+    except RenderError:  # A placeholder may be what breaks the syntax.
+        return (_PLACEHOLDER,)
+    digests = set()
+    for key, name in iter_placeholders(values):
+        # Encrypted values all have the same name, so their keys tell them apart.
+        digests.add(compute_digest(key if name == UNKNOWN_VALUE else name))
+    return tuple(_PLACEHOLDER._replace(digest=digest) for digest in sorted(digests))
+
+
+def build_unreadable_doubt(source: str, ciphertext: str = "") -> Doubt:
+    """Return the doubt for a whole source of values. `ciphertext` is empty if it is not in Git."""
+    reason = f"the values in {source} are encrypted or not in Git"
+    digest = compute_digest(source, ciphertext)
+    # A Secret outside Git is assumed to set no amounts.
+    return Doubt(
+        DoubtKind.UNREADABLE_VALUES,
+        reason,
+        _PLACEHOLDER.remedy,
+        digest,
+        may_set_amounts=bool(ciphertext),
+    )

@@ -1,0 +1,245 @@
+"""Each row of the table of verdicts, and each doubt, in a full run and in a change."""
+
+import json
+import textwrap
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+URL = "https://git.example/fleet.git"
+POD = """
+apiVersion: v1
+kind: Pod
+metadata: {name: web, namespace: shop}
+spec:
+  containers:
+    - {name: app, image: app, resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}}}
+"""
+ABOVE_LIMIT = POD.replace("1Gi", "3Gi")
+INVALID = POD.replace("image: app, ", "")
+BUILD = "resources: [pod.yaml]\n"
+FAILING_BUILD = BUILD + "replicas: [{name: absent, count: 1}]\n"
+
+
+def application(path, revision="HEAD", name="a"):
+    return f"""
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {{name: {name}, namespace: argocd}}
+spec:
+  destination: {{name: in-cluster, namespace: shop}}
+  source: {{repoURL: "{URL}", targetRevision: {revision}, path: {path}}}
+"""
+
+
+def overlay(directory):
+    return {f"{directory}/kustomization.yaml": BUILD, f"{directory}/pod.yaml": POD}
+
+
+OTHER = {"live/kustomization.yaml": BUILD, "live/pod.yaml": POD.replace("web", "live")}
+GITOPS = {**OTHER, "root.yaml": application("live", name="live")}
+ROWS = {
+    "deployed": ("web", {"a.yaml": application("web")}, "error error error error"),
+    "configured": (
+        "examples/web",
+        {".qoslint.yaml": "clusters: [{name: a, paths: [examples]}]"},
+        "error error error error",
+    ),
+    "ignored": ("live/web", GITOPS, "warning warning listed listed"),
+    "sample": ("examples/web", OTHER, "warning warning listed listed"),
+    "unreached": ("web", GITOPS, "error warning listed listed"),
+    "unreached environment": ("overlays/prod", GITOPS, "error warning warning warning"),
+    "standalone": ("web", OTHER, "error error listed error"),
+    "standalone environment": ("overlays/prod", OTHER, "error error error error"),
+    "only target": ("web", {}, "error error error error"),
+}
+"""The directory of a target, the other files, and a full run's verdict on each of `FAULTS`."""
+FAULTS = {
+    "resources": ("pod.yaml", ABOVE_LIMIT),
+    "invalid object": ("pod.yaml", INVALID),
+    "render failure": ("kustomization.yaml", FAILING_BUILD),
+    "syntax error": ("pod.yaml", POD + "- ["),
+}
+
+SCHEMA = {
+    "properties": {"host": {"type": "string"}, "mode": {}, "port": {"type": "integer"}},
+    "additionalProperties": False,
+}
+TEMPLATE = "chart/templates/pod.yaml"
+CHART = {
+    "chart/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+    "chart/values.yaml": "mode: single",
+    "chart/values.schema.json": json.dumps(SCHEMA),
+    TEMPLATE: '{{ if ne .Values.mode "single" }}{{ fail "unknown mode" }}{{ end }}' + POD,
+}
+FLUX = f"""
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: GitRepository
+metadata: {{name: fleet, namespace: shop}}
+spec: {{url: "{URL}"}}
+---
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {{name: apps, namespace: shop}}
+spec:
+  path: apps
+  sourceRef: {{kind: GitRepository, name: fleet}}
+  postBuild: {{substituteFrom: [{{kind: Secret, name: variables}}]}}
+"""
+SECRET = "{kind: Secret, name: values}"
+HOST = "host: '${DOMAIN}'"
+
+
+def release(values="", sources=""):
+    text = f"""
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {{name: web, namespace: shop}}
+spec:
+  chart: {{spec: {{chart: chart, sourceRef: {{kind: GitRepository, name: fleet}}}}}}
+  values: {{{values}}}
+  valuesFrom: [{sources}]
+"""
+    return {**CHART, "clusters/prod/sync.yaml": FLUX, "apps/web.yaml": text}
+
+
+def encrypt(ciphertext):
+    text = f"""
+apiVersion: v1
+kind: Secret
+metadata: {{name: values, namespace: shop}}
+stringData: {{values.yaml: "ENC[AES256_GCM,data:{ciphertext}]"}}
+sops:
+  mac: ENC[AES256_GCM,data:{ciphertext}]
+"""
+    return {**release(sources=SECRET), "apps/secret.yaml": text}
+
+
+def openshift(default):
+    item = textwrap.indent(POD.replace("1Gi", "'${SIZE}'"), "    ")
+    head = "apiVersion: template.openshift.io/v1\nkind: Template\nmetadata: {name: a}\n"
+    return {"a.yaml": f"{head}parameters: [{{name: SIZE, value: {default}}}]\nobjects:\n  -{item}"}
+
+
+UNEVALUATED = f"""
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: tenants}}
+spec:
+  generators: [{{plugin: {{configMapRef: {{name: a}}}}}}]
+  template: {{spec: {{source: {{repoURL: "{URL}", path: chart}}}}}}
+"""
+DEPLOYED = {**overlay("web"), "a.yaml": application("web")}
+PINNED = {**DEPLOYED, "a.yaml": application("web", "v1")}
+SERVER_SIDE = {
+    **DEPLOYED,
+    "a.yaml": application("web") + "  syncPolicy: {syncOptions: [ServerSideApply=true]}",
+}
+NEEDS_HOST = '{{ if not .Values.host }}{{ fail "who am I?" }}{{ end }}' + POD
+LOOKUP = '{{ if not (lookup "v1" "Secret" "a" "b") }}{{ fail "none" }}{{ end }}' + POD
+KUSTOMIZATION = "web/kustomization.yaml"
+SCENARIOS = {
+    # name: base, change, the verdict of a full run, and that of the change
+    "placeholder, schema": (release(HOST), release(f"{HOST}, prot: 1"), "error error"),
+    "placeholder, template": (release(HOST), release(f"{HOST}, mode: a"), "warning error"),
+    "placeholder, rejection": (release(HOST), {TEMPLATE: ABOVE_LIMIT}, "error error"),
+    "placeholder is added": (release(), release(f"{HOST}, mode: a"), "warning warning"),
+    "placeholder fails a condition": (
+        release(HOST),
+        release("mode: '${DOMAIN}'"),
+        "warning warning",
+    ),
+    "placeholder fails the schema": (release(), release("port: '${PORT}'"), "clean warning"),
+    "placeholder and typo": (release(), release("port: '${PORT}', prot: 1"), "error error"),
+    "placeholder, missing value": (
+        release("port: '${PORT}'"),
+        {TEMPLATE: NEEDS_HOST},
+        "warning error",
+    ),
+    "Secret, schema": (release("", SECRET), release("prot: 1", SECRET), "warning error"),
+    "Secret, missing value": (release("", SECRET), {TEMPLATE: NEEDS_HOST}, "warning warning"),
+    "Secret, amounts": (release("", SECRET), {TEMPLATE: ABOVE_LIMIT}, "error error"),
+    "Secret is added": (release(), release("mode: a", SECRET), "warning warning"),
+    "ciphertext, amounts": (encrypt("a"), {TEMPLATE: ABOVE_LIMIT}, "warning error"),
+    "ciphertext is edited": (
+        encrypt("a"),
+        {**encrypt("b"), TEMPLATE: ABOVE_LIMIT},
+        "warning warning",
+    ),
+    "guessed values": (
+        {**CHART, "set.yaml": UNEVALUATED},
+        {TEMPLATE: ABOVE_LIMIT},
+        "warning error",
+    ),
+    "guess is added": (
+        {**CHART, TEMPLATE: ABOVE_LIMIT},
+        {"set.yaml": UNEVALUATED},
+        "warning warning",
+    ),
+    "Template parameter": (openshift("1Gi"), openshift("3Gi"), "warning error"),
+    "build options": (
+        overlay("web"),
+        {KUSTOMIZATION: "resources: [../a.yaml]", "a.yaml": POD},
+        "warning error",
+    ),
+    "lookup": (release(), {TEMPLATE: LOOKUP}, "warning warning"),
+    "other revision, failure": (PINNED, {KUSTOMIZATION: FAILING_BUILD}, "warning error"),
+    "other revision, rejection": (PINNED, {"web/pod.yaml": ABOVE_LIMIT}, "error error"),
+    "ignored file": (
+        {**DEPLOYED, ".gitignore": "key.yaml"},
+        {KUSTOMIZATION: "resources: [pod.yaml, key.yaml]"},
+        "warning warning",
+    ),
+    "generator input": (
+        overlay("web"),
+        {KUSTOMIZATION: BUILD + "configMapGenerator: [{name: a, files: [a.txt]}]"},
+        "listed error",
+    ),
+    "fragment": (SERVER_SIDE, {"web/pod.yaml": INVALID}, "listed listed"),
+    "no fragment": (SERVER_SIDE, {"web/pod.yaml": POD + "    - {name: typo}"}, "error error"),
+    "entry point": (
+        GITOPS,
+        {"east/kustomization.yaml": FAILING_BUILD, "east/pod.yaml": application("live")},
+        "error error",
+    ),
+    "added and unreached": (GITOPS, {"web/pod.yaml": POD + "    - {name: typo}"}, "warning error"),
+    "added sample": (GITOPS, {"examples/pod.yaml": ABOVE_LIMIT}, "warning warning"),
+}
+for row, (directory, others, verdicts) in ROWS.items():
+    for (fault, (file, text)), verdict in zip(FAULTS.items(), verdicts.split(), strict=True):
+        change = {f"{directory}/{file}": text}
+        SCENARIOS[f"{row}, {fault}"] = overlay(directory) | others, change, f"{verdict} error"
+
+
+def find_verdict(history, *arguments):
+    """Return the worst verdict on a failure or rejection, and whether there are gaps."""
+    report = json.loads(history.run("check", "-o", "json", *arguments).stdout)
+    has_gaps = bool(report["coverage"]["unchecked"])
+    findings = [
+        item for item in report["findings"] if item["rule"] in ("QOS201", "QOS213", "QOS901")
+    ]
+    if any(item["severity"] == "error" for item in findings):
+        return "error", has_gaps
+    if any("To make it an error" in item["help"] for item in findings):
+        return "warning", has_gaps
+    return "listed" if has_gaps else "clean", has_gaps
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_verdict(history, name):
+    base, change, expected = SCENARIOS[name]
+    history.git("remote", "add", "origin", URL)
+    history.commit(base).commit(change)
+
+    in_full_run, _ = find_verdict(history)
+    in_change, has_gaps = find_verdict(history, "--since=HEAD~1")
+
+    assert f"{in_full_run} {in_change}" == expected
+    assert has_gaps or in_change == "error" or name == "added sample"
+
+
+@pytest.mark.parametrize("path", ["examples", "examples/web", "examples/web/pod.yaml"])
+def test_sample_is_an_error_if_a_path_enters_it(history, path):
+    history.commit({**overlay("examples/web"), "examples/web/pod.yaml": ABOVE_LIMIT})
+    assert find_verdict(history, path)[0] == "error"

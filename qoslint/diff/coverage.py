@@ -37,7 +37,7 @@ class CoverageLoss:
     entry_point: str = ""
     """The file through which it reached the cluster; empty if it is still there, but unknown."""
     location: Location | None = None
-    """Where it is written, if it is no longer read."""
+    """Where it is written, if it is no longer read. It is not exact if the file is unreadable."""
 
 
 def _describe_workload(

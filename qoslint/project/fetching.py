@@ -124,6 +124,11 @@ class Fetcher:
             notices.append(Notice(f"{problem}. Using the chart anyway, as Helm does."))
         return notices
 
+    @property
+    def install_errors(self) -> list[str]:
+        """The distinct reasons why a renderer could not be installed."""
+        return [error for error in dict.fromkeys(self._installations.values()) if error]
+
     def fetch_missing(self, discovery: Discovery) -> bool:
         """Fetch the sources that were not tried yet, if allowed.
 

@@ -23,6 +23,7 @@ from qoslint.project.gaps.inputs import (
     build_file_gap,
     iter_file_gaps,
     iter_output_gaps,
+    iter_submodule_gaps,
     iter_target_gaps,
 )
 from qoslint.project.gaps.objects import (
@@ -130,7 +131,14 @@ class ProjectState:
         selected, clusters, tree = self.selected, self.clusters, self.loader.tree
         gaps = [
             *select_gaps(self._remarks),
-            *iter_target_gaps(selected, self.documents, tree, self.loader.fetcher.mounts.errors),
+            *iter_target_gaps(
+                selected,
+                self.documents,
+                tree,
+                self.loader.fetcher.mounts.errors,
+                self.loader.fetcher.install_errors,
+            ),
+            *iter_submodule_gaps(selected, tree),
             *iter_output_gaps(selected),
             *iter_file_gaps(selected, tree),
             *iter_workload_gaps(clusters),

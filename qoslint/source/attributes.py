@@ -45,6 +45,13 @@ def uses_git_crypt(tree: WorkTree, path: str) -> bool:
     return find_filter(tree, tree.resolve(path) or path).startswith("git-crypt")
 
 
+def has_git_crypt(tree: WorkTree) -> bool:
+    """Return whether any `.gitattributes` file names git-crypt."""
+    paths = (item.path for item in tree.walk_through_links(""))
+    texts = (read_text(tree, path) or "" for path in paths if path.endswith(ATTRIBUTES_FILE))
+    return any("filter=git-crypt" in text for text in texts)
+
+
 @lru_cache(maxsize=256)
 def _parse_rules(text: str) -> tuple[_Rule, ...]:
     """Return the lines that set or unset the filter, directly or with a macro of the same file."""

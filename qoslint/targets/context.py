@@ -36,6 +36,7 @@ from qoslint.render.target import (
     RenderTarget,
     UnresolvedTarget,
 )
+from qoslint.source.availability import explain_unavailable
 from qoslint.source.document import (
     InvalidDocument,
     LocationQuery,
@@ -52,6 +53,7 @@ from qoslint.source.worktree import WorkTree
 from qoslint.targets.checkout import Checkout
 from qoslint.targets.renderers import Renderers
 from qoslint.targets.source_maps import follow_layer
+from qoslint.targets.unavailable_inputs import blame_unavailable_input
 
 _UNPUBLISHED_DEPENDENCY = Doubt(
     DoubtKind.GUESSED_OPTIONS, "a script may supply the dependency", "list the chart under `charts`"
@@ -111,6 +113,7 @@ class RenderContext(NamedTuple):
     def report_omitted(self, target: RenderTarget, error: RenderError) -> InvalidDocument:
         """Represent a dependency that a partial render left out as an invalid document."""
         [invalid] = self._iter_failures(target, [error])
+        error = blame_unavailable_input(target, error, self.checkout, self.tree)
         message, _ = self._describe_failure(error.message, error.remote)
         return replace(invalid, message=f"{OBJECT} is only partly rendered: {message}")
 
@@ -160,6 +163,9 @@ class RenderContext(NamedTuple):
             message, remote = self._describe_failure(error.message, None)
             location, reason = FileLine(error.file, error.line), Cause.RENDER_FAILED
             facts = Facts(Fault.BROKEN_INPUT, doubts=revision_doubts)
+        elif unavailable := self._explain_unavailable_paths(target):
+            message, reason, facts = unavailable, Cause.UNSUPPORTED, Facts(Fault.UNAVAILABLE)
+            target = target._replace(missing_paths=())
         elif remote:
             reason, facts = self._classify_remote(target, remote)
             if target.layers:
@@ -184,6 +190,11 @@ class RenderContext(NamedTuple):
         located = tuple((item.path, self._locate_path(item, target)) for item in missing)
         return replace(invalid, remote=remote, missing_paths=located, facts=facts)
 
+    def _explain_unavailable_paths(self, target: UnresolvedTarget) -> str:
+        """Return a message if only this clone lacks the target's missing paths, or else ""."""
+        messages = [explain_unavailable(self.tree, [item.path]) for item in target.missing_paths]
+        return messages[0] if messages and all(messages) else ""
+
     def _locate_path(self, missing: MissingPath, target: UnresolvedTarget) -> Location:
         file, line = target.file, missing.line
         if target.field and missing.field:
@@ -196,7 +207,8 @@ class RenderContext(NamedTuple):
     def _iter_failures(
         self, target: RenderTarget, errors: Iterable[RenderError]
     ) -> Iterable[InvalidDocument]:
-        for error in errors:
+        for original in errors:
+            error = blame_unavailable_input(target, original, self.checkout, self.tree)
             if error.remote:
                 reason, facts = self._classify_remote(target, error.remote)
             else:

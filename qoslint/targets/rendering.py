@@ -8,6 +8,7 @@ from typing import NamedTuple
 from qoslint.core.findings import Notice, NoticeKind, Remark
 from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FileLine
+from qoslint.core.verdicts import Fault
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
@@ -30,6 +31,7 @@ from qoslint.render.target import (
     RenderResult,
     RenderTarget,
 )
+from qoslint.source.availability import explain_unavailable, find_stand_in
 from qoslint.source.locations import FileSourceMap
 from qoslint.targets.checkout import Checkout, CopyLimitError
 from qoslint.targets.context import RenderContext
@@ -118,7 +120,8 @@ def _prepare_overlay(
 
 def _find_missing_generator_files(inputs: BuildInputs, context: RenderContext) -> list[str]:
     data_files = [file for file, role in inputs.files.items() if role is InputRole.DATA]
-    copied = set(context.checkout.filter_copied(data_files))
+    readable = (file for file in data_files if not find_stand_in(context.tree, file))
+    copied = set(context.checkout.filter_copied(readable))
     return [
         file for file in data_files if file not in copied and not context.tree.is_directory(file)
     ]
@@ -254,6 +257,11 @@ def render_chart_targets(
     prepared = []
     for target in targets:
         assert isinstance(target.spec, ChartSpec)
+        files = context.checkout.list_chart_files(target.directory)
+        if message := explain_unavailable(context.tree, files):  # Helm may not notice.
+            unavailable = RenderError(message, *target.declared_at, fault=Fault.UNAVAILABLE)
+            yield context.fail(target, unavailable)
+            continue
         try:
             chart = target.spec._replace(hidden=context.checkout.find_hidden_files(target.spec))
             prepared.append(_PreparedChart(target, chart, _copy_chart_inputs(chart, context)))

@@ -118,4 +118,4 @@ def test_the_hook_does_not_wait_for_a_silent_channel_twice(
         second = qoslint(*command)
 
     assert (first.returncode, second.returncode, second.stdout) == (0, 0, first.stdout)
-    assert "Not checked: c (no renderer)\n  help: Run `qoslint fetch`" in first.stdout
+    assert "Not checked: c (installing a renderer failed: " in first.stdout

@@ -14,7 +14,14 @@ from qoslint.diff.coverage import CoverageLoss
 
 def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
     """Report the object. Objects with the same entry point or mutator share a finding."""
-    if loss.after is None:
+    if loss.location and not loss.location.exact:
+        yield Problem(
+            loss.before.field_ref(("kind",)),
+            f"{OBJECT} is no longer checked, because its file can no longer be read.",
+            help="Keep the file out of git-crypt and Git LFS, or check a clone that can read it.",
+            gap=(Cause.LOST, loss.label),
+        )
+    elif loss.after is None:
         yield Problem(
             loss.before.field_ref(("kind",)),
             f"{OBJECT} is still in this file, but is no longer checked.",

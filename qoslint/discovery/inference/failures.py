@@ -33,6 +33,7 @@ from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, list_values_files
 from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.source.availability import explain_unavailable
 from qoslint.source.document import InvalidDocument, Source
 from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role
 from qoslint.source.paths import is_under_any
@@ -253,6 +254,10 @@ def report_missing_files(
         failures.append(failure)
     for path, entry in result.output.stubbed_files:
         error = BrokenFileError(f"generator input {path} does not exist", *entry)
+        error.missing_file = path
+        if explain_unavailable(context.tree, [path]):
+            failures.append(context.report_omitted(target, error))
+            continue
         error.doubts = repository.find_path_doubts(path)
         if not graph.is_deployed(target.route):
             error.doubts += (_GENERATOR_INPUT,)

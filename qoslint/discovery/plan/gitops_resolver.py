@@ -38,6 +38,7 @@ from qoslint.gitops.repository import LocalRepository, limit_targets
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec
 from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.source.attributes import has_git_crypt
 from qoslint.source.document import Document
 from qoslint.source.git_metadata import (
     is_sparse_checkout,
@@ -80,9 +81,11 @@ class GitOpsResolver:
         self._options = options
         self._generator_outputs = shared.generator_outputs
         self._resolved: dict[tuple[ObjectHandle, ...], tuple[TargetResolution, ...]] = {}
+        self.has_git_crypt = has_git_crypt(tree)
+        """Whether a template or its parameters may be decrypted, and must not be cached."""
         templates = GoTemplateEngine(
             lambda: renderers.helm,
-            Cache(options.cache),
+            Cache(None if self.has_git_crypt else options.cache),
             lambda: f"{hash_own_code()} {renderers.helm_fingerprint}",
             partial(tree.recorder.record, "renderer", "helm"),
         )

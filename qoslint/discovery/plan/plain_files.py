@@ -212,7 +212,10 @@ class PlainFiles:
             return ParsedFile(reason=error.reason)
         except NotTextError as error:
             # Unlike SOPS, git-crypt hides the keys too, so nothing shows that no pod is sized.
-            is_hidden = role.reason is UnreadReason.VALUES and error.reason is SkipReason.GIT_CRYPT
+            is_hidden = role.reason is UnreadReason.VALUES and error.reason in (
+                SkipReason.GIT_CRYPT,
+                SkipReason.LFS,
+            )
             return ParsedFile(reason=error.reason if is_hidden else role.reason or error.reason)
 
     def _parse_text(self, path: str, text: str, role: _Role) -> ParsedFile:

@@ -118,7 +118,7 @@ class Scanner:
         self._options, self._named, self._filter = options, named, kind_filter
         recorder = Recorder(_open_store(tree, kind_filter, options, shared))
         list_ignored = cache(partial(_list_ignored_files, tree))
-        is_ignored = recorder.observe("ignored", lambda file: file in list_ignored())
+        is_ignored = recorder.observe("leftover", lambda file: file in list_ignored())
         self._tree = tree = RecordingTree(tree.with_mounts(options.mounts.open), recorder)
         entries = _list_entries(tree, paths, options)
         self._layout = layout = read_layout(tree, _iter_layout_files(tree, paths, entries))

@@ -446,7 +446,12 @@ class WorkList:
 
     def _has_decrypted_input(self, target: RenderTarget) -> bool:
         """Return whether git-crypt protects an input of a target, or of one that declares it."""
+        if not self._gitops.has_git_crypt:
+            return False
         with self._recorder.pause():
+            declaration = self._checkout.read_text(target.declared_at.file) or ""
+            if target.deployer == "ApplicationSet" and "files" in declaration:
+                return True  # A target does not say which file its generator has read.
             files = {target.file, *list_existing_inputs(target, self._checkout)}
             if isinstance(target.spec, ChartSpec):
                 files.update(self._checkout.list_readable_inputs(target.spec))

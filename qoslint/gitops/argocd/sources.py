@@ -311,7 +311,7 @@ class _ValueFileResolver:
                 paths += [file for file in matched if file not in explicit]
             elif repository.read(path) is not None:
                 paths.append(path)
-            elif not ignore_missing and not _is_optional_secret(name):
+            elif (repository.is_file(path) or not ignore_missing) and not _is_optional_secret(name):
                 message = f"values file '{name}' ({path}) does not exist or cannot be read"
                 yield self._build_missing_file(name, path, message, field_path)
         for path in dict.fromkeys(paths):

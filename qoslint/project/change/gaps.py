@@ -10,11 +10,13 @@ from itertools import chain
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind, select_notices
 from qoslint.core.gaps import Cause, Gap
+from qoslint.core.span import FILE_START
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
 from qoslint.diff.records import Comparison
 from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
+from qoslint.source.availability import find_stand_in
 from qoslint.source.document import Document, InvalidDocument, parse_valid_documents
 from qoslint.source.locations import locate_field
 
@@ -126,8 +128,11 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
 
     def locate(obj: KubeObject) -> Location | None:
         file = obj.origin_file
-        text = None if obj.is_rendered and file in unloaded else head.read_text(file)
-        for document in parse_valid_documents(file, text or ""):
+        if obj.is_rendered and file in unloaded:
+            return None
+        if find_stand_in(head.loader.tree, file):  # Nothing shows that the object is gone.
+            return Location(file, FILE_START, exact=False)
+        for document in parse_valid_documents(file, head.read_text(file) or ""):
             for item in iter_objects(document):
                 if item.kind == obj.kind and item.name in obj.name:  # Kustomize adds affixes.
                     return Location(file, locate_field(document, ("kind",), FieldPart.ENTRY)[0])

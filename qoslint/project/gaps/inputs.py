@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Cause, Gap
@@ -16,9 +16,12 @@ from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.remote.store import FetchFailure
+from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.target import DirectorySpec
+from qoslint.source.availability import list_empty_submodules
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
-from qoslint.source.paths import find_enclosing, iter_parents
+from qoslint.source.paths import PathSet, find_enclosing, iter_parents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTree
 
 _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
@@ -38,6 +41,7 @@ def iter_target_gaps(
     documents: DocumentIndex,
     tree: WorkTree,
     fetch_errors: Mapping[str, FetchFailure],
+    install_errors: Sequence[str],
 ) -> Iterator[Gap]:
     """Yield a gap for each selected target that did not render, or only in part."""
     has_untried_source = _has_untried_source(selected)
@@ -67,6 +71,11 @@ def iter_target_gaps(
             gap.cause is Cause.FETCH_FAILED and failure and failure.remote and failure.remote.source
         ):
             yield _explain_download(gap, fetch_errors[failure.remote.source.id])
+        elif gap.cause is Cause.NO_RENDERER and install_errors:
+            problems = {"problem": "; ".join(install_errors)}
+            yield replace(
+                gap, wording="installing a renderer failed: {problem}", arguments=problems
+            )
         elif gap.cause is Cause.REMOTE and not has_untried_source:
             yield replace(gap, remedy=SEE_FINDINGS)
         elif gap.cause is Cause.STANDALONE and is_root and directory not in used_directories:
@@ -126,6 +135,26 @@ def _has_untried_source(discovery: Discovery) -> bool:
     return bool(untried)
 
 
+def iter_submodule_gaps(selected: Discovery, tree: WorkTree) -> Iterator[Gap]:
+    """Yield a gap for each uninitialized submodule that a target skips without failing."""
+    directories = []
+    for target in selected.plan.targets:
+        match target.definition.spec if target.definition and not target.reason else None:
+            case ChartSpec(directory=directory):
+                directories += [posixpath.join(directory, name) for name in ("charts", "templates")]
+            case DirectorySpec(directory=directory, recurse=True):
+                directories.append(directory)
+            case Overlay(directory=directory) if (
+                directory not in selected.plan.layout.kustomizations
+            ):
+                directories.append(directory)  # Flux generates a kustomization with all files.
+    for path in filter(PathSet.from_paths(directories).contains, list_empty_submodules(tree)):
+        remedy = "Run `git submodule update --init`."
+        yield Gap(
+            Cause.UNREADABLE, path, wording="submodule that is not initialized", remedy=remedy
+        )
+
+
 def iter_output_gaps(selected: Discovery) -> Iterator[Gap]:
     """Yield a gap for each target that rendered, but whose output does not all parse."""
     failures = {failure.gap_key: failure for failure in reversed(selected.invalid)}
@@ -169,6 +198,7 @@ def build_file_gap(reason: str, file: str, tree: WorkTree) -> Gap:
         file,
         file,
         wording=str(reason) if cause is Cause.UNREADABLE else "",
+        remedy="Run `git lfs pull`" + OR_EXCLUDE if reason is SkipReason.LFS else "",
         arguments={"file": shlex.quote(file), "exclude": _find_path_to_exclude(cause, file)},
         digest=tree.identify(file),
         inputs=(directory,) if cause is Cause.KUSTOMIZATION and directory else (),

@@ -105,10 +105,6 @@ def _read_chart_archive(
     Raises:
         RenderError: The archive is invalid, exceeds a limit or contains a sparse file.
     """
-    if archive.startswith(b"version https://git-lfs."):
-        raise RenderError(
-            "the chart archive is a Git LFS pointer; run `git lfs pull`", display_path
-        )
     files: dict[str, bytes] = {}
     try:
         unpacked = zlib.decompressobj(_GZIP_WBITS).decompress(archive, budget.remaining + 1)

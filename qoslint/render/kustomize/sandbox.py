@@ -69,7 +69,7 @@ class BuildSandbox:
             else []
         )
         for file, role in inputs.files.items():
-            if role is not InputRole.KUSTOMIZATION:
+            if role is not InputRole.KUSTOMIZATION and file not in overlay.empty_files:
                 self._copy_file(file)
         for directory in inputs.charts:
             for path in sorted((checkout / directory).rglob("*")):

@@ -10,6 +10,7 @@ from tests.remote.download.manifests import (
     BURSTABLE,
     GUARANTEED,
     application,
+    argo_object,
     chart,
     chart_files,
     pod,
@@ -142,6 +143,20 @@ def test_the_hook_reads_an_untouched_encrypted_file(encrypted, judge_clone, home
     assert verdict == judge_clone(prepare=[("crypt", "unlock", key)])
 
 
+@pytest.mark.parametrize("edit", ["unstaged", "staged", "attributes"])
+def test_an_edited_encrypted_file_is_a_gap(encrypted, edit):
+    stage(encrypted, RAISED_REQUEST)
+    file = encrypted.root / (".gitattributes" if edit == "attributes" else "web/secret.yaml")
+    file.write_text(file.read_text().replace("secret", "public"))
+    if edit != "unstaged":
+        encrypted.git("add", file)
+
+    errors, pods, gaps = judge(encrypted, "--staged")
+
+    assert (errors, pods) == ([], [])
+    assert gaps
+
+
 def test_decrypted_content_is_not_cached_shown_or_fixed(encrypted):
     mistake = "{limits: {memory: 500m}}"
     inline = f"helm: {{valuesObject: {{app: {{image: {PASSWORD}}}}}}}"
@@ -149,6 +164,15 @@ def test_decrypted_content_is_not_cached_shown_or_fixed(encrypted):
         "web/secret.yaml": f"app: {{resources: {mistake}, image: {PASSWORD}}}",
         "secret.yaml": pod("b", f"{mistake} # {PASSWORD}"),
         "apps/secret.yaml": application(ORIGIN, "HEAD", "path: web", inline, name="c"),
+        "params/secret.json": json.dumps({"image": PASSWORD}),
+        "set.yaml": argo_object(
+            "goTemplate: true",
+            f"generators: [{{git: {{repoURL: '{ORIGIN}', files: [{{path: params/*.json}}]}}}}]",
+            "template: {metadata: {name: d}, spec: {destination: {namespace: shop}, source: {",
+            f"  repoURL: '{ORIGIN}', path: web,",
+            "  helm: {values: 'app: {image: {{ .image | trunc 99 | quote }} }'}}}}",
+            kind="ApplicationSet",
+        ),
         "apps/kustomization.yaml": "resources: [secret.yaml]",
     }
     encrypted.write(files).commit()
@@ -159,6 +183,7 @@ def test_decrypted_content_is_not_cached_shown_or_fixed(encrypted):
         assert result.returncode == 1, result.stderr
         assert PASSWORD not in result.stdout + result.stderr
     assert encrypted.git("status", "--short") == ""
+    assert {"c-web", "d-web"} <= encrypted.classes().keys()
     entries = [file.read_bytes() for file in encrypted.cache.rglob("*") if file.is_file()]
     assert entries
     assert not any(PASSWORD.encode() in entry for entry in entries)
@@ -189,7 +214,7 @@ def test_the_hook_reads_an_archive_in_lfs(project, judge_clone):
 
     assert (verdict[0], verdict[2]) == (["QOS201"], [])
     archive.write_bytes(chart(resources=GUARANTEED))
-    assert judge(project, "--staged")[1] == []
+    assert judge(project, "--staged")[:2] == ([], [])
     archive.write_bytes(chart())
     assert verdict == judge_clone(prepare=[("lfs", "install", "--local"), ("lfs", "pull")])
 
@@ -265,3 +290,122 @@ def test_a_noexec_directory_is_named_and_not_cached(project, monkeypatch):
     assert result.returncode == 2
     assert "noexec; set TMPDIR" in result.stderr
     assert "a-web" in project.classes()
+
+
+def overlay(fields):
+    return {
+        "a.yaml": application(ORIGIN, "HEAD", "path: web"),
+        "web/kustomization.yaml": fields,
+        "web/prod.yaml": pod("a", GUARANTEED),
+    }
+
+
+CHART = chart_files(resources=GUARANTEED) | {
+    "a.yaml": RELEASE,
+    "web/prod.yaml": "{}",
+    "web/secret.yaml": "{}",
+}
+OTHER = pod("b", GUARANTEED)
+READERS = {
+    "resource": (overlay("resources: [prod.yaml, b.yaml]"), "web/b.yaml", OTHER),
+    "patch": (
+        overlay("{resources: [prod.yaml], patches: [{path: b.yaml}]}"),
+        "web/b.yaml",
+        pod("a", GUARANTEED),
+    ),
+    "generator": (
+        overlay("{resources: [prod.yaml], secretGenerator: [{name: a, envs: [b.env]}]}"),
+        "web/b.env",
+        "A=b",
+    ),
+    "template": (CHART, "web/templates/b.yaml", OTHER),
+    "values": (CHART, "web/secret.yaml", "{}"),
+    "optional values": (
+        CHART | {"a.yaml": RELEASE.replace("]}", "], ignoreMissingValueFiles: true}")},
+        "web/secret.yaml",
+        "{}",
+    ),
+}
+STAND_INS = {
+    "git-crypt unlock": "\0GITCRYPT\0\x01",
+    "git lfs pull": f"version https://git-lfs.github.com/spec/v1\noid sha256:{'0' * 64}\nsize 9\n",
+}
+
+
+@pytest.mark.parametrize(
+    ("reader", "remedy"),
+    [*((name, "git-crypt unlock") for name in READERS), ("resource", "git lfs pull")],
+)
+def test_an_unreadable_input_warns_but_blocks_no_commit(project, reader, remedy):
+    files, path, text = READERS[reader]
+    stage(project.write(files | {path: text}).commit(), {path: STAND_INS[remedy]})
+
+    result = project.run("check", "--staged")
+
+    assert result.returncode == 0, result.stdout
+    assert "warning QOS" in result.stdout
+    assert remedy in " ".join(result.stdout.split())
+    stage(project.commit(), {"web/prod.yaml": files["web/prod.yaml"] + "\n# An edit"})
+    for scope in ("--staged", "."):
+        errors, _, gaps = judge(project, scope)
+        assert (errors, bool(gaps)) == ([], True)
+
+
+@pytest.mark.parametrize(
+    ("edit", "rule"),
+    [
+        ({"web/prod.yaml": pod("a", REJECTED)}, "QOS201"),
+        (overlay("resources: [typo.yaml, prod.yaml, b.yaml]"), "QOS901"),
+    ],
+)
+def test_a_locked_resource_excuses_no_other_mistake(project, edit, rule):
+    project.write(READERS["resource"][0] | {"web/b.yaml": STAND_INS["git-crypt unlock"]}).commit()
+
+    assert judge(stage(project, edit), "--staged")[0] == [rule]
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        overlay("resources: [prod.yaml, lib/base]"),
+        overlay("resources: [prod.yaml, lib/a.yaml]"),
+        umbrella("file://../web/lib"),
+        {"a.yaml": application(ORIGIN, "HEAD", "path: web/lib")},
+        {
+            "a.yaml": application(ORIGIN, "HEAD", "path: web", "directory: {recurse: true}"),
+            "web/b.yaml": OTHER,
+        },
+    ],
+)
+def test_an_uninitialized_submodule_is_a_gap(project, files):
+    stage(project, files | {".gitmodules": '[submodule "lib"]\n\tpath = web/lib\n'})
+    (project.root / "web/lib").mkdir(parents=True)
+    project.git("update-index", "--add", "--cacheinfo", f"160000,{'1' * 40},web/lib")
+
+    for scope in ("--staged", "."):
+        errors, _, gaps = judge(project, scope)
+        assert (errors, bool(gaps)) == ([], True)
+    assert "git submodule update" in " ".join(project.run("check").stdout.split())
+
+
+@pytest.mark.parametrize("remedy", STAND_INS)
+def test_a_manifest_that_becomes_unreadable_warns(project, remedy):
+    project.write(
+        {"a.yaml": application(ORIGIN, "HEAD", "path: web"), "web/b.yaml": OTHER}
+    ).commit()
+
+    result = stage(project, {"web/b.yaml": STAND_INS[remedy]}).run("check", "--staged")
+
+    assert result.returncode == 0
+    assert "warning QOS" in result.stdout
+    assert remedy in project.run("check").stdout
+
+
+def test_the_hook_says_why_a_renderer_was_not_installed(project):
+    config = {"helmVersion": "3.14.0", "fetch": {"onlyHosts": ["charts.example"]}}
+    stage(project.write({".qoslint.yaml": json.dumps(config)}).commit(), CHART)
+
+    result = project.run("check", "--staged", "--fetch", "--quiet")
+
+    assert result.returncode == 0
+    assert "is not in fetch.onlyHosts" in " ".join(result.stdout.split())

@@ -379,13 +379,6 @@ def test_corrupt_archive_is_reported(checkout, embedded_helm):
     assert error.message.startswith("cannot read chart archive: ")
 
 
-def test_archive_in_git_lfs_is_reported(checkout, embedded_helm):
-    pointer = "version https://git-lfs.github.com/spec/v1\n"
-    (checkout / "everything/charts/packed-2.1.4.tgz").write_text(pointer)
-    chart = ChartSpec("everything", "r", "n", "1.36")
-    assert "git lfs pull" in render_expecting_error(checkout, embedded_helm, chart).message
-
-
 def test_worker_calls_only_offline_sdk_functions():
     called = set(re.findall(r"helm_[a-z_]+", renderers.EMBEDDED_SCRIPT.read_text()))
     assert called == {

@@ -41,7 +41,7 @@ class Cause(StrEnum):
         return member
 
     # Likely mistakes: something was meant to be deployed, and is not.
-    LOST = "no longer checked as deployed", "object", SEE_FINDINGS, "QOS008"
+    LOST = "no longer checked as deployed", "object", "Deploy it again, or delete it.", "QOS008"
     LOWERED_ERROR = (
         "the change adds a doubt that lowers an error",
         "object",

@@ -140,7 +140,7 @@ class ProjectState:
             ),
             *iter_submodule_gaps(selected, tree),
             *iter_output_gaps(selected),
-            *iter_file_gaps(selected, tree),
+            *iter_file_gaps(selected, self.discovery, tree),
             *iter_workload_gaps(clusters),
         ]
         for file in dict.fromkeys(self.counts.unassigned_files):

@@ -53,12 +53,9 @@ def iter_target_gaps(
     failures = {(failure.gap_key, failure.route): failure for failure in reversed(selected.invalid)}
     for target in selected.plan.unrendered:
         gap = _build_target_gap(target, _digest_target(target, documents, tree))
-        failure = failures.get(
-            (
-                (Cause.RENDER_FAILED if gap.cause is Cause.STANDALONE else gap.cause, gap.subject),
-                target.route,
-            )
-        )
+        # A failure that is only listed keeps its own cause.
+        cause = Cause.RENDER_FAILED if gap.cause is Cause.STANDALONE else gap.cause
+        failure = failures.get(((cause, gap.subject), target.route))
         if (
             failure and not target.blocked_by
         ):  # Its line is traced through a parent that renders it.
@@ -166,11 +163,11 @@ def iter_output_gaps(selected: Discovery) -> Iterator[Gap]:
             )
 
 
-def iter_file_gaps(selected: Discovery, tree: WorkTree) -> Iterator[Gap]:
+def iter_file_gaps(selected: Discovery, whole: Discovery, tree: WorkTree) -> Iterator[Gap]:
     """Yield a gap for each selected file that was not fully read, those for production first."""
     tool_files = selected.not_understood.get(Cause.OTHER_TOOL, ())
     helmfiles = {posixpath.dirname(file): file for file in filter(HELMFILE.search, tool_files)}
-    failed_helmfiles = _find_failed_helmfiles(selected)
+    failed_helmfiles = _find_failed_helmfiles(whole)
     failures = {failure.gap_key: failure for failure in reversed(selected.invalid)}
     for reason, files in selected.not_understood.items():
         for file in sorted(files, key=lambda file: not is_production(file)):

@@ -1,0 +1,212 @@
+"""A gap of every cause is in every format, and fails `--require-complete`."""
+
+import html
+import json
+import re
+import subprocess
+from typing import NamedTuple
+
+import pytest
+
+from qoslint.cli.commands import check
+from qoslint.core.gaps import Cause
+from qoslint.core.style import Style
+from qoslint.output.formats.registry import render_report
+from qoslint.render.errors import RendererUnavailableError
+from qoslint.reports.html.page import render_html
+from qoslint.targets.renderers import Renderers
+from tests.cli.test_other_tools import CHART, POD, RELEASE, VALUES
+from tests.cli.test_remedies import CONFIGURABLE, EXCLUDABLE, LIMIT_RANGE, OVERLAY, WEB
+from tests.scenarios.test_verdict_table import ABOVE_LIMIT, UNEVALUATED, URL, application, release
+
+pytestmark = pytest.mark.slow
+
+
+class Case(NamedTuple):
+    files: dict
+    arguments: str = ""
+    change: dict | None = None
+
+
+CONFIG, BUILD, TEMPLATE = ".qoslint.yaml", "app/kustomization.yaml", "charts/web/templates/pod.yaml"
+DEPLOYER = application("ok")
+REMOTE_BASE = {**OVERLAY, BUILD: "resources: [web.yaml, 'https://10.0.0.1/a.yaml']\n"}
+PATCH = "{target: {name: db}, patch: '- {op: add, path: /spec/priorityClassName, value: a}'}"
+COMPONENT = EXCLUDABLE["kustomization that is not built"]
+VALUES_FROM = release(sources="{kind: ConfigMap, name: size}")
+CONFIG_MAP = """
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: size, namespace: shop}
+data: {values.yaml: "{}", prod.yaml: "priorityClassName: a"}
+"""
+GENERATOR = "namespace: shop\nresources: [web.yaml]\nconfigMapGenerator: [{name: size, %s}]"
+POLICY = """
+apiVersion: kyverno.io/v1
+kind: ClusterPolicy
+metadata: {name: quota}
+spec:
+  rules:
+    - name: quota
+      match: {any: [{resources: {kinds: [Namespace]}}]}
+      generate:
+        apiVersion: v1
+        kind: ResourceQuota
+        name: quota
+        namespace: "{{request.object.metadata.name}}"
+        data: {spec: {hard: {pods: many}}}
+"""
+CASES = {
+    Cause.LOST: Case({"a.yaml": DEPLOYER}, change={"a.yaml": ""}),
+    Cause.LOWERED_ERROR: Case(
+        {**CHART, TEMPLATE: ABOVE_LIMIT},
+        change={"set.yaml": UNEVALUATED.replace("chart", "charts/web")},
+    ),
+    Cause.LEFT_CLUSTER: Case(
+        {"dev/a.yaml": DEPLOYER, **OVERLAY}, change={"prod/a.yaml": application("app")}
+    ),
+    Cause.MISSPELLED_FIELD: Case({"a.yaml": DEPLOYER + "  projct: a"}),
+    Cause.UNREFERENCED_CONTEXT: Case(EXCLUDABLE["LimitRange, quota"]),
+    Cause.SHADOWED: Case(
+        {**CHART, "charts/web/values.yaml": f"{VALUES % '1Gi'}\n---\nlimits: {{cpu: 1}}"}
+    ),
+    Cause.JOINED: Case(EXCLUDABLE["without `---`"]),
+    Cause.JOINED_OUTPUT: Case({**CHART, TEMPLATE: WEB + POD % ("api", "1Gi")}),
+    Cause.FRAGMENT: Case(EXCLUDABLE["no kind"]),
+    Cause.UNREFERENCED: Case(EXCLUDABLE["not listed"]),
+    Cause.JSON_PATCH: Case(EXCLUDABLE["JSON patch"]),
+    Cause.NO_CLUSTER: Case(EXCLUDABLE["in no cluster"]),
+    Cause.HASH_SUFFIX: Case(
+        {
+            **VALUES_FROM,
+            "apps/kustomization.yaml": GENERATOR % "literals: ['a=priorityClassName: a']",
+        }
+    ),
+    Cause.UNNAMED_KEY: Case({**VALUES_FROM, "apps/size.yaml": CONFIG_MAP}),
+    Cause.STRAY_SETTING: Case(CONFIGURABLE["reaches no known pod"]),
+    Cause.RENDER_FAILED: Case({BUILD: "resources: [gone.yaml]"}),
+    Cause.INVALID_OUTPUT: Case({**CHART, TEMPLATE: WEB + "- ["}),
+    Cause.EMPTY_CLUSTER: Case({"a.yaml": DEPLOYER, CONFIG: "clusters: [{name: east}]"}),
+    Cause.BROKEN_CONTEXT: Case({"limits.yaml": LIMIT_RANGE + "- ["}, "ok"),
+    Cause.MISSING_CONTEXT: Case({}, "--context https://git.example/platform.git//limits?ref=v1"),
+    Cause.INVALID_SNAPSHOT: Case({"qoslint-snapshot.yaml": "date: today"}),
+    Cause.UNMATCHED_USAGE: Case(
+        {"top.txt": "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\na b c 1m 1Mi"}, "--usage top.txt"
+    ),
+    Cause.GENERATED_POLICY: Case({"policy.yaml": POLICY}),
+    Cause.UNKNOWN_FIELD: Case({"a.yaml": DEPLOYER + "  newFeature: true"}),
+    Cause.UNDETERMINED_PATCH: Case({**OVERLAY, BUILD: f"{REMOTE_BASE[BUILD]}patches:\n- {PATCH}"}),
+    Cause.NEW_CONDITION: Case(
+        CHART,
+        change={TEMPLATE: '{{ if .Capabilities.APIVersions.Has "a.io/v1" }}\n' + WEB + "{{ end }}"},
+    ),
+    Cause.CHANGED_SUBMODULE: Case({"a.yaml": application("shared")}, change={}),
+    Cause.NESTED_TOO_DEEP: Case(
+        {**CHART, TEMPLATE: application("charts/web", name='"{{ .Release.Name }}a"')}
+    ),
+    Cause.RENDERING_DISABLED: Case({"a.yaml": DEPLOYER}, "--renderer none"),
+    Cause.UNKNOWN_CLASS: Case(CONFIGURABLE["QoS class unknown"]),
+    Cause.UNKNOWN_ADMISSION: Case(
+        {"a.yaml": ABOVE_LIMIT.replace("3Gi", "1Gi") + "  priorityClassName: a"}
+    ),
+    Cause.RUN_TEMPLATE: Case(EXCLUDABLE["each run completes"]),
+    Cause.OTHER_TOOL: Case(EXCLUDABLE["Terraform"]),
+    Cause.ASSUMED_EMPTY: Case({**OVERLAY, BUILD: GENERATOR % "files: [a.txt]"}),
+    Cause.TEMPLATE: Case(EXCLUDABLE["a template"]),
+    Cause.INVALID: Case(EXCLUDABLE["does not parse"]),
+    Cause.UNREADABLE: Case({"a.yaml": "kind: Pod\0"}),
+    Cause.SOPS: Case(EXCLUDABLE["SOPS"]),
+    Cause.GIT_CRYPT: Case({"a.yaml": "\0GITCRYPT\0a"}),
+    Cause.RAW_INPUT: Case(
+        {"helmfile.yaml": "releases: [", "a/size.yaml.gotmpl": ""},
+        change={"a/size.yaml.gotmpl": "limits: {cpu: 1}"},
+    ),
+    Cause.KUSTOMIZATION: Case(COMPONENT),
+    Cause.ONLY_DATA: Case(EXCLUDABLE["only as data"]),
+    Cause.PATCH: Case(COMPONENT, change={"c/patch.yaml": WEB}),
+    Cause.NO_TARGET: Case(EXCLUDABLE["no target reads"]),
+    Cause.CHART_TEMPLATE: Case(EXCLUDABLE["template of a chart"]),
+    Cause.UNPAIRED: Case(EXCLUDABLE["is unclear"]),
+    Cause.STANDALONE: Case(EXCLUDABLE["on its own"]),
+    Cause.WITHHELD: Case(
+        {
+            **release(),
+            "apps/kustomization.yaml": "resources: [web.yaml]\npatches: [{path: gone.yaml}]",
+        }
+    ),
+    Cause.UNSUPPORTED: Case({"set.yaml": UNEVALUATED}),
+    Cause.OTHER_REVISION: Case({"a.yaml": application("ok", "v1")}),
+    Cause.ENCRYPTED_OUTPUT: Case({**OVERLAY, "app/web.yaml": EXCLUDABLE["SOPS"]["web.yaml"]}),
+    Cause.NO_RENDERER: Case(OVERLAY),
+    Cause.FETCH_FAILED: Case(REMOTE_BASE, "--fetch"),
+    Cause.TEXT_SETTING: Case(CONFIGURABLE["text of a field"]),
+    Cause.DATA_SETTING: Case(CONFIGURABLE["unknown program"]),
+    Cause.EXTERNAL_PODS: Case(EXCLUDABLE["pods not in Git"]),
+    Cause.NO_MODEL: Case(CONFIGURABLE["no operator model"]),
+    Cause.NEEDS_PROGRAM: Case(
+        {**CHART, "helmfile.yaml": RELEASE % "values: [a.gotmpl]", "a.gotmpl": "a: {{ 1 }}"}
+    ),
+    Cause.REMOTE: Case(REMOTE_BASE),
+}
+
+
+@pytest.fixture
+def run_case(repository, qoslint, monkeypatch):
+    """Return a function that gives the process and the result of a case."""
+    results = []
+    monkeypatch.setattr(check, "write_reports", lambda result, _: results.append(result))
+
+    def git(command):
+        subprocess.run(["git", *command.split()], cwd=repository.root, check=True)
+
+    def lack_renderer(_):
+        raise RendererUnavailableError("Kustomize is not installed")
+
+    def run(cause):
+        files, arguments, change = CASES[cause]
+        repository.write({"ok/pod.yaml": POD % ("ok", "1Gi"), **files}).commit()
+        git(f"remote add origin {URL}")
+        if change is not None:
+            repository.write(change)
+            git("add --all")
+            arguments += " --staged"
+        if cause is Cause.CHANGED_SUBMODULE:
+            git(f"update-index --add --cacheinfo 160000,{'1' * 40},shared")
+        if cause is Cause.NO_RENDERER:
+            monkeypatch.setattr(Renderers, "kustomize", property(lack_renderer))
+        process = qoslint("check", "--require-complete", "--fail-on=never", *arguments.split())
+        assert results, process.stderr
+        return process, results[0]
+
+    return run
+
+
+@pytest.mark.parametrize("cause", Cause, ids=lambda cause: cause.name)
+def test_every_format_has_the_gap(run_case, cause):
+    process, result = run_case(cause)
+    report, groups = result.report, result.report.coverage.unchecked
+
+    def render(name):
+        return render_report(name, report, result.texts.get, Style(verbosity=1))
+
+    assert cause in {group.cause for group in groups}
+    assert process.returncode == 1
+    unchecked = json.loads(render("json"))["coverage"]["unchecked"]
+    assert [tuple(entry["names"]) for entry in unchecked] == [group.names for group in groups]
+    [invocation] = json.loads(render("sarif"))["runs"][0]["invocations"]
+    notifications = [item["message"]["text"] for item in invocation["toolExecutionNotifications"]]
+    assert sum(text.startswith("Not checked") for text in notifications) == len(groups)
+
+    page = render_html({}, report, result.texts, "", "")
+    for output in (render("text"), render("markdown"), " ".join(notifications), page):
+        for gap in report.coverage.gaps:
+            descriptions = filter(None, (gap.subject, gap.message))
+            assert any(
+                strip_punctuation(text) in strip_punctuation(output) for text in descriptions
+            ), output
+    assert all(group.remedy for group in groups)
+
+
+def strip_punctuation(text):
+    """Drop the punctuation, which the formats escape and wrap differently."""
+    return "".join(re.findall("[a-zA-Z0-9]", re.sub(r"\\u\w{4}|</?span>", "", html.unescape(text))))

@@ -208,7 +208,7 @@ class Fetcher:
             problem = self._recall_outage(_RENDERER_HOST)
             if not problem:
                 problem = install_renderer(package, self._options, self._budget)
-                self._record_outage(_RENDERER_HOST, is_down=bool(problem))
+                self._record_outage(_RENDERER_HOST, problem)
             self._installations[package] = problem
         return self._installations[package]
 
@@ -262,22 +262,28 @@ class Fetcher:
 
     def _record_outages(self, results: Mapping[RemoteSource, StoredSource | FetchFailure]) -> None:
         """Remember the hosts that answered for no source, and the failed URLs of other hosts."""
-        answering = {item.host for item, result in results.items() if not _is_outage(result)}
-        failed = {item.title for item, result in results.items() if _is_outage(result)}
+        answering, problems = set(), {}
+        for source, result in results.items():
+            if isinstance(result, FetchFailure) and result.is_unreachable:
+                problems[source.title] = result.problem
+            else:
+                answering.add(source.host)
         for source in results:
-            is_answering = source.host in answering
-            self._record_outage(source.host, is_down=not is_answering)
-            self._record_outage(source.title, is_down=is_answering and source.title in failed)
+            problem, is_answering = problems.get(source.title, ""), source.host in answering
+            self._record_outage(source.host, "" if is_answering else problem)
+            self._record_outage(source.title, problem if is_answering else "")
 
     def _recall_outage(self, host: str) -> str:
         """In the Git hook, return a message if a host or URL was unreachable a short while ago."""
-        since = self._store.find_outage(self._identify_host(host)) if self._options.is_hook else 0
-        if not 0 <= time.time() - since < _OUTAGE_SECONDS:
+        if not self._options.is_hook:
             return ""
-        return f"a download from {host} failed less than an hour ago; `qoslint fetch` tries again"
+        since, problem = self._store.find_outage(self._identify_host(host))
+        if not (problem and 0 <= time.time() - since < _OUTAGE_SECONDS):
+            return ""
+        return f"{problem} (less than an hour ago; `qoslint fetch` tries again)"
 
-    def _record_outage(self, host: str, *, is_down: bool) -> None:
-        self._store.record_outage(self._identify_host(host), time.time() if is_down else 0)
+    def _record_outage(self, host: str, problem: str) -> None:
+        self._store.record_outage(self._identify_host(host), problem)
 
     def _identify_host(self, host: str) -> str:
         return f"{host} {sorted(self._options.option_mirrors.items())}"
@@ -297,7 +303,3 @@ class Fetcher:
                 file=file,
                 line=line,
             )
-
-
-def _is_outage(result: StoredSource | FetchFailure) -> bool:
-    return isinstance(result, FetchFailure) and result.is_unreachable

@@ -10,6 +10,7 @@ import base64
 import errno
 import hashlib
 import json
+import time
 import zlib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -90,14 +91,15 @@ class SourceStore:
         packed = base64.b64encode(zlib.compress(index.content, level=1)).decode()
         self._refs.put(f"index {url}", [index.etag, packed])
 
-    def find_outage(self, host: str) -> float:
-        """Return the Unix time at which a host was last found unreachable, or 0."""
-        return float(self._refs.get(json.dumps([self._mirrors, host])) or 0)
+    def find_outage(self, host: str) -> tuple[float, str]:
+        """Return the Unix time at which a host was last found unreachable and why, or (0, "")."""
+        since, problem = self._refs.get(json.dumps(["outage", self._mirrors, host])) or (0, "")
+        return since, problem
 
-    def record_outage(self, host: str, since: float) -> None:
-        """Remember when a host was unreachable. 0 means that it has answered."""
-        if since or self.find_outage(host):
-            self._refs.put(json.dumps([self._mirrors, host]), since)
+    def record_outage(self, host: str, problem: str) -> None:
+        """Remember why a host is unreachable now. "" means that it has answered."""
+        if problem or self.find_outage(host)[1]:
+            self._refs.put(json.dumps(["outage", self._mirrors, host]), [time.time(), problem])
 
     def add_tree(self, key: str, write: Callable[[Path], object]) -> Path:
         """Return the directory for the content that `key` identifies, calling `write` if new.

@@ -403,7 +403,7 @@ def test_a_manifest_that_becomes_unreadable_warns(project, remedy):
 
 def test_the_hook_says_why_a_renderer_was_not_installed(project):
     config = {"helmVersion": "3.14.0", "fetch": {"onlyHosts": ["charts.example"]}}
-    stage(project.write({".qoslint.yaml": json.dumps(config)}).commit(), CHART)
+    stage(project.write(CHART | {".qoslint.yaml": json.dumps(config)}).commit(), RAISED_REQUEST)
 
     result = project.run("check", "--staged", "--fetch", "--quiet")
 

@@ -37,7 +37,7 @@ from qoslint.remote.store import FetchFailure, Mounts, SourceStore, StoredSource
 from qoslint.remote.waiting import WaitingBudget
 from qoslint.render.options import RenderOptions
 from qoslint.reports.fetch.document import FetchDocument, RendererRow, SourceRow, SourceStatus
-from qoslint.source.remote import RemoteSource
+from qoslint.source.remote import RemoteSource, strip_port
 from qoslint.source.worktree import WorkTree
 
 MAX_SOURCES = 2000
@@ -149,7 +149,7 @@ class Fetcher:
         for source in new[limit:]:
             self._errors[source.id] = FetchFailure(
                 FetchCause.TOO_LARGE,
-                source.host,
+                strip_port(source.host),
                 f"the limit of {MAX_SOURCES} sources or {_MAX_ROUNDS} levels is exceeded",
             )
         self._fetch(new[:limit])
@@ -239,7 +239,9 @@ class Fetcher:
         pending = [source for source in sources if source.id not in self._stored]
         for source in pending:
             if problem := self._recall_outage(source.host) or self._recall_outage(source.title):
-                self._errors[source.id] = FetchFailure(FetchCause.UNREACHABLE, source.host, problem)
+                self._errors[source.id] = FetchFailure(
+                    FetchCause.UNREACHABLE, strip_port(source.host), problem
+                )
         pending = [source for source in pending if source.id not in self._errors]
         if not pending or not self._options.enabled:
             return

@@ -72,6 +72,11 @@ def strip_mounts(message: str) -> str:
     return _MOUNT.sub("", message)
 
 
+def strip_port(host: str) -> str:
+    """Return the name or address in `HOST` or `HOST:PORT`."""
+    return re.sub(r":\d+$", "", host).strip("[]")
+
+
 def strip_credentials(url: str) -> str:
     """Remove the user name and password from a URL, except for an SSH login name."""
     return url if re.match(r"ssh://[\w.-]+@", url) else _USER_INFO.sub("", url, count=1)

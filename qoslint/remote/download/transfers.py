@@ -25,6 +25,7 @@ from qoslint.remote.download.errors import FetchError
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.store import FetchFailure
 from qoslint.remote.waiting import WaitingBudget
+from qoslint.source.remote import strip_port
 
 _Result = TypeVar("_Result")
 
@@ -225,4 +226,6 @@ class Supervisor(Generic[_Result]):
             self._budget.silent_hosts.add(transfer.host)
 
     def _fail(self, transfer: Transfer[_Result], message: str) -> None:
-        self._results[transfer] = FetchFailure(FetchCause.TIMEOUT, transfer.host, message)
+        self._results[transfer] = FetchFailure(
+            FetchCause.TIMEOUT, strip_port(transfer.host), message
+        )

@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from qoslint.remote.causes import FetchCause
 from qoslint.remote.download import git, http, policy
 from tests.remote.download.manifests import application, chart, pod
 from tests.remote.download.servers import (
@@ -60,7 +61,14 @@ def test_each_failure_is_one_finding_and_other_sources_continue(project, web, mo
         assert line == f"chart: c{index}"
         assert expected in message
     assert project.classes() == {"a-web": "BestEffort"}
-    assert "6 targets (fetch failed)" in project.run("check", "--fetch").stdout
+    groups = project.run_json("check", "--fetch")["coverage"]["unchecked"]
+    assert {group["cause"].partition(": ")[2]: len(group["names"]) for group in groups} == {
+        FetchCause.WRONG_LOGIN: 1,
+        FetchCause.NOT_FOUND: 1,
+        FetchCause.INVALID: 2,
+        FetchCause.TOO_LARGE: 1,
+        FetchCause.UNREACHABLE: 1,
+    }
     fetched = project.run("fetch")
     assert fetched.returncode == 1
     assert all(expected in fetched.stdout + fetched.stderr for expected in faults)

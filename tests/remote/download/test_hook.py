@@ -65,7 +65,9 @@ def test_unreachable_host_is_left_alone_for_an_hour(project, server, monkeypatch
 
     report = run_hook(project, deploy(server, "1.0.2"))
     assert server.requests == []
-    assert [group["cause"] for group in report["coverage"]["unchecked"]] == ["fetch failed"]
+    assert [group["cause"] for group in report["coverage"]["unchecked"]] == [
+        "fetch from 127.0.0.1 failed: server unavailable"
+    ]
 
     later = time.time() + 3601
     monkeypatch.setattr(time, "time", lambda: later)
@@ -96,7 +98,7 @@ def test_an_upgrade_from_a_withdrawn_version_is_not_silent(project, server):
     result = project.run("check", "--since=HEAD", "--fetch", "--quiet", "--require-complete")
 
     assert result.returncode == 0
-    assert "How the pods of Application shop/a change" in result.stdout
+    assert "The pods of Application shop/a are not compared" in result.stdout
 
 
 def test_a_missing_version_without_a_deployer_fails_only_its_change(project, server):

@@ -317,7 +317,7 @@ def test_missing_resources_name_their_key_and_no_output_shows_a_mount(project, s
         assert "a.yaml" in str(project.run_json(*command.split()))
 
 
-@pytest.mark.parametrize(("path", "severity"), [("", "error"), ("/private", "warning")])
+@pytest.mark.parametrize(("path", "severity"), [("", "error"), ("/private", "Not checked")])
 def test_version_is_an_error_only_if_the_index_lacks_it(project, server, path, severity):
     server.add_chart("web", "1.0.0", chart())
     project.write({"a.yaml": application(server.url + path, "1.0.1", "chart: web")})

@@ -85,9 +85,12 @@ def is_killed(process):
 
 
 def assert_unchecked(report, count):
-    [group] = report["coverage"]["unchecked"]
-    assert (group["cause"], len(group["names"])) == ("fetch failed", count)
-    assert "`qoslint fetch`" in group["remedy"]
+    # On a busy machine, one download can time out while another finds its connection closed.
+    groups = report["coverage"]["unchecked"]
+    assert sum(len(group["names"]) for group in groups) == count
+    for group in groups:
+        assert group["cause"].endswith((FetchCause.TIMEOUT, FetchCause.UNREACHABLE))
+        assert "`qoslint fetch`" in group["remedy"]
     assert "error" not in {finding["severity"] for finding in report["findings"]}
 
 

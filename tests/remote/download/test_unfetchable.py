@@ -48,7 +48,7 @@ def test_version_from_a_secret_has_a_remedy_that_works(project, server):
     )
     report = project.run_json("check", "--fetch")
     remedies = {group["cause"]: group["remedy"] for group in report["coverage"]["unchecked"]}
-    assert "fetch failed" in remedies
+    assert "fetch from 127.0.0.1 failed: not found" in remedies
     assert "--select QOS902" in remedies["remote source"]
     [finding] = [item for item in report["findings"] if item["at"]["file"] == "apps/web.yaml"]
     assert "`postBuild.substitute`" in finding["help"]

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import chain
 from typing import NamedTuple
@@ -105,6 +105,10 @@ class Reference:
     """The remedy, if the workload exists with another kind."""
     location: Location | None = None
     """For a missing path, the line that names it. `ref` is then the failure of the target."""
+    is_assumed: bool = False
+    """For a variable, whether only a source that is not in Git can supply it."""
+    is_kept_in_git: bool = False
+    """For a variable, whether Git sets it although there is such a source."""
 
 
 class BrokenReference(NamedTuple):
@@ -142,7 +146,10 @@ class ReferenceReader:
                 yield from self._iter_source_references(obj, field)
         yield from self._iter_path_references()
         # Of one user's references to a name, the last counts. One use without a default is enough.
-        yield from sorted(self._iter_variable_references(), key=lambda item: not item.provider)
+        yield from sorted(
+            self._iter_variable_references(),
+            key=lambda item: (not item.provider, not item.is_kept_in_git),
+        )
 
     def relies_on(self, name: str) -> bool:
         """Return whether an object needs a class, source, ConfigMap or Secret that is not here."""
@@ -320,11 +327,21 @@ class ReferenceReader:
             title = GitOpsObject(document, as_mapping(data), ()).title
             # Several Kustomizations may deploy one manifest, each under another name.
             label = target.name if "${" in title else truncate_label(title)
-            for name, path, is_supplied in iter_variable_uses(data, target):
+            for name, path, is_supplied, is_assumed in iter_variable_uses(data, target):
+                is_kept_in_git = name in (target.variables or ()) and not target.all_variables_known
                 provider = Provider(target.declared_at.file, target.name) if is_supplied else None
                 ref = FieldRef(ObjectId(source.id, document.number, ()), path)
                 for cluster in sorted(self.router.find_names(source.route)):
-                    yield Reference(VARIABLE, f"variable {name}", label, cluster, provider, ref)
+                    yield Reference(
+                        VARIABLE,
+                        f"variable {name}",
+                        label,
+                        cluster,
+                        provider,
+                        ref,
+                        is_assumed=is_assumed,
+                        is_kept_in_git=is_kept_in_git,
+                    )
 
     def _iter_path_references(self) -> Iterator[Reference]:
         for target in self.discovery.plan.targets:
@@ -369,7 +386,9 @@ def find_broken_references(
     base: ReferenceReader, head: ReferenceReader
 ) -> Iterator[BrokenReference]:
     """Yield the references that a change breaks."""
-    references = list(head.iter_references())
+    references = [
+        replace(item, provider=None) if item.is_assumed else item for item in head.iter_references()
+    ]
     unsatisfied = [item for item in references if item.provider is None and "${" not in item.name]
     if not unsatisfied:
         return
@@ -383,6 +402,9 @@ def find_broken_references(
             continue
         before = history.find_predecessor(after)
         if before is None or before.provider is None or not before.provider.file:
+            continue
+        # A variable can move into a new Secret, but nothing shows that an old one has gained it.
+        if after.is_assumed and not before.is_kept_in_git:
             continue
         # A workload can move into a chart that is not fetched, or be handed to an operator.
         former_creators = before.creators if before.name == after.name else frozenset()

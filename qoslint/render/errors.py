@@ -40,6 +40,8 @@ class HelmCause(NamedTuple):
     concerns_placeholder: bool = False
     """Whether the failing action, or a condition around it, reads a placeholder."""
     concerns_unset_value: bool = False
+    invalid_keys: tuple[tuple[str, ...], ...] = ()
+    """The keys that the chart's own schema rejects, whatever is set beside them."""
 
     def __str__(self) -> str:
         """Join both for a message."""

@@ -340,11 +340,21 @@ def _iter_doubts(target: RenderTarget, error: RenderError) -> Iterator[Doubt]:
     cause = error.cause or HelmCause("")
     for doubt in target.doubts:
         if doubt.kind is DoubtKind.UNREADABLE_VALUES:
-            yield doubt._replace(is_in_complaint=cause.concerns_unset_value)
+            if not _has_final_invalid_value(target, cause):
+                yield doubt._replace(is_in_complaint=cause.concerns_unset_value)
         elif doubt.kind is not DoubtKind.PLACEHOLDER:
             yield doubt
         elif cause.concerns_placeholder or not cause.is_schema_error:  # A schema names its keys.
             yield doubt._replace(is_in_complaint=cause.concerns_placeholder)
+
+
+def _has_final_invalid_value(target: RenderTarget, cause: HelmCause) -> bool:
+    """Return whether the schema rejects a value that wins over all unreadable values."""
+    spec = target.spec
+    if not cause.invalid_keys or not isinstance(spec, ChartSpec) or spec.unread_after is None:
+        return False
+    final = merge_layers(spec.layers[spec.unread_after :])
+    return any(get_at_path(final, key) is not None for key in cause.invalid_keys)
 
 
 def _is_independent_of_placeholders(target: RenderTarget, error: RenderError) -> bool:

@@ -139,6 +139,13 @@ SERVER_SIDE = {
 NEEDS_HOST = '{{ if not .Values.host }}{{ fail "who am I?" }}{{ end }}' + POD
 LOOKUP = '{{ if not (lookup "v1" "Secret" "a" "b") }}{{ fail "none" }}{{ end }}' + POD
 KUSTOMIZATION = "web/kustomization.yaml"
+RENAMED_RELEASE = release(f"{HOST}, mode: a")["apps/web.yaml"].replace("name: web", "name: site")
+SIZED = {
+    "clusters/prod/sync.yaml": FLUX.replace(
+        "postBuild: {", "postBuild: {substitute: {SIZE: 1Gi}, "
+    ),
+    "apps/web.yaml": POD.replace("1Gi", "'${SIZE}'"),
+}
 SCENARIOS = {
     # name: base, change, the verdict of a full run, and that of the change
     "placeholder, schema": (release(HOST), release(f"{HOST}, prot: 1"), "error error"),
@@ -157,7 +164,30 @@ SCENARIOS = {
         {TEMPLATE: NEEDS_HOST},
         "warning error",
     ),
-    "Secret, schema": (release("", SECRET), release("prot: 1", SECRET), "warning error"),
+    "Secret, schema": (release("", SECRET), release("prot: 1", SECRET), "error error"),
+    "Secret may correct a default": (
+        release("", SECRET),
+        {"chart/values.yaml": "{mode: single, port: a}"},
+        "warning error",
+    ),
+    "Secret is added, schema": (release(), release("port: a", SECRET), "error error"),
+    "release is renamed": (release(HOST), {"apps/web.yaml": RENAMED_RELEASE}, "warning error"),
+    "Application is renamed": (
+        PINNED,
+        {"a.yaml": application("web", "v1", "b"), KUSTOMIZATION: FAILING_BUILD},
+        "warning error",
+    ),
+    "variable leaves Git": (SIZED, {"clusters/prod/sync.yaml": FLUX}, "listed error"),
+    "variable is misspelled": (
+        SIZED,
+        {"apps/web.yaml": POD.replace("1Gi", "'${SZIE}'")},
+        "listed error",
+    ),
+    "rejected sample": (
+        {**GITOPS, "examples/pod.yaml": ABOVE_LIMIT},
+        {"examples/pod.yaml": ABOVE_LIMIT.replace("name: app", "name: main")},
+        "warning warning",
+    ),
     "Secret, missing value": (release("", SECRET), {TEMPLATE: NEEDS_HOST}, "warning warning"),
     "Secret, amounts": (release("", SECRET), {TEMPLATE: ABOVE_LIMIT}, "error error"),
     "Secret is added": (release(), release("mode: a", SECRET), "warning warning"),
@@ -196,7 +226,8 @@ SCENARIOS = {
         {KUSTOMIZATION: BUILD + "configMapGenerator: [{name: a, files: [a.txt]}]"},
         "listed error",
     ),
-    "fragment": (SERVER_SIDE, {"web/pod.yaml": INVALID}, "listed listed"),
+    "fragment": (SERVER_SIDE, {"web/pod.yaml": INVALID}, "listed error"),
+    "fragment is added": (GITOPS, {**SERVER_SIDE, "web/pod.yaml": INVALID}, "listed listed"),
     "no fragment": (SERVER_SIDE, {"web/pod.yaml": POD + "    - {name: typo}"}, "error error"),
     "entry point": (
         GITOPS,
@@ -217,7 +248,9 @@ def find_verdict(history, *arguments):
     report = json.loads(history.run("check", "-o", "json", *arguments).stdout)
     has_gaps = bool(report["coverage"]["unchecked"])
     findings = [
-        item for item in report["findings"] if item["rule"] in ("QOS201", "QOS213", "QOS901")
+        item
+        for item in report["findings"]
+        if item["rule"] in ("QOS008", "QOS010", "QOS201", "QOS213", "QOS901")
     ]
     if any(item["severity"] == "error" for item in findings):
         return "error", has_gaps
@@ -236,10 +269,18 @@ def test_verdict(history, name):
     in_change, has_gaps = find_verdict(history, "--since=HEAD~1")
 
     assert f"{in_full_run} {in_change}" == expected
-    assert has_gaps or in_change == "error" or name == "added sample"
+    assert has_gaps or in_change == "error" or name in ("added sample", "rejected sample")
 
 
 @pytest.mark.parametrize("path", ["examples", "examples/web", "examples/web/pod.yaml"])
 def test_sample_is_an_error_if_a_path_enters_it(history, path):
     history.commit({**overlay("examples/web"), "examples/web/pod.yaml": ABOVE_LIMIT})
     assert find_verdict(history, path)[0] == "error"
+
+
+@pytest.mark.parametrize(("directory", "verdict"), [("archive", "listed"), ("apps", "error")])
+def test_moved_application_needs_its_path_unless_it_is_retired(history, directory, verdict):
+    history.git("remote", "add", "origin", URL)
+    history.commit({**GITOPS, **DEPLOYED, f"{directory}/README.md": ""})
+    history.git("mv", "a.yaml", "web", directory)
+    assert find_verdict(history, "--staged")[0] == verdict

@@ -54,7 +54,9 @@ def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Probl
 def _report_variable(broken: BrokenReference) -> Problem:
     after, before = broken
     owner = before.provider.target if before.provider else ""
-    if after.name == before.name:
+    if after.is_assumed:
+        message = f"{OBJECT} uses {after.name}, which Git does not set. It did set {before.name}."
+    elif after.name == before.name:
         message = f"{OBJECT} still uses {after.name}, which Flux no longer substitutes."
     else:
         message = (

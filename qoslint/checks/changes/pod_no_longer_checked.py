@@ -6,7 +6,9 @@ from collections.abc import Iterator
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import explain_status
-from qoslint.core.findings import OBJECT, FieldPart, Problem
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.workloads import PARTIAL_APPLY, Workload
+from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
 from qoslint.core.gaps import Cause
 from qoslint.core.text import join_truncated
 from qoslint.diff.coverage import CoverageLoss
@@ -38,8 +40,24 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             group_key=f"{loss.old_cluster} {loss.entry_point}",
             gap=(Cause.LOST, loss.label),
         )
+    elif loss.evaluated and _has_lost_required_fields(loss.before, loss.evaluated.workload):
+        yield Problem(
+            loss.evaluated.workload.field_ref((), FieldPart.KEY),
+            f"{OBJECT} was complete, but now lacks its selector or its images.",
+            severity=Severity.ERROR,
+            help="Restore them. Server-side apply removes the fields that a manifest no longer "
+            "has, so the API server rejects the object unless another manager also sets them.",
+        )
     elif loss.evaluated:
         yield _report_unknown_pod(loss.evaluated)
+
+
+def _has_lost_required_fields(before: KubeObject, after: Workload) -> bool:
+    """Return whether the target that applied a whole workload now applies only a part of it."""
+    old, new = before.document.source.rendered, after.object.document.source.rendered
+    if old is None or new is None or old.target != new.target:
+        return False
+    return PARTIAL_APPLY in after.tags and not after.object.is_unused
 
 
 def _report_unknown_pod(after: EvaluatedWorkload) -> Problem:

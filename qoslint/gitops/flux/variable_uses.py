@@ -48,6 +48,8 @@ class VariableUse(NamedTuple):
     path: FieldPath
     is_supplied: bool
     """Whether Flux substitutes a value or a default, or has a source that is not in Git."""
+    is_assumed: bool
+    """Whether only a source that is not in Git can supply it."""
 
 
 def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableUse]:
@@ -56,10 +58,9 @@ def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableU
     for path, text in _iter_settings(data, ()):
         for match in _EXPRESSION.finditer(text):
             name, has_default = match["name"], bool(match["default"])
-            is_supplied = variables is not None and (
-                name in variables or has_default or not target.all_variables_known
-            )
-            yield VariableUse(name, path, is_supplied)
+            is_in_git = name in (variables or ()) or has_default
+            is_supplied = variables is not None and (is_in_git or not target.all_variables_known)
+            yield VariableUse(name, path, is_supplied, is_assumed=is_supplied and not is_in_git)
 
 
 def _iter_settings(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:

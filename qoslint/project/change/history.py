@@ -5,6 +5,7 @@ This only records facts. `core.verdicts` decides what follows from them.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -13,7 +14,7 @@ from itertools import chain
 from qoslint.core.doubts import Doubts
 from qoslint.core.gaps import Cause
 from qoslint.core.grouping import group_by
-from qoslint.core.verdicts import Fault, History
+from qoslint.core.verdicts import Fault, History, Standing
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.runner import Violation
 from qoslint.project.change.files import ChangedFiles
@@ -21,7 +22,9 @@ from qoslint.project.error_facts import find_subject_document
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.render.parsing import get_resource_id
+from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, InvalidDocument, Route
+from qoslint.source.path_roles import find_directory_role
 
 
 def add_failure_history(
@@ -62,6 +65,8 @@ class BaseEvidence:
             history = self._find_target_history(failure, old)
         else:
             history = self._find_file_history(failure.source.path)
+        if history is History.BROKEN and self._is_newly_retired(failure):
+            history = History.ADDED
         if history is History.BROKEN and self._is_partly_deleted(failure):
             history = History.PARTLY_DELETED
         facts = failure.facts._replace(history=history, base_doubts=_get_doubts(old))
@@ -76,8 +81,8 @@ class BaseEvidence:
             return violation
         old = self._find_old_target(*name_target(document))
         file = self._find_old_path(document.source.path)
-        existed = (file, get_resource_id(document.data).name) in self._old_objects
-        history = History.BROKEN if existed else History.ADDED
+        was_accepted = (file, get_resource_id(document.data).name) in self._accepted_objects
+        history = History.BROKEN if was_accepted else History.ADDED
         return violation.with_facts(
             violation.facts._replace(history=history, base_doubts=_get_doubts(old))
         )
@@ -142,6 +147,13 @@ class BaseEvidence:
             History.BROKEN if self._files.is_edited(file) and not was_invalid else History.UNCHANGED
         )
 
+    def _is_newly_retired(self, failure: InvalidDocument) -> bool:
+        """Return whether the change moves a target to an archive, where its paths need not work."""
+        file = get_route(failure).file
+        is_retired = find_directory_role(file, ("retired",)) is not None
+        was_retired = find_directory_role(self._find_old_path(file), ("retired",)) is not None
+        return failure.facts.standing is Standing.IGNORED and is_retired and not was_retired
+
     def _is_partly_deleted(self, failure: InvalidDocument) -> bool:
         """Return whether GitOps leaves a failed target out, and the change deletes its inputs."""
         before, after = self._base.discovery.plan, self._head.discovery.plan
@@ -178,6 +190,20 @@ class BaseEvidence:
 
     def _find_old_target(self, name: str, route: Route) -> TargetStatus | None:
         """Find a target at the base, where its files or its entry point may be elsewhere."""
+        return self._find_namesake(name, route) or self._find_renamed(name, route)
+
+    def _find_renamed(self, name: str, route: Route) -> TargetStatus | None:
+        """Find a deployer that is gone, and that deployed the same directory from the same file."""
+        new = self._head_targets.get((name, route))
+        if new is None or not new.deployer:
+            return None
+        place = self._find_old_path(new.declared_at.file), new.directory, new.destination
+        for old in self._removed_targets.get(place, ()):
+            if old.route.file == self._find_old_path(route.file):
+                return old
+        return None
+
+    def _find_namesake(self, name: str, route: Route) -> TargetStatus | None:
         old_route = route._replace(file=self._find_old_path(route.file))
         if name not in self._old_targets and old_route != route:
             name = self._files.translate_name(name, route.file)
@@ -215,6 +241,21 @@ class BaseEvidence:
         return group_by(targets, lambda target: target.name)
 
     @cached_property
+    def _removed_targets(self) -> Mapping[tuple[str, str, str], Sequence[TargetStatus]]:
+        """The targets that only the base has, by declaring file, directory and destination."""
+        removed = defaultdict(list)
+        for old in self._base.discovery.plan.targets:
+            target = old.definition
+            if target and (old.name, old.route) not in self._head_names:
+                removed[target.declared_at.file, target.directory, target.destination].append(old)
+        return removed
+
+    @cached_property
+    def _head_targets(self) -> Mapping[TargetName, RenderTarget]:
+        targets = self._head.discovery.plan.targets
+        return {(item.name, item.route): item.definition for item in targets if item.definition}
+
+    @cached_property
     def _head_names(self) -> set[TargetName]:
         return {(target.name, target.route) for target in self._head.discovery.plan.targets}
 
@@ -223,10 +264,17 @@ class BaseEvidence:
         return group_by(self._base.discovery.invalid, name_target)
 
     @cached_property
-    def _old_objects(self) -> set[tuple[str, str]]:
-        """The file and name of each object. The mistake of a change may be in the kind."""
+    def _accepted_objects(self) -> set[tuple[str, str]]:
+        """The file and name of each accepted object. A change's mistake may be in the kind."""
+        workloads = [item for cluster in self._base.all_clusters for item in cluster.workloads]
+        rejected = {id(item.workload.object.document) for item in workloads}
+        rejected -= {id(item.workload.object.document) for item in workloads if not item.rejections}
         documents = (*self._base.discovery.documents, *self._base.discovery.values)
-        return {(item.source.path, get_resource_id(item.data).name) for item in documents}
+        return {
+            (item.source.path, get_resource_id(item.data).name)
+            for item in documents
+            if id(item) not in rejected
+        }
 
 
 def _is_covered_by(failure: InvalidDocument, earlier: InvalidDocument) -> bool:

@@ -99,7 +99,12 @@ def _parse_schema_error(prepared: PreparedChart, text: str) -> RenderError:
     if not excused:
         text = " ".join(unknown.iter_unexcused_lines(complaints))
     summary = " ".join(text.split())[:_ERROR_EXCERPT_LENGTH]
-    cause = HelmCause(summary, is_schema_error=True, concerns_unset_value=bool(excused))
+    cause = HelmCause(
+        summary,
+        is_schema_error=True,
+        concerns_unset_value=bool(excused),
+        invalid_keys=tuple(unknown.iter_invalid_keys(complaints)),
+    )
     if not excused:
         return RenderError(_format_message(prepared, cause), file, cause=cause)
     error = MissingValueError(_format_message(prepared, cause), file, cause=cause)

@@ -23,6 +23,8 @@ _COMPLAINT = re.compile(
     r"(?P<indent> {0,200})- (?:at '(?P<pointer>.*?)'|(?P<dotted>\S+)): (?P<text>.*)"
 )
 _MISSING_PROPERTIES = re.compile(r"missing propert(?:y|ies) (.*)|([\w-]+) is required")
+_UNKNOWN_PROPERTIES = re.compile(r"[Aa]dditional propert(?:y|ies) (.*?)(?: is)? not allowed")
+_WRONG_VALUE = re.compile(r"got \w+, want |Invalid type|\S+ must be one of")
 _EMPTY_VALUE = re.compile(r"got null|minLength: got 0|.*given: null|String length .* to 1$")
 _ALTERNATIVES = re.compile(r"'?(?:oneOf|anyOf)'? failed")
 _DUPLICATE_ITEMS = re.compile(r"items at \d+ and \d+ are equal|array items\S* must be unique")
@@ -103,6 +105,20 @@ class UnknownValues:
             yield complaint.line
             for child in complaint.children:
                 yield from self.iter_unexcused_lines(child)
+
+    def iter_invalid_keys(self, root: Complaint) -> Iterator[Key]:
+        """Yield the keys that the schema does not allow, or not with their type or value."""
+        # Other values may disable a subchart, or satisfy another alternative.
+        pending = [chart for chart in root.children if not chart.key]
+        while pending:
+            complaint = pending.pop()
+            if self.excuse(complaint) or _ALTERNATIVES.match(complaint.text):
+                continue
+            pending += complaint.children
+            if match := _UNKNOWN_PROPERTIES.match(complaint.text):
+                yield from ((*complaint.key, name.strip("'")) for name in match[1].split(", "))
+            elif _WRONG_VALUE.match(complaint.text):
+                yield complaint.key
 
     def _concerns_placeholder(self, complaint: Complaint) -> bool:
         # Encrypted items look equal, and a variable can also be part of a key.

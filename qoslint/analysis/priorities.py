@@ -142,6 +142,8 @@ def report_low_priority(evaluated: EvaluatedWorkload, consequence: str) -> Itera
         yield Problem(
             evaluated.workload.field_ref(PRIORITY_CLASS_PATH, FieldPart.KEY),
             f"{OBJECT} has {source} (priority {priority}, {comparison}), {consequence}.",
+            heading=f"Each of these workloads has at most the default priority, {consequence}.",
+            entry_text=f"{OBJECT}, with {source} (priority {priority})",
         )
 
 

@@ -67,6 +67,10 @@ def report_missing_class(
     unknowns = evaluated.effective.primary_outcome.unknowns if evaluated.effective else ()
     if rejection := next((item for item in evaluated.rejections if item.reason is reason), None):
         severity = rejected_severity
+        heading = (
+            f"The API server rejects these pods, because their {kind} does not exist"
+            f"{rejection.condition}."
+        )
         message = (
             f"The API server rejects {evaluated.pods_phrase}: "
             f"{kind} {name!r} does not exist{rejection.condition}."
@@ -75,6 +79,7 @@ def report_missing_class(
         return  # QOS216 names the definition.
     elif any(unknown.kind == kind for unknown in unknowns):
         severity = unknown_severity
+        heading = f"The {kind} of these workloads was not found, so their {effect} is unknown."
         message = f"{kind} {name!r} was not found for {OBJECT}, so its {effect} is unknown."
     else:
         return
@@ -83,13 +88,13 @@ def report_missing_class(
     if kind == PRIORITY_CLASS_KIND and name.startswith(SYSTEM_PREFIX) and not match:
         suggestion = f"Use a class of your own; its name cannot start with `{SYSTEM_PREFIX}`."
     ref = evaluated.workload.field_ref((field,))
-    entry_text = "" if rejection else repr(name)
     yield Problem(
         ref,
         message,
         severity=severity,
         help=suggestion,
-        entry_text=entry_text,
+        heading=heading,
+        entry_text=f"{name!r} for {OBJECT}",
         doubts=rejection.doubts if rejection else (),
     )
 

@@ -107,7 +107,7 @@ def run_action(job: Job) -> int:
         write_reports(shown.result, options)
         status = max(decide_exit_status(item.result.report, options) for item in (run, shown))
         if status < 2:  # Code scanning would close the alerts of a rule that crashed.
-            job.add_summary(_format_summary(shown.result, run.change))
+            job.add_summary(_format_summary(shown.result, run.change, options))
             _publish_results(run, options, job)
         return status
 
@@ -208,9 +208,12 @@ def _format_sarif(run: CheckRun, options: CheckOptions, job: Job) -> str:
     return render_report("sarif", report, run.result.texts.get)
 
 
-def _format_summary(result: CheckResult, change: ChangeCheckResult | None) -> str:
+def _format_summary(
+    result: CheckResult, change: ChangeCheckResult | None, options: CheckOptions
+) -> str:
     """Return the findings, followed by the changes that they do not describe."""
-    summary = render_report("markdown", result.report, result.texts.get)
+    report = replace(result.report, sizing_command=options.sizing_command)
+    summary = render_report("markdown", report, result.texts.get)
     if change is None:
         return summary
     described = change.select_change_findings().findings

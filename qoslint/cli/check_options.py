@@ -32,6 +32,11 @@ _REPEATABLE_PARAMETERS = {
     *("fetch", "jobs", "quiet", "color", "fail_on", "require_complete"),
 }
 """The parameters that `CheckOptions.command` repeats, or that do not change the findings."""
+_INPUT_PARAMETERS = {
+    *("config", "isolated", "context", "exclude", "values", "release_namespace"),
+    *("kube_version", "allow_exec"),
+}
+"""The parameters that decide which pods there are, and that cannot hold a secret."""
 _FAIL_LEVELS = ("error", "warning", "note", "never")
 
 
@@ -102,6 +107,24 @@ class CheckOptions(NamedTuple):
         words = ["qoslint", "check", *self.paths, *["--staged"] * self.staged]
         for option, value in (("--since", self.since), ("--cluster", self.cluster)):
             words += [option, value] if value else []
+        return shlex.join(words)
+
+    @property
+    def sizing_command(self) -> str:
+        """A command that loads the same pods, or "" if it cannot be printed or has usage."""
+        # The report may be published, and `--set` or a chart's URL can hold a password.
+        is_private = self.overrides.get("set") or self.overrides.get("chart_url")
+        if is_private or self.overrides.get("usage") or _STDIN in self.paths:
+            return ""
+        context = click.get_current_context()
+        words = ["qoslint", "check", *self.paths]
+        for parameter in context.command.params:
+            value = context.params.get(parameter.name or "")
+            if not value or parameter.name not in _INPUT_PARAMETERS:
+                continue
+            option = max(parameter.opts, key=len)
+            for item in value if parameter.multiple else [value]:
+                words += [option] if item is True else [option, str(item)]
         return shlex.join(words)
 
     @property

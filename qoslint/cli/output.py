@@ -20,7 +20,7 @@ from qoslint.core.errors import UsageError
 from qoslint.core.escaping import escape_ci_commands
 from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.style import Style
-from qoslint.core.text import format_count
+from qoslint.core.text import format_count, join_with_and
 from qoslint.output.formats.gaps import (
     describe_groups,
     format_remark,
@@ -93,11 +93,11 @@ def _add_notices(
     shown = notes[: MAX_CAVEAT_LINES - len(lines)]
     result = [*lines, *map(format_remark, shown)]
     hidden = {"more notice": len(notes) - len(shown), "assumption": len(notices) - len(notes)}
-    counts = ", ".join(format_count(count, noun) for noun, count in hidden.items() if count)
+    counts = join_with_and(format_count(count, noun) for noun, count in hidden.items() if count)
     if counts and len(result) < MAX_CAVEAT_LINES:
-        result.append(f"-v shows {counts}")
+        result.append(f"Add -v to see {counts}.")
     elif counts and not mentions_verbose:
-        result[-1] += " (more: -v)"
+        result[-1] += " Add -v for details."
     return result
 
 

@@ -19,6 +19,7 @@ from qoslint.core.errors import ConfigError
 from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, Position, Span, format_field_path
+from qoslint.core.text import truncate
 from qoslint.source.document import Document, InvalidDocument, parse_all_documents
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.locations import DocumentIndex, locate_field, locate_refs
@@ -91,9 +92,7 @@ class ConfigFile(NamedTuple):
 
     def error(self, path: FieldPath, message: str) -> ConfigError:
         """Build the error `file:line: message` for a field."""
-        truncated = (
-            message if len(message) <= _MAX_MESSAGE_LENGTH else f"{message[:_MAX_MESSAGE_LENGTH]}…"
-        )
+        truncated = truncate(message, _MAX_MESSAGE_LENGTH)
         return ConfigError(f"{self.name}:{self.find_line(path)}: {truncated}")
 
     def field_error(self, path: FieldPath, message: str) -> ConfigError:

@@ -140,8 +140,10 @@ class Problem:
     """Internal: whether to report it only where a rule of the pedantic preset would be."""
     details: tuple[str, ...] = ()
     """Internal: a list that continues the message, without final periods. It is never shortened."""
+    heading: str = ""
+    """Internal: a sentence for a list of problems with this consequence. Default: the summary."""
     entry_text: str = ""
-    """Internal: what a list under the rule's summary says instead of the message."""
+    """Internal: what the list says instead of the message, such as `OBJECT, volume 'tmp'`."""
     gap: GapKey | None = None
     """Internal: the gap that the problem reports, if it reports one."""
     doubts: Doubts = ()
@@ -215,6 +217,22 @@ class Baseline(NamedTuple):
     clusters: frozenset[str] = frozenset()
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Wording:
+    """The parts of a finding's message and help, from which a list of findings is built."""
+
+    template: str
+    """The message, with `OBJECT` in place of `subject`."""
+    subject: str = ""
+    """The object that the message names, if it names one."""
+    heading: str = ""
+    """The sentence above the list. If it is empty, the summary of the rule is used."""
+    entry_text: str = ""
+    """What the heading leaves to say, with `OBJECT`. If it is empty, the message is listed."""
+    advice: str = ""
+    """The help without the Helm values to set, which each entry names itself."""
+
+
 @dataclass(frozen=True, slots=True)
 class Finding:
     """A reported rule violation at a source location.
@@ -254,8 +272,8 @@ class Finding:
     """Whether its rule only recommends requests. Such findings are common, so few are listed."""
     is_traced: bool = True
     """False if `location` is only the declaration of its chart, as the output only counts it."""
-    entry_text: str = ""
-    """See `Problem.entry_text`. It may use `OBJECT`."""
+    wording: Wording | None = None
+    """Internal: the parts of `message` and `help`."""
     line_key: str = ""
     """For a rendered object, the key on the finding's line and its ordinal, as in `memory:2`."""
     fingerprint: str = ""
@@ -449,6 +467,8 @@ class Report:
     """Whether the project has a configuration file."""
     command: str = ""
     """The command line that repeats the run, to which advice adds options; "" if it is unknown."""
+    sizing_command: str = ""
+    """The command line to which `--usage` and `--fix` can be added; "" if there is none."""
     config_error: str = ""
     """The error in a change's own configuration, if another revision's was used instead."""
 

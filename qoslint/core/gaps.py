@@ -14,9 +14,9 @@ from typing import TypeAlias
 
 from qoslint.core.serialization import register_types
 
-SEE_FINDINGS = "Fix what `qoslint check -v --select {rule}` reports."
+SEE_FINDINGS = "Run `qoslint check -v --select {rule}` to see the cause and its fix."
 OR_EXCLUDE = ", or pass `{exclude}`."
-_IGNORE_FIELDS = "configure `ignoreFields: {fields}`."
+_IGNORE_FIELDS = "add `ignoreFields: {fields}` to .qoslint.yaml."
 _CHECK_LIVE_PODS = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
 
 
@@ -43,7 +43,7 @@ class Cause(StrEnum):
     # Likely mistakes: something was meant to be deployed, and is not.
     LOST = "no longer checked as deployed", "object", "Deploy it again, or delete it.", "QOS008"
     LOWERED_ERROR = (
-        "the change adds a doubt that lowers an error",
+        "the change makes an error uncertain",
         "object",
         "Confirm that it deploys.",
     )
@@ -94,7 +94,7 @@ class Cause(StrEnum):
     STRAY_SETTING = (
         "reaches no known pod",
         "setting",
-        "Move it unless `{command}` knows the field. If so, " + _IGNORE_FIELDS,
+        "Move it to the right field. If `{command}` shows that it is right, " + _IGNORE_FIELDS,
     )
     RENDER_FAILED = "rendering failed", "target", SEE_FINDINGS, "QOS901"
     INVALID_OUTPUT = (
@@ -123,9 +123,9 @@ class Cause(StrEnum):
     # The limits of qoslint. An unknown pod is certain to run, unlike an unread file or setting.
     UNKNOWN_FIELD = "unsupported field", "input", f"If it does not affect pods, {_IGNORE_FIELDS}"
     UNDETERMINED_PATCH = (
-        "selects no object, but a build is incomplete",
+        "patch matches nothing so far, but part of the build is missing",
         "setting",
-        "Correct its target, or make the missing parts of the build available.",
+        "Fetch or repair the rest of the build, or correct the `target` of the patch.",
     )
     NEW_CONDITION = (
         "condition on the cluster",
@@ -146,7 +146,7 @@ class Cause(StrEnum):
         "The result depends on {unknown}; see `{command}`.",
     )
     RUN_TEMPLATE = (
-        "template that each run completes",
+        "template with amounts that each run sets",
         "pod",
         "Check the runs that use it instead, and skip with `kinds: {kinds}`.",
     )
@@ -158,7 +158,7 @@ class Cause(StrEnum):
     ASSUMED_EMPTY = (
         "missing generator input, assumed to be empty",
         "file",
-        "Create it before the check, or correct its path.",
+        "Create each missing file before the check, or correct its path.",
         "QOS901",
     )
     TEMPLATE = (
@@ -191,7 +191,7 @@ class Cause(StrEnum):
         "Use it in a kustomization that builds" + OR_EXCLUDE,
     )
     NO_TARGET = (
-        "pod settings that no target reads",
+        "pod settings that no chart or kustomization uses",
         "file",
         "If a program makes pods from it, pipe them to `qoslint check -`" + OR_EXCLUDE,
     )
@@ -203,7 +203,7 @@ class Cause(StrEnum):
     UNPAIRED = (
         "values whose chart is unclear",
         "file",
-        "Copy the `charts` setting from `qoslint check -v`" + OR_EXCLUDE,
+        "Copy the `charts` setting from `qoslint check -v` to .qoslint.yaml" + OR_EXCLUDE,
     )
     STANDALONE = "does not render on its own", "target", "Fix what `qoslint check {paths}` reports."
     WITHHELD = (
@@ -237,15 +237,15 @@ class Cause(StrEnum):
         f"{_CHECK_LIVE_PODS}, and {_IGNORE_FIELDS}",
     )
     EXTERNAL_PODS = (
-        "pods not in Git",
+        "installs pods that are not in Git",
         "object",
         "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`, "
         "then skip with `kinds: {kinds}`.",
     )
     NO_MODEL = (
-        "no operator model",
+        "custom resource with unknown pods",
         "object",
-        "Describe {names} under `kinds`, or skip with `kinds: {kinds}`.",
+        "Describe {names} under `kinds` in .qoslint.yaml, or skip with `kinds: {kinds}`.",
     )
 
     # Nothing is wrong with these. They only need a permission or a download.
@@ -299,6 +299,8 @@ class GapGroup:
     gaps: tuple[Gap, ...]
     wording: str
     remedy: str
+    first_remedy: str = ""
+    """The remedy for the first gap alone, as an example of one that is too long to print."""
     setting: Mapping[str, object] = field(default_factory=dict, hash=False)
     """The `Gap.setting` of all gaps together."""
 

@@ -6,9 +6,9 @@ import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-_QUOTED = r"(?<![^\s(])`(?:[^`]{1,70}|(?!\w+: )[^`]{1,999})`"
+_QUOTED = r"(?<![^\s(])`(?:[^`]{1,70}|(?!\w+: )[^`]+)`"
 """Matches text to copy. A setting that fits on no line may be broken, and is still valid YAML."""
-_WORD = re.compile(rf"(?:{_QUOTED}|\(list: [^)]{{1,20}}\)|\S)+")
+_WORD = re.compile(rf"(?:{_QUOTED}|\S)+")
 _CLAUSE_BOUNDARY = re.compile(r"(?<=[.;] )(?!\()|(?<=, )(?=or |then )")
 MAX_PIPED_LENGTH = 160
 """The length above which a line of prose is broken, even if the width is unknown."""

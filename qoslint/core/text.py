@@ -46,5 +46,20 @@ def format_remainder(count: int) -> str:
 
 
 def truncate(text: str, length: int) -> str:
-    """Shorten text to at most `length` characters, including the ellipsis."""
-    return text if len(text) <= length else f"{text[: length - 1]}…"
+    """Shorten text to at most `length` characters, including the ellipsis.
+
+    The text ends after a whole word, or else after a part of a name such as `web-proxy`. Only a
+    word that takes more than half of the room is cut.
+    """
+    if len(text) <= length:
+        return text
+    for separator in " -":
+        end = text.rfind(separator, length // 2, length)
+        if end > 0:
+            return f"{text[:end]}…"
+    return f"{text[: length - 1]}…"
+
+
+def truncate_start(text: str, length: int) -> str:
+    """Shorten text like `truncate`, but keep its end."""
+    return truncate(text[::-1], length)[::-1]

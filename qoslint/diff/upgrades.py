@@ -13,16 +13,17 @@ from __future__ import annotations
 
 import hashlib
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import get_pod_status
 from qoslint.cluster.admission.wording import describe_container
 from qoslint.core.findings import FieldRef, Location
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.grouping import group_by
+from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.diff.messages import format_transition
 from qoslint.diff.records import VersionChange, WorkloadChange
 from qoslint.k8s.api.pod import CPU, MEMORY, Container, ContainerType, Pod, Resources
@@ -30,6 +31,8 @@ from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import QuantityFormat, format_bytes, new_quantity
 
 _MIB = 2**20
+_Pair: TypeAlias = tuple[Container, Container]
+"""A container before and after the upgrade."""
 
 
 class UpgradeSummary(NamedTuple):
@@ -101,16 +104,20 @@ def _summarize(
             continue
         is_renamed = before.label != after.label
         clauses = list(_describe_pod_changes(change, before, after))
-        for old, new in _pair_containers(before, after):
-            if old and new:
-                if limit := _describe_lowered_limit(old.resources, new.resources):
-                    lowered.append(f"{limit} for {_name_container(new)} of {label}")
-                clauses += _describe_container_change(old, new, is_renamed)
-            elif new:
-                line = f"added to {label}: {_describe_amounts(new)}"
-                (added_with_limit if _has_memory_limit(new) else others).append(line)
-            elif old:
-                clauses.append(f"removed {_describe_amounts(old)}")
+        pairs = list(_pair_containers(before, after))
+        kept = [(old, new) for old, new in pairs if old and new]
+        for limit, alike in group_by(kept, _describe_lowered_limit).items():
+            if limit:
+                lowered.append(
+                    f"{limit} for {_name_containers(new for _, new in alike)} of {label}"
+                )
+        for alike in group_by(kept, _identify_change).values():
+            clauses += _describe_container_change(alike, is_renamed)
+        for added in _group_equal(new for old, new in pairs if new and not old):
+            line = f"added to {label}: {_describe_amounts(added)}"
+            (added_with_limit if _has_memory_limit(added[0]) else others).append(line)
+        for removed in _group_equal(old for old, new in pairs if old and not new):
+            clauses.append(f"removed {_describe_amounts(removed)}")
         if is_renamed:
             label = f"renamed {name(before)} to {label}"
         if clauses or is_renamed:
@@ -131,7 +138,7 @@ def _describe_workload(evaluated: EvaluatedWorkload) -> str:
         facts.insert(0, "hook")
     elif replicas is not None and _is_long_running(evaluated):
         facts.insert(0, format_count(replicas, "replica"))
-    containers = "; ".join(map(_describe_amounts, _list_containers(evaluated)))
+    containers = "; ".join(map(_describe_amounts, _group_equal(_list_containers(evaluated))))
     return f"({', '.join(facts)}): {containers}".removesuffix(": ")
 
 
@@ -195,9 +202,25 @@ def _has_memory_limit(container: Container) -> bool:
     return MEMORY in container.resources.limits
 
 
-def _describe_amounts(container: Container) -> str:
+def _name_containers(containers: Iterable[Container]) -> str:
+    return join_with_and(map(_name_container, containers))
+
+
+def _group_equal(containers: Iterable[Container]) -> Iterable[Sequence[Container]]:
+    return group_by(containers, lambda item: _format_resources(item.resources)).values()
+
+
+def _identify_change(pair: _Pair) -> Hashable:
+    """Return what is equal for containers that share an entry. A renamed one has its own."""
+    old, new = pair
+    former_name = old.name if (old.name, old.type) != (new.name, new.type) else None
+    return former_name, _format_resources(old.resources), _format_resources(new.resources)
+
+
+def _describe_amounts(equal: Sequence[Container]) -> str:
     """Describe as `container 'app' with requests cpu=1 memory=1Gi, limits memory=1Gi`."""
-    return f"{_name_container(container)} with {_format_resources(container.resources)}"
+    each = ", each" if len(equal) > 1 else ""
+    return f"{_name_containers(equal)}{each} with {_format_resources(equal[0].resources)}"
 
 
 def _format_resources(resources: Resources) -> str:
@@ -208,9 +231,9 @@ def _format_resources(resources: Resources) -> str:
     return ", ".join(blocks) or "no requests or limits"
 
 
-def _describe_lowered_limit(old: Resources, new: Resources) -> str:
+def _describe_lowered_limit(pair: _Pair) -> str:
     """Describe a new or lower memory limit; empty if there is none. A limit of 0 is no limit."""
-    before, after = old.limits.get(MEMORY), new.limits.get(MEMORY)
+    before, after = (container.resources.limits.get(MEMORY) for container in pair)
     if after is None or not after.nanos:
         return ""
     if before is None or not before.nanos:
@@ -219,9 +242,11 @@ def _describe_lowered_limit(old: Resources, new: Resources) -> str:
 
 
 def _describe_container_change(
-    old: Container, new: Container, is_in_renamed_workload: bool
+    alike: Sequence[_Pair], is_in_renamed_workload: bool
 ) -> Iterator[str]:
     """Yield the changed amounts. After a rename, yield the amounts even if they are the same."""
+    old, new = alike[0]
+    containers = [container for _, container in alike]
     changes = []
     for block in ("requests", "limits"):
         before, after = getattr(old.resources, block), getattr(new.resources, block)
@@ -234,11 +259,11 @@ def _describe_container_change(
     prefix = f"{_name_container(old)} is now " if is_renamed else ""
     if changes and not (old.resources.to_nanos() and new.resources.to_nanos()):
         amounts = (_format_resources(item.resources) for item in (old, new))
-        yield f"{prefix}{_name_container(new)}: {format_transition(*amounts)}"
+        yield f"{prefix}{_name_containers(containers)}: {format_transition(*amounts)}"
     elif changes:
-        yield f"{prefix}{_name_container(new)}: {', '.join(changes)}"
+        yield f"{prefix}{_name_containers(containers)}: {', '.join(changes)}"
     elif is_renamed or is_in_renamed_workload:
-        yield f"{prefix}{_describe_amounts(new)}"
+        yield f"{prefix}{_describe_amounts(containers)}"
 
 
 def _is_long_running(evaluated: EvaluatedWorkload) -> bool:

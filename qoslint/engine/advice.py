@@ -17,10 +17,9 @@ from __future__ import annotations
 
 from qoslint.analysis.priorities import is_stateful
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.assignment import STANDALONE
+from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.findings import Location, Severity
-from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.remote import is_mounted
 
@@ -48,26 +47,20 @@ def get_list_order(
 ) -> tuple[int, ...]:
     """Order missing requests, which are common, after other findings.
 
-    Among them, production comes first, then stateful workloads, and then the team's
-    own. Warnings and notes about the input, such as a target that cannot be rendered, come
-    last.
+    Among them, production comes first, then services before jobs, then stateful workloads, and
+    then the team's own. Warnings and notes about the input, such as a target that cannot be
+    rendered, come last.
     """
     if page.code.startswith(_INPUT_FAMILY) and severity is not Severity.ERROR:
         return (2,)
-    if page.advice != "sizing" or evaluated is None:
-        return (0,)
+    if evaluated is None or not page.advice:
+        return 0, False
+    is_job = evaluated.workload.pod_spec.get("restartPolicy") in ("Never", "OnFailure")
+    if page.advice != "sizing":
+        return 0, is_job
     is_third_party = _is_third_party(location) or is_mounted(evaluated.workload.object.file)
-    stage = _rank_environment(evaluated.cluster)
-    return 1, stage, not is_stateful(evaluated), is_third_party
-
-
-def _rank_environment(name: str) -> int:
-    """Put a name that says nothing, such as `default`, between production and the other stages."""
-    if name.partition("/")[0] == STANDALONE:
-        return 3  # The project has clusters, and none of them deploys this.
-    if is_production(name):
-        return 0
-    return 2 if ENVIRONMENT_WORD.search(name) else 1
+    stage = rank_environment(evaluated.cluster)
+    return 1, stage, is_job, not is_stateful(evaluated), is_third_party
 
 
 def _is_third_party(location: Location) -> bool:

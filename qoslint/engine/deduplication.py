@@ -24,6 +24,8 @@ from qoslint.core.findings import (
     RelatedLocation,
     Replacement,
     Severity,
+    Wording,
+    describe_values_keys,
 )
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
 from qoslint.engine.advice import get_list_order
@@ -64,7 +66,8 @@ def group_violations(items: Iterable[Violation]) -> ViolationGroups:
     for item in items:
         # The aliases of a subchart reach the same line through different keys.
         location = replace(item.location, values_key=())
-        identity = (item.group_key,) if item.group_key else (location, item.template, item.help)
+        advice = item.help, describe_values_keys(item.location, item.values_keys)
+        identity = (item.group_key,) if item.group_key else (location, item.template, advice)
         groups.setdefault((*_identify_subject(item), *identity), []).append(item)
     return sorted(_merge_across_clusters(groups.values()), key=_group_sort_key)
 
@@ -84,15 +87,15 @@ def build_findings(groups: ViolationGroups, documents: DocumentIndex) -> tuple[F
 def trace_listed(groups: ViolationGroups, locate: RefLocator) -> ViolationGroups:
     """Locate the untraced violations that the default text lists.
 
-    Those are the warnings of a rule's first releases, and a note that is its rule's only one.
+    Those are the warnings of a list's first releases, and a note that is its list's only one.
     """
-    lists: dict[tuple[str, Severity], list[Sequence[Violation]]] = defaultdict(list)
+    lists: dict[tuple[str, str, Severity], list[Sequence[Violation]]] = defaultdict(list)
     for group in sorted(groups, key=_get_group_order):
         if not _is_chart_default(group):
             first = _pick_primary(group)
-            lists[first.rule.page.code, first.severity].append(group)
+            lists[first.rule.page.code, first.heading, first.severity].append(group)
     listed: list[Violation] = []
-    for (_, severity), members in lists.items():
+    for (_, _, severity), members in lists.items():
         if severity is Severity.NOTE and len(members) > 1:
             continue
         entries = list(dict.fromkeys(map(_identify_entry, members)))[:LISTED_MISSING_REQUESTS]
@@ -158,7 +161,7 @@ def _build_finding(
         edits=edits,
         is_resizable=first.size is not None and first.size.is_change,
         group_key=first.group_key,
-        help=_format_help(first),
+        help=_format_help(first, first.values_keys),
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
         targets=_list_targets(items, documents),
         is_chart_default=_is_chart_default(items),
@@ -167,15 +170,28 @@ def _build_finding(
         list_order=_get_group_order(items),
         is_traced=not first.untraced,
         is_missing_request=first.rule.page.advice == "sizing",
-        entry_text=first.entry_text,
+        wording=_build_wording(first),
         gaps=frozenset(item.gap for item in items if item.gap),
     )
 
 
-def _format_help(violation: Violation) -> str:
+def _build_wording(violation: Violation) -> Wording:
+    label = violation.affected.label
+    # A check of a whole cluster or change can spell out the label instead of using `OBJECT`.
+    return Wording(
+        template=violation.template,
+        subject=label if label in violation.message else "",
+        heading=violation.heading,
+        entry_text=violation.entry_text,
+        advice=_format_help(violation, ()),
+    )
+
+
+def _format_help(violation: Violation, values_keys: Sequence[FieldPath]) -> str:
     advice = violation.help.replace(OBJECT, violation.affected.label)
-    if explanation := violation.verdict.explanation:
-        return f"{advice or violation.rule.describe().help} {explanation}"
+    keys = describe_values_keys(violation.location, values_keys)
+    if additions := [text for text in (keys, violation.verdict.explanation) if text]:
+        return " ".join([advice or violation.rule.describe().help, *additions])
     return advice
 
 

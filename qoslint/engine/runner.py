@@ -31,7 +31,6 @@ from qoslint.core.findings import (
     RelatedLocation,
     Severity,
     SuggestedSize,
-    describe_values_keys,
 )
 from qoslint.core.gaps import GapKey
 from qoslint.core.progress import stage
@@ -68,6 +67,7 @@ class Violation:
     help: str = ""
     size: SuggestedSize | None = None
     values_keys: tuple[FieldPath, ...] = ()
+    heading: str = ""
     entry_text: str = ""
     gap: GapKey | None = None
     doubts: Doubts = ()
@@ -319,9 +319,7 @@ def _build_violation(
         # The usual advice is to set what is set already, but an error must name its assumptions.
         advice = f"{location.cause} {advice if severity is Severity.ERROR else ''}".rstrip()
         keys = keys[1:]
-    if sentence := describe_values_keys(location, keys):
-        advice = f"{advice or rule.describe().help} {sentence}"
-    elif rule.page.advice == "sizing" and location.remote_file and not (keys or advice):
+    if rule.page.advice == "sizing" and location.remote_file and not (keys or advice):
         advice = f"{rule.describe().help} No setting for that was found, so patch the output."
     return Violation(
         rule=rule,
@@ -339,6 +337,7 @@ def _build_violation(
         size=problem.size,
         values_keys=keys,
         details=problem.details,
+        heading=problem.heading,
         entry_text=problem.entry_text,
         gap=problem.gap,
         doubts=problem.doubts,

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import io
 import re
+import textwrap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
@@ -21,6 +22,7 @@ from rich.text import Text
 
 from qoslint.core.escaping import escape_hidden
 from qoslint.core.style import Style, find_line_starts
+from qoslint.core.text import truncate
 from qoslint.output.shortening import shorten_names
 
 if TYPE_CHECKING:
@@ -40,9 +42,8 @@ _THEME = {
 }
 _GAP = "  "
 _MIN_WIDTH = 12
+_ITEM_INDENT = 4
 _HANGING_INDENT = re.compile(r" *(?:[-*>] |[0-9]+\. |help: |note: )?")
-_ADJACENT_ITEM = re.compile(r"note [A-Z]+\d+ |Not checked: ")
-"""Lines that follow each other without an empty line."""
 
 
 @dataclass(frozen=True)
@@ -77,15 +78,26 @@ class Table:
     """Lines that span the table, by the index of the row that follows."""
     details: Mapping[int, Cell] = field(default_factory=dict)
     """Lines that span the table, by the index of the row above."""
-    is_shrinkable: bool = True
-    """Whether cells are shortened to fit a terminal. Otherwise long rows exceed its width."""
+    max_width: int | None = None
+    """The number of columns that it fits, even if the terminal is wider or unknown."""
 
     def measure_width(self) -> int:
         """Return the number of terminal columns that the table needs without truncation."""
         return max((line.cell_len for line in _lay_out_table(self, Style())), default=0)
 
 
-Block: TypeAlias = "RenderableType | Table"
+@dataclass(frozen=True)
+class ListItem:
+    """Prose without an empty line before the next item. Its further lines are indented."""
+
+    text: Cell
+
+    def __str__(self) -> str:
+        """Return the text without its colors."""
+        return str(self.text)
+
+
+Block: TypeAlias = "RenderableType | Table | ListItem"
 
 
 def styled(text: str, role: Role = "") -> Text:
@@ -146,6 +158,8 @@ def _to_text(cell: Cell) -> Text:
 def _lay_out(block: Block, style: Style) -> Iterable[Text]:
     if isinstance(block, Table):
         return _lay_out_table(block, style)
+    if isinstance(block, ListItem):
+        return _break_lines(_to_text(block.text), _ITEM_INDENT, style)
     if isinstance(block, str | Text):
         line = _to_text(block)
         return [line] if line.no_wrap else _wrap(line, style)
@@ -158,9 +172,12 @@ def _lay_out(block: Block, style: Style) -> Iterable[Text]:
 def _wrap(line: Text, style: Style) -> Iterator[Text]:
     prefix = _HANGING_INDENT.match(line.plain)
     indent = prefix.end() if prefix else 0
-    is_piped_item = not style.is_terminal and not line.plain[:indent].strip()
-    if is_piped_item or _ADJACENT_ITEM.match(line.plain):
-        indent += 4  # A whole sentence would otherwise look like the next item.
+    if not style.is_terminal and not line.plain[:indent].strip():
+        indent += _ITEM_INDENT  # A whole sentence would otherwise look like the next item.
+    return _break_lines(line, indent, style)
+
+
+def _break_lines(line: Text, indent: int, style: Style) -> Iterator[Text]:
     starts = list(find_line_starts(line.plain, indent, style, cell_len))
     for index, part in enumerate(line.divide(starts)):
         yield Text.assemble(" " * indent if index else "", part)
@@ -174,7 +191,9 @@ def _lay_out_table(table: Table, style: Style) -> Iterator[Text]:
     if has_header:
         rows.insert(0, [styled(column.header, "strong") for column in columns])
     widths = [max(cell.cell_len for cell in cells) for cells in zip(*rows, strict=True)]
-    if style.is_terminal and table.is_shrinkable:
+    if table.max_width:
+        _shrink_widths(widths, columns, table.max_width - table.indent)
+    elif style.is_terminal:
         _shrink_widths(widths, columns, style.width - table.indent)
     continued: list[list[Text]] = [[] for _ in rows]
     if style.is_terminal and columns[-1].wraps:
@@ -208,8 +227,9 @@ def _join_cells(cells: Sequence[Text], starts: Sequence[int]) -> Iterator[Text]:
 def _fold_cell(cell: Text, width: int) -> Iterator[Text]:
     for part in _wrap(cell, Style(width=width, is_terminal=True)):
         part.rstrip()
-        part.truncate(width, overflow="ellipsis")
-        yield part
+        # A name that is wider than the column continues after a hyphen.
+        pieces = textwrap.wrap(part.plain, width, drop_whitespace=False)
+        yield from part.divide(accumulate(map(len, pieces[:-1])))
 
 
 def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int) -> None:
@@ -227,5 +247,7 @@ def _fit_cells(cells: Sequence[Text], column: Column, width: int, room: int) -> 
         for cell in cells:
             cell.plain = shortened[cell.plain]
     for cell in cells:
-        cell.truncate(room, overflow="ellipsis")
+        if cell.cell_len > room:
+            cell.plain = truncate(cell.plain, room)
+            cell.truncate(room, overflow="ellipsis")  # A character can take two columns.
         cell.align(column.justify, max(width, cell.cell_len))

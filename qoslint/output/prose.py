@@ -77,11 +77,9 @@ def format_file_line(at: LocationJson) -> str:
     return f"{at['file']}:{at['line']}"
 
 
-def append_parenthetical(text: str, note: str) -> str:
-    """Append `note` in parentheses, merging it into a trailing parenthetical."""
-    if text.endswith(")") and " (" in text:
-        return f"{text[:-1]}; {note})"
-    return f"{text} ({note})"
+def append_location(text: str, at: LocationJson) -> str:
+    """Append a location in parentheses."""
+    return f"{text} ({format_file_line(at)})"
 
 
 def format_container_label(name: str, type: str) -> str:

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from qoslint.core.findings import Location
 from qoslint.core.process import run_process
 from qoslint.core.span import FILE_START
+from qoslint.core.text import truncate, truncate_start
 from qoslint.core.verdicts import Fault
 from qoslint.render.errors import RenderError
 from qoslint.render.target import (
@@ -82,7 +83,7 @@ def _shorten_error(stderr: str) -> str:
     """Keep both ends, because a stack trace comes either before or after the cause."""
     text = " ".join(stderr.split())
     if len(text) > 2 * _ERROR_END_LENGTH:
-        return f"{text[:_ERROR_END_LENGTH]} … {text[-_ERROR_END_LENGTH:]}"
+        return f"{truncate(text, _ERROR_END_LENGTH)} {truncate_start(text, _ERROR_END_LENGTH)}"
     return text or "no error output"
 
 

@@ -45,7 +45,7 @@ def test_missing_requests_show_five_entries_by_importance(qoslint, repository):
         "dev/db.yaml",
         "dev/a.yaml",
     ]
-    [command] = re.findall(r"and 2 more \(list: `(.*)`\)", output)
+    [command] = re.findall(r"To see 2 more, run `(.*)`", output)
     listed = qoslint(*shlex.split(command)[1:]).stdout.splitlines()
     assert sorted(line.partition(":")[0] for line in listed) == sorted(files)
     for name, key in (("json", '"rule": "QOS103"'), ("sarif", '"ruleId": "QOS103"')):
@@ -55,24 +55,22 @@ def test_missing_requests_show_five_entries_by_importance(qoslint, repository):
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["my app", "--jobs=1"], "`qoslint check 'my app' --select QOS103 -o concise`"),
-        (["--kube-version", "1.33"], "-v"),
+        (["my app", "--jobs=1"], "run `qoslint check 'my app' --select QOS103 -o concise`"),
+        (["--kube-version", "1.33"], "add -v"),
     ],
 )
 def test_command_for_the_rest_finds_the_same(qoslint, repository, arguments, expected):
     repository.write({f"my app/{name}.yaml": pod(name) for name in "abcdef"})
-    assert f"  and 1 more (list: {expected})\n" in qoslint("check", *arguments).stdout
+    assert f"  To see 1 more, {expected}.\n" in qoslint("check", *arguments).stdout
 
 
-def test_different_wordings_of_a_rule_share_a_heading_and_advice(qoslint, repository):
-    critical = pod("b") + "  priorityClassName: system-cluster-critical\n"
-    repository.write({"a.yaml": pod("a"), "b.yaml": critical})
-    heading, *entries, advice = (
-        qoslint("check", "--select=QOS103").stdout.split("\n\n")[0].splitlines()
-    )
-    assert heading.endswith("A pod runs as BestEffort: no container requests CPU or memory.")
-    assert entries == ["  a.yaml:9:7  Pod default/a", "  b.yaml:9:7  Pod default/b"]
-    assert advice.startswith("  help: Give each container")
+def test_each_consequence_has_its_own_heading(qoslint, repository):
+    critical = "  priorityClassName: system-cluster-critical\n"
+    repository.write({f"{name}.yaml": pod(name) + critical * (name in "bd") for name in "abcd"})
+    evicted, kept, _ = qoslint("check", "--select=QOS103").stdout.split("\n\n")
+    assert ("first to be evicted" in evicted, "never evicted" in kept) == (True, True)
+    assert list_entries(evicted) == ["a.yaml", "c.yaml"]
+    assert list_entries(kept) == ["b.yaml", "d.yaml"]
 
 
 @pytest.mark.slow
@@ -109,12 +107,12 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
             "kiali.yaml": manifest("kiali.io/v1alpha1", "Kiali", ""),
         }
     )
-    assert re.findall(r"(?m)^Not checked: (.*?) \(", qoslint("check").stdout) == [
+    assert re.findall(r"(?m)^Not checked: (.*?)(?: \(|\. )", qoslint("check").stdout) == [
         "prod/limits.yaml",
         "prod/api.yaml",
         "Pod default/web",
         "Application argocd/db",
-        "1 file, 1 object for other reasons",
+        "1 file and 1 object for other reasons",
     ]
 
 
@@ -151,10 +149,13 @@ def test_undeployed_workloads_come_last_and_a_revision_is_named_once(qoslint, re
     assert output.count("`revisions:") == 1
 
 
-def test_entry_for_a_missing_class_is_its_name(qoslint, repository):
+def test_entry_for_a_missing_class_names_it(qoslint, repository):
     for name in "ab":
         repository.write({f"{name}.yaml": pod(name, GUARANTEED) + f"  priorityClassName: {name}"})
-    assert re.findall(r"(?m)^  \S+:\d+  (.*)", qoslint("check").stdout) == ["'a'", "'b'"]
+    assert re.findall(r"(?m)^  \S+:\d+  (.*)", qoslint("check").stdout) == [
+        "'a' for Pod default/a",
+        "'b' for Pod default/b",
+    ]
 
 
 @pytest.mark.slow
@@ -213,13 +214,13 @@ def environments(repository):
     )
 
 
-def test_table_counts_rejected_and_unknown_pods_as_other(qoslint, environments):
+def test_table_counts_rejected_and_unknown_pods(qoslint, environments):
     assert (
-        "CLUSTER         GUARANTEED  BURSTABLE  BESTEFFORT  OTHER  FROM\n"
-        "prod (guessed)           1          0           0      2  envs/prod\n"
-        "dev (guessed)            0          1           1      0  envs/dev\n"
+        "CLUSTER         GUARANTEED  BURSTABLE  BESTEFFORT  REJECTED  UNKNOWN\n"
+        "prod (guessed)           1          0           0         1        1\n"
+        "dev (guessed)            0          1           1         0        0\n"
     ) in qoslint("check").stdout
-    row = "| prod (guessed) | 1 | 0 | 0 | 2 | envs/prod |"
+    row = "| prod (guessed) | 1 | 0 | 0 | 1 | 1 |"
     assert row in qoslint("check", "-o", "markdown").stdout
 
 
@@ -241,7 +242,7 @@ def test_only_a_guess_gets_advice(qoslint, environments, config, advice):
 def test_single_row_is_one_line(qoslint, environments):
     environments.commit()
     output = qoslint("check", "envs/dev").stdout
-    assert "2 pods: 1 Burstable, 1 BestEffort in dev (guessed), from envs/dev" in output
+    assert "2 pods: 1 Burstable, 1 BestEffort in variant dev (guessed)" in output
     assert "CLUSTER" not in output
 
 
@@ -255,48 +256,38 @@ def test_check_of_a_change_has_no_table(qoslint, environments):
     assert "guess" not in output
 
 
-def test_table_has_six_rows_and_keeps_long_paths(qoslint, repository):
-    directory = "a-directory-with-a-long-name/and-another-one/overlays"
-    repository.write({f"{directory}/{name}/a.yaml": pod("a", GUARANTEED) for name in "abcdefgh"})
-    lines = qoslint("check", env={"COLUMNS": "80"}).stdout.splitlines()
-    assert [line.split()[-1] for line in lines[1:7]] == [f"{directory}/{name}" for name in "abcdef"]
-    assert lines[7] == "and 2 more, 2 of them guessed (list: qoslint clusters)"
+def test_table_has_six_rows_and_fits_80_columns_with_whole_names(qoslint, repository):
+    names = ["a" * 60, *"bcdefgh"]
+    repository.write({f"overlays/{name}/a.yaml": pod("a", GUARANTEED) for name in names})
+    lines = qoslint("check").stdout.splitlines()
+    assert re.findall(r"(\w+) \(guessed\)", "\n".join(lines)) == names[:6]
+    assert max(map(len, lines)) <= 80
+    assert "To see 2 more (2 guessed), run `qoslint clusters`." in lines
 
 
-def test_entries_do_not_repeat_the_object_of_their_heading(qoslint, repository):
+@pytest.mark.slow
+def test_variants_that_no_cluster_deploys_share_a_row(qoslint, repository):
+    files = {f"{path}/a.yaml": pod("a") for path in ("ok", "envs/dev", "tools")}
+    repository.write(files | {"app.yaml": PINNED_APPLICATION.replace("in-cluster", "dev")})
+    rows = re.findall(r"(?m)^(\w.*?) +0 +0 +(\d)$", qoslint("check").stdout)
+    assert rows == [("dev", "1"), ("standalone (no cluster)", "2")]
+
+
+def test_entries_name_their_cluster(qoslint, repository):
     repository.write({f"{name}/a.yaml": pod("web") for name in ("dev", "prod")})
-    heading, *entries = qoslint("check").stdout.splitlines()[:3]
-    assert "Pod default/web is BestEffort" in heading
-    assert entries == ["  prod/a.yaml:9:7  (prod)", "  dev/a.yaml:9:7  (dev)"]
-
-
-@pytest.mark.parametrize(("name", "expected"), [("a", "a and 1 more"), ("a" * 40, "2 findings")])
-def test_notes_name_a_workload_if_that_fits_their_line(qoslint, repository, name, expected):
-    critical = "  priorityClassName: system-node-critical\n"
-    repository.write({f"{item}.yaml": pod(item) + critical for item in (name, "b")})
-    assert f"note QOS103 best-effort-pod: {expected} (list: -v)\n" in qoslint("check").stdout
+    entries = qoslint("check").stdout.splitlines()[1:3]
+    assert entries == [
+        "  prod/a.yaml:9:7  Pod default/web (cluster prod)",
+        "  dev/a.yaml:9:7  Pod default/web (cluster dev)",
+    ]
 
 
 @pytest.mark.slow
-def test_long_report_shortens_a_note_and_repeated_advice(qoslint, repository):
-    critical = pod("agent") + "  priorityClassName: system-node-critical\n"
-    unsized = {"a.yaml": pod("a"), "b.yaml": pod("b", "{requests: {cpu: 1}}"), "c.yaml": critical}
-    repository.write(unsized)
-    output = qoslint("check").stdout
-    assert "note QOS103 c.yaml:9:7" in output
-    assert output.count("Give each container") == 2
-    repository.write({f"{n}.yaml": pod(f"p{n}", REJECTED % n) for n in range(2, 7)})
-    output = qoslint("check").stdout
-    assert "note QOS103 best-effort-pod: agent (list: -v)" in output
-    assert output.count("Give each container") == output.count("help: As above.") == 1
-
-
-@pytest.mark.slow
-def test_only_a_variant_gets_a_row_without_pods(qoslint, environments):
+def test_table_has_no_row_without_pods(qoslint, environments):
     remote = "resources: [https://example.com/a.yaml]"
     environments.write({f"{path}/kustomization.yaml": remote for path in ("tools", "envs/qa")})
     output = qoslint("check").stdout
-    assert re.findall(r"(?m)^(\w+) .* \d  ", output) == ["prod", "dev", "qa"]
+    assert re.findall(r"(?m)^(\w+) .* \d  ", output) == ["prod", "dev"]
     assert "Not checked: 2 targets" in output
 
 
@@ -318,16 +309,16 @@ def test_gap_is_located_at_all_targets_that_share_a_finding(qoslint, repository)
     for name in "ab":
         application = APPLICATION.replace("name: NAME", f"name: {name}")
         repository.write({f"apps/{name}/app.yaml": application})
-    assert "2 targets (remote source) in apps/ " in qoslint("check").stdout
+    assert "2 targets (remote source) in apps/\n" in qoslint("check").stdout
 
 
 @pytest.mark.slow
-def test_many_errors_of_one_target_name_it_once(qoslint, repository):
+def test_many_errors_of_one_target_are_one_list(qoslint, repository):
     resources = "".join(f"- ../{name}.yaml\n" for name in "abcde")
     repository.write({"shop/kustomization.yaml": f"resources:\n{resources}"})
     heading, entry = qoslint("check").stdout.splitlines()[:2]
-    assert heading == "error QOS901 shop is not rendered."
-    assert entry.endswith(":2:1  resource ../a.yaml does not exist or cannot be read")
+    assert heading == "error QOS901 These inputs cannot be parsed or rendered."
+    assert ":2:1  shop is not rendered: resource ../a.yaml does not exist" in entry
 
 
 @pytest.mark.slow

@@ -67,7 +67,7 @@ def test_findings_about_pods_precede_unsupported_targets(qoslint, repository):
 def test_advice_for_a_request_holds_with_and_without_usage(qoslint, repository):
     top = "NAMESPACE NAME CPU(cores) MEMORY(bytes)\nshop web-5d8f7c9b6d-x7k2p 10m 200Mi\n"
     repository.write({"web.yaml": UNSIZED, "top.txt": top})
-    advice = "QOS412 gives the number from `qoslint snapshot` or `--usage FILE`."
+    advice = "Give each container a memory request close to its usage."
     assert advice in qoslint("check").stdout
     output = qoslint("check", "--usage", "top.txt").stdout
     assert advice in output

@@ -141,8 +141,8 @@ CASES = {
     Cause.FETCH_FAILED: Case(REMOTE_BASE, "--fetch"),
     Cause.TEXT_SETTING: Case(CONFIGURABLE["text of a field"]),
     Cause.DATA_SETTING: Case(CONFIGURABLE["unknown program"]),
-    Cause.EXTERNAL_PODS: Case(EXCLUDABLE["pods not in Git"]),
-    Cause.NO_MODEL: Case(CONFIGURABLE["no operator model"]),
+    Cause.EXTERNAL_PODS: Case(EXCLUDABLE["installs pods that are not in Git"]),
+    Cause.NO_MODEL: Case(CONFIGURABLE["custom resource with unknown pods"]),
     Cause.NEEDS_PROGRAM: Case(
         {**CHART, "helmfile.yaml": RELEASE % "values: [a.gotmpl]", "a.gotmpl": "a: {{ 1 }}"}
     ),

@@ -46,10 +46,8 @@ def test_same_error_of_many_objects_is_one_list(qoslint, repository):
     files = {f"{n}.yaml": removed.replace("NAME", f"p{n}") for n in range(9)}
     repository.write(files | {"z.yaml": pod("z", REJECTED)})
     repeats, other, summary = qoslint("check").stdout.split("\n\n")
-    assert repeats.startswith(
-        "error QOS213 The API server rejects each of these workloads: no matches"
-    )
-    assert "Deployment default/p8\n  help: Set `apiVersion: apps/v1`, and migrate" in repeats
+    assert (repeats.count("no matches for kind"), repeats.count("The same applies")) == (1, 8)
+    assert "Deployment default/p8.\n  help: Set `apiVersion: apps/v1`, and migrate" in repeats
     assert other.startswith("error QOS201")
     assert "10 errors" in summary
 
@@ -63,9 +61,9 @@ def test_error_precedes_one_list_of_repeats(qoslint, repository):
     assert error.startswith("error QOS201")
     assert REJECTED in error
     lines = repeats.splitlines()
-    assert lines[0].startswith("warning QOS103 Each of these workloads is BestEffort")
+    assert lines[0].startswith("warning QOS103 These workloads are BestEffort")
     assert lines[1] == "  00.yaml:9:7  Pod default/p0"
-    assert lines[6] == "  and 25 more (list: `qoslint check --select QOS103 -o concise`)"
+    assert lines[7] == "  To see 25 more, run `qoslint check --select QOS103 -o concise`."
     assert "1 error, 30 warnings" in summary
     assert qoslint("check", "-v").stdout.count("warning QOS103") == 30
     markdown = qoslint("check", "-o", "markdown").stdout
@@ -91,7 +89,8 @@ def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, reposi
     assert severities(chart_files()) == [("QOS103", "warning")]
     assert severities(chart_files(name="api")) == [("QOS103", "note")] * 2
     assert qoslint("check").stdout.startswith(
-        "note QOS103 best-effort-pod: 2 pods with the default values of 2 charts"
+        "note QOS103 A pod runs as BestEffort. "
+        "This affects 2 pods with the default values of 2 charts"
     )
     repository.commit()
     assert severities({}, "web") == [("QOS103", "note")]
@@ -188,9 +187,9 @@ def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repositor
     lines = output.split("qoslint: ")[-3:]
     assert output.count("not checked:") == 3
     assert "pod default/b (qos class unknown) in b.yaml" in lines[0]
-    assert lines[2].endswith("2 objects for other reasons (list: -v)\n")
+    assert lines[2].endswith("2 objects for other reasons. add -v for the list.\n")
     verbose = qoslint(*command.split(), "-v")
-    assert "no operator model" in verbose.stdout + verbose.stderr
+    assert "custom resource with unknown pods" in verbose.stdout + verbose.stderr
 
 
 def test_baseline_works_after_adding_the_printed_line(qoslint, severities):
@@ -248,8 +247,8 @@ def test_release_is_one_entry_with_its_values_keys(qoslint, repository):
     files["web/templates/w.yaml"] = pod("worker", "{{ toJson .Values.worker.resources }}")
     repository.write(files)
     assert (
-        "  web/values.yaml:2:3  Helm values: app.resources and worker.resources\n"
-        in qoslint("check").stdout
+        "  web/values.yaml:2:3  Pod default/web-web and 1 more: "
+        "set the Helm values `app.resources` and `worker.resources`\n" in qoslint("check").stdout
     )
 
 

@@ -103,7 +103,7 @@ EXCLUDABLE = {
         "app/web.yaml": WEB,
     },
     "in no cluster": {"web.yaml": WEB, ".qoslint.yaml": "clusters: [{name: a, paths: [ok]}]"},
-    "pods not in Git": {"a.yaml": SUBSCRIPTION},
+    "installs pods that are not in Git": {"a.yaml": SUBSCRIPTION},
     "LimitRange, quota": {**OVERLAY, "app/limits.yaml": LIMIT_RANGE},
     "on its own": {**OVERLAY, **CHART, "charts/web/templates/pod.yaml": '{{ fail "a" }}'},
     "JSON patch": {"p.yaml": "- {op: add, path: /a, value: {limits: {cpu: 1}}}"},
@@ -120,7 +120,9 @@ def test_printed_option(read_remedy, qoslint, cause):
     assert_complete(qoslint, *shlex.split(read_remedy(EXCLUDABLE[cause], cause)))
 
 
-@pytest.mark.parametrize("cause", ["a template", "SOPS", "only as data", "pods not in Git"])
+@pytest.mark.parametrize(
+    "cause", ["a template", "SOPS", "only as data", "installs pods that are not in Git"]
+)
 def test_printed_pipe_checks_the_pods(read_remedy, qoslint_process, cause):
     command = read_remedy(EXCLUDABLE[cause], cause, 0)
     arguments = command.partition("qoslint ")[2].partition(" <")[0].split()
@@ -134,12 +136,15 @@ CONFIGURABLE = {
         "app.yaml": APPLICATION,
         "other.yaml": APPLICATION.replace("web", "api").replace("tags/v1", "heads/next"),
     },
-    "no operator model": {
+    "custom resource with unknown pods": {
         "a.yaml": CUSTOM % ("example.com/v1", "Cache"),
         "b.yaml": CUSTOM % ("example.com/v1", "Queue"),
         "c.yaml": CUSTOM % ("example.org/v1", "Index"),
     },
-    "pods not in Git": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": SUBSCRIPTION},
+    "installs pods that are not in Git": {
+        "a/kustomization.yaml": "resources: [a.yaml]",
+        "a/a.yaml": SUBSCRIPTION,
+    },
     "each run completes": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": TASK},
     "QoS class unknown": {
         "ns.yaml": "apiVersion: v1\nkind: Namespace\n"

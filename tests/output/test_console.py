@@ -31,14 +31,14 @@ def test_piped_output_is_neither_wrapped_nor_truncated() -> None:
 
 
 def test_low_value_column_is_shortened_first() -> None:
-    assert "shop/a-rather-long-name     0  no memory lim…\n" in render([TABLE], terminal(45))
+    assert "shop/a-rather-long-name     0  no memory…\n" in render([TABLE], terminal(45))
 
 
 @pytest.mark.parametrize("width", [10, 30, 62, 63])
 def test_rows_never_wrap(width: int) -> None:
     lines = render([TABLE], terminal(width)).splitlines()
     assert len(lines) == 3
-    assert max(map(cell_len, lines)) == width
+    assert max(map(cell_len, lines)) <= width
 
 
 def test_prose_wraps_at_words_with_a_hanging_indent() -> None:

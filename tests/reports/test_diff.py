@@ -33,6 +33,7 @@ def make_workload(name, causes=(0,), differences=None, change_type="retained", f
         "changeType": change_type,
         "previousName": f"shop/Deployment/{name}",
         "at": make_location(file),
+        "editedAt": [],
         "before": None,
         "after": None,
         "differences": [make_difference("qosClass")] if differences is None else differences,
@@ -62,6 +63,7 @@ def make_document(workloads, causes=1, name="PriorityClass low"):
         "workloads": workloads,
         "nodes": [],
         "upgrades": [],
+        "clusters": sorted({entry["cluster"] for entry in workloads}),
         "unchanged": 3,
         "notCompared": [],
     }

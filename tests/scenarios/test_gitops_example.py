@@ -102,9 +102,9 @@ def test_conflicting_value_is_related_location(outputs):
 def test_finding_names_its_clusters(outputs):
     _, text = outputs
     [unknown] = [entry for entry in text.split("\n\n") if " QOS301 " in entry]
-    assert " (branch)\n" in unknown
+    assert " (cluster branch)\n" in unknown
     [shared] = [entry for entry in text.split("\n\n") if " QOS102 " in entry]
-    assert " (central, branch)\n" in shared
+    assert " (clusters central and branch)\n" in shared
 
 
 def test_summary_explains_unchecked_targets(outputs):

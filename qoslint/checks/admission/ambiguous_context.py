@@ -9,15 +9,15 @@ from qoslint.plugin import OBJECT, PodView, Problem, RelatedField, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
-    """Report each uncertain object once, with all the workloads that the object would affect."""
+    """Report each uncertain object once for each effect, with all the workloads that get it."""
     for obj, alternative in workload.evaluated.alternatives:
         name = f"{obj.kind} {obj.name}"
+        effect = _describe_effect(workload.pod, alternative)
         yield Problem(
             workload.ref("metadata", "name"),
-            f"{OBJECT} {_describe_effect(workload.pod, alternative)} if {name} "
-            f"in {obj.file} applies to it.",
+            f"{OBJECT} {effect} if {name} in {obj.file} applies to it.",
             (RelatedField(obj.field_ref(("metadata", "name")), name),),
-            group_key=f"{name} in {obj.file}",
+            group_key=f"{name} in {obj.file}: {effect}",
             help=f"If it does, configure `context: [{obj.file}]`. To state what is deployed "
             "together, set `clusters`.",
         )

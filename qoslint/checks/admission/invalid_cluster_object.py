@@ -28,4 +28,9 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     for error in by_field.values():
         message = f"The API server rejects {OBJECT}: {error.message.rstrip('.')}."
         advice = suggest_served_type(declared.object) if error.path in _TYPE_FIELDS else ""
-        yield Problem(declared.ref(*error.path), message, help=advice)
+        yield Problem(
+            declared.ref(*error.path),
+            message,
+            help=advice,
+            heading="The API server rejects these objects.",
+        )

@@ -12,8 +12,11 @@ from qoslint.core.errors import find_closest_match
 from qoslint.core.fields import get_field, get_str, iter_mappings
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
+from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.pod import COMPUTE_RESOURCES
 from qoslint.plugin import FieldPath, Problem, RejectionReason, WorkloadView
+
+_QUOTA_HELP = "One pod alone exceeds the quota. Raise the quota, or make the pod smaller."
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
@@ -21,7 +24,18 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     rejections = drop_defaulted_request_rejections(workload.evaluated)
     by_field = {item.path: item for item in rejections if item.reason is RejectionReason.OTHER}
     for path, rejection in by_field.items():
-        yield replace(workload.report_rejection(rejection), help=_suggest_fix(workload, path))
+        if rejection.stage is AdmissionStage.RESOURCE_QUOTA:
+            written = replace(rejection, path=_find_written_amount(workload, path))
+            yield replace(workload.report_rejection(written), help=_QUOTA_HELP)
+        else:
+            yield replace(workload.report_rejection(rejection), help=_suggest_fix(workload, path))
+
+
+def _find_written_amount(workload: WorkloadView, path: FieldPath) -> FieldPath:
+    """Return the path of the limit, if `path` is a request that only defaults to it."""
+    data, limit = workload.evaluated.workload.data, (*path[:-2], "limits", *path[-1:])
+    is_defaulted = get_at_path(data, path) is None and get_at_path(data, limit) is not None
+    return limit if is_defaulted else path
 
 
 def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:

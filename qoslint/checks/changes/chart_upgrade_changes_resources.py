@@ -15,7 +15,7 @@ def check_upgrade(upgrade: Upgrade) -> Iterator[Problem]:
     memory_limits, others = upgrade.summary
     if len(others) > _MAX_OTHER_LINES + 1:
         omitted = len(others) - _MAX_OTHER_LINES
-        others = [*others[:_MAX_OTHER_LINES], f"and {omitted} more (list: qoslint diff)"]
+        others = [*others[:_MAX_OTHER_LINES], f"and {omitted} more, which `qoslint diff` lists"]
     yield Problem(
         upgrade.ref,
         f"Upgrading {upgrade.title} changes the pods of {OBJECT}.",

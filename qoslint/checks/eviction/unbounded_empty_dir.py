@@ -36,6 +36,9 @@ def check_class(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Pr
                 ref,
                 f"{volume} has sizeLimit {size}, but the pod is evicted at its "
                 f"{EPHEMERAL_STORAGE} limit of {limit}.",
+                heading="These volumes cannot reach their sizeLimit, because the pod is evicted "
+                f"at its lower {EPHEMERAL_STORAGE} limit.",
+                entry_text=f"volume {disk.volume.name!r} of {OBJECT}",
                 related=pod.find_defaults(*disk.writer, "resources", "limits", EPHEMERAL_STORAGE),
                 help=f"Raise limits.{EPHEMERAL_STORAGE} above {size}, leaving room for logs, or "
                 f"lower sizeLimit below {limit}. Set a request too: it defaults to the limit.",

@@ -22,6 +22,7 @@ _OVERLAY_HELP = (
     "Edit this line, or add what it refers to. "
     "If the overlay is unused, `--exclude` its kustomization file."
 )
+_HEADING = "These inputs cannot be parsed or rendered."
 _SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
@@ -44,7 +45,14 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         advice = _get_help(document)
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     period = "" if message.endswith(("!", "?")) else "."
-    yield Problem(ref, message + period, help=advice, group_key=group_key, gap=document.gap_key)
+    yield Problem(
+        ref,
+        message + period,
+        help=advice,
+        heading=_HEADING,
+        group_key=group_key,
+        gap=document.gap_key,
+    )
 
 
 def _get_help(failure: InvalidDocument) -> str:
@@ -55,7 +63,7 @@ def _get_help(failure: InvalidDocument) -> str:
     if failure.facts.fault is Fault.UNAVAILABLE:
         if guesses := select_doubts(failure.facts.doubts, DoubtKind.GUESSED_OPTIONS):
             return f"This may be because {guesses[0].reason}. If so, {guesses[0].remedy}."
-        return "Fix the cause, or pipe the rendered manifests to `qoslint check -`."
+        return "To check its pods anyway, render it yourself and pipe it to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()
     if len(files) == 1 and "/templates/" in f"/{files[0]}":
         if failure.source.rendered and failure.source.rendered.declared_by:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from qoslint.analysis.volumes import find_data_writers
 from qoslint.plugin import MEMORY, OBJECT, ContainerView, FieldRef, Problem, Severity, WorkloadView
@@ -25,18 +26,21 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         if not writers:
             continue
         subject = f"Memory-backed volume {volume.name!r} of {OBJECT}"
+        entry = f"volume {volume.name!r} of {OBJECT}"
         size = volume.size_limit
         # Zero means no limit: `pkg/volume/emptydir/empty_dir.go calculateEmptyDirMemorySize`.
         if size is None or size.sign <= 0:
-            yield _report_unbounded(
-                pod.ref("volumes", index, "emptyDir", "medium"), subject, writers
-            )
+            ref = pod.ref("volumes", index, "emptyDir", "medium")
+            yield replace(_report_unbounded(ref, subject, writers), entry_text=entry)
         elif all(0 < _get_limit_nanos(writer) <= size.nanos for writer in writers):
             largest = max(writers, key=_get_limit_nanos)
             yield Problem(
                 pod.ref("volumes", index, "emptyDir", "sizeLimit"),
                 f"{subject} has sizeLimit {size}, but container {largest.name!r} is OOM-killed at "
                 f"its limit {largest.limit(MEMORY)}.",
+                heading="The containers that write to these memory-backed volumes are OOM-killed "
+                "before the volume is full.",
+                entry_text=f"{entry}: sizeLimit {size}, memory limit {largest.limit(MEMORY)}",
             )
 
 
@@ -47,11 +51,15 @@ def _report_unbounded(ref: FieldRef, subject: str, writers: list[ContainerView])
             ref,
             f"{subject} has no sizeLimit, and container {smallest.name!r} writes to it without a "
             "memory limit.",
+            heading="These memory-backed volumes can use up the node's memory: they have no "
+            "sizeLimit, and a container without a memory limit writes to them.",
         )
     return Problem(
         ref,
         f"{subject} has no sizeLimit and counts toward the {smallest.limit(MEMORY)} memory limit "
         f"of container {smallest.name!r}.",
+        heading="These memory-backed volumes have no sizeLimit, and count toward the memory limit "
+        "of the containers that write to them.",
         severity=Severity.NOTE,
     )
 

@@ -19,15 +19,22 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
     others: list[ContainerView] = []
     if pod.evaluation.uses_pod_level_resources:
         ref = pod.ref("resources", part=FieldPart.KEY)
-        reason = "its pod-level resources set no CPU or memory and override the containers"
+        reason = "the pod-level resources set no CPU or memory and override the containers"
     else:
         ref = pod.main_container.ref("resources", part=FieldPart.KEY)
         reason = "no container requests CPU or memory"
         others = pod.list_unsized_containers()[1:]
+    if pod.is_node_critical:
+        consequence = "Their priority protects them, but the scheduler reserves nothing for them."
+    elif pod.is_critical:
+        consequence = "They are never evicted, but are among the first to be OOM-killed."
+    else:
+        consequence = "They are among the first to be evicted."
     yield Problem(
         ref,
         f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {reason}.",
         related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),
         severity=Severity.NOTE if pod.is_node_critical else None,
-        entry_text=f"{OBJECT}: {reason}",
+        heading=f"These workloads are BestEffort, because {reason}. {consequence}",
+        entry_text=OBJECT,
     )

@@ -19,6 +19,10 @@ from qoslint.plugin import (
 from qoslint.plugin.workloads import AdmittedWorkload
 
 _FIELD = ("resources", "requests", MEMORY)
+_HEADING = "These containers have no memory request, so no memory is reserved for them."
+_POD_HEADING = (
+    "These workloads request CPU but no memory, so they are evicted like BestEffort pods."
+)
 _LIKE_BEST_EFFORT = "so it is evicted like a BestEffort pod"
 
 
@@ -44,7 +48,8 @@ def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterat
             first.ref(*_FIELD),
             f"{OBJECT} has no memory request for its main {first.label}.",
             related=tuple(item.report_unsized(*_FIELD) for item in others),
-            entry_text=OBJECT,
+            heading=_HEADING,
+            entry_text=f"{OBJECT}, {first.label}",
         )
 
 
@@ -93,5 +98,6 @@ def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Prob
         message,
         related=tuple(item.report_unsized(*_FIELD) for item in others),
         severity=None if is_main_unsized else Severity.NOTE,
-        entry_text=OBJECT if is_main_unsized else f"{OBJECT}, {first.label}",
+        heading=_POD_HEADING if evaluation.requests_no_memory else _HEADING,
+        entry_text=f"{OBJECT}, {first.label}",
     )

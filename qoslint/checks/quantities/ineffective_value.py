@@ -1,4 +1,4 @@
-"""QOS711: a resource or priority setting in Helm values has no effect on the output."""
+"""QOS711: a Helm value for a request, limit, priority or volume size has no effect."""
 
 from __future__ import annotations
 
@@ -9,10 +9,11 @@ from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
+from qoslint.render.helm.value_use.suggestions import is_volume_size
 from qoslint.render.records import UnreadKey
 
 _MAX_OPEN_KEYS = 20
-_UNREAD = ", because no template reads it."
+_UNREAD_HEADING = "These Helm values have no effect, because no template reads them."
 _NULL_HELP = (
     "Set an amount, or move the null to values that are passed to the release, such as a file "
     "for `-f`. Not every version of Helm applies a null from a parent chart's values.yaml."
@@ -26,45 +27,48 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     """Report the value, with the keys that the chart reads instead."""
     unread = value.unread
     key, advice = f"`{format_field_path(unread.name)}`", ""
+    heading, entry = _UNREAD_HEADING, key
     if value.is_dropped:
         ending, advice = ": Argo CD drops this null, so it removes no default.", _DROPPED_HELP
+        heading = "Argo CD drops these nulls, so they remove no default."
     elif unread.is_null:
         ending, advice = ": Helm ignores this null and keeps the dependency's default.", _NULL_HELP
+        heading = "Helm ignores these nulls and keeps the dependency's defaults."
     elif unread.name[:-1] in unread.suggestions:
         ending = "; the chart reads its content one level higher."
+        entry += ending
     elif unread.suggestions:
         ending = f"; did you mean {_join_keys(unread.suggestions)}?"
+        entry += ending
     else:
-        ending, advice = _UNREAD, _suggest_fix(unread)
-    yield Problem(
-        value.ref,
-        f"{key} has no effect on {OBJECT}{ending}",
-        help=advice,
-        entry_text=key if ending == _UNREAD else key + ending,
-    )
+        ending, advice = ", because no template reads it.", _suggest_fix(unread)
+    if is_volume_size(unread.key):
+        advice = advice or "Move it to the key that the chart reads for the same volume."
+    message = f"{key} has no effect on {OBJECT}{ending}"
+    yield Problem(value.ref, message, help=advice, heading=heading, entry_text=entry)
 
 
 def _suggest_fix(unread: UnreadKey) -> str:
     """Suggest removal last, because removal ends the finding without applying the setting."""
     if unread.alternatives and not unread.is_documented:
         keys = _join_keys(unread.alternatives)
-        return f"Remove it, and check the amounts in {keys}, which is set."
+        return f"The chart uses {keys} instead, which is set too. Move what you need there."
+    owner = "volume" if is_volume_size(unread.key) else "container"
     sentences = []
     if unread.is_documented:
         reader = f"its template {unread.template} does" if unread.template else "its templates do"
         sentences.append(f"The chart documents it, but {reader} not read it.")
         sentences.append("Upgrade the chart or patch its output.")
     elif unread.has_own_templates:
-        place = f", probably in {unread.template}" if unread.template else " in a template"
-        sentences.append(f"Read it{place}.")
+        place = unread.template or f"the template of the {owner} that needs it"
+        sentences.append(f"Use the value in {place}.")
     if open_keys := _fold_siblings(unread.open_keys):
         keys = _join_keys(open_keys[:_MAX_OPEN_KEYS])
         if omitted := open_keys[_MAX_OPEN_KEYS:]:
-            keys += f", and {len(omitted)} more"
-        verb = "Or move" if sentences else "Move"
-        sentences.append(f"{verb} it to the right one of the keys that the chart reads: {keys}.")
+            keys += f" or one of {len(omitted)} more keys"
+        sentences.append(f"If {keys} is for the same {owner}, move it there.")
     if not sentences:
-        return "Remove it."
+        sentences.append("No other key was found for it, so patch the chart's output to apply it.")
     return " ".join([*sentences, "Remove it only if you do not need it."])
 
 

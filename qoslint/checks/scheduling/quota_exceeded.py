@@ -15,9 +15,12 @@ from qoslint.analysis.quotas import (
 )
 from qoslint.analysis.smallest_pods import find_largest_growth, suggest_less_growth
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import OBJECT, Problem, RelatedField
+from qoslint.core.fields import get_field
+from qoslint.core.findings import OBJECT, FieldRef, Problem, RelatedField
 from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.k8s.admission.resource_quotas import find_largest_amount
 
 
 def check_quotas(cluster: EvaluatedCluster) -> Iterator[Problem]:
@@ -83,17 +86,26 @@ def _report_exceeded_quota(
     if not candidates:
         return
     largest = candidates[0].evaluated
-    ref = largest.workload.object.field_ref(("spec",))
+    ref = amount = _locate_amount(largest, first.key)
     if checked:
         ref = load.object.field_ref(("spec", "hard", first.key))
     yield Problem(
         ref,
         f"{name} has no room for its pods: they need {totals}.",
-        () if not checked else (RelatedField(largest.workload.field_ref(), largest.label),),
+        () if not checked else (RelatedField(amount, largest.label),),
         object_label=name if checked else largest.label,
         help=f"Raise the quota or reduce {first.key}: {join_truncated(breakdown)}.",
         contributors=tuple(share.evaluated.workload.object.id for share in shares),
     )
+
+
+def _locate_amount(evaluated: EvaluatedWorkload, key: str) -> FieldRef:
+    """Point at the largest amount that a quota's key counts, or else at the number of pods."""
+    if evaluated.effective and (path := find_largest_amount(evaluated.effective.pod, key)):
+        return evaluated.quantity_ref(path)
+    obj = evaluated.workload.object
+    has_replicas = get_field(obj.data, "spec", "replicas") is not None
+    return obj.field_ref(("spec", "replicas") if has_replicas else ("spec",))
 
 
 def _describe_share(share: QuotaShare, key: str) -> str:
@@ -113,7 +125,7 @@ def _report_blocked_scaling(
     ref = (
         obj.field_ref(scaler.max_path)
         if is_checked
-        else evaluated.workload.object.field_ref(("spec",))
+        else _locate_amount(evaluated, blocked.shortfall.key)
     )
     return Problem(
         ref,
@@ -130,7 +142,7 @@ def _report_blocked_scaling(
 def _report_stalled_rollout(load: QuotaLoad, name: str, blocked: BlockedWorkload) -> Problem:
     share = blocked.share
     return Problem(
-        share.evaluated.workload.object.field_ref(("spec", "replicas")),
+        _locate_amount(share.evaluated, blocked.shortfall.key),
         f"A rollout of {OBJECT} stalls: with 1 surge pod, {name} would need "
         f"{_describe_shortfall(blocked.shortfall)}.",
         (_build_quota_related(load, name, blocked),),

@@ -212,7 +212,12 @@ def _check_working_tree(options: CheckOptions, needs: Needs) -> CheckRun:
 
 def write_reports(result: CheckResult, options: CheckOptions) -> None:
     """Write the report in each format that --format and --output request."""
-    report = replace(result.report, category=options.sarif_category, command=options.command)
+    report = replace(
+        result.report,
+        category=options.sarif_category,
+        command=options.command,
+        sizing_command=options.sizing_command,
+    )
     formats = load_plugins().formats
     for format_name, file in options.list_outputs():
         style = options.output.style if file == "-" else PLAIN_STYLE

@@ -118,8 +118,8 @@ def command(
             output.print_caveats((), project.state.coverage)  # It may be in an unchecked target.
             rules = (page.name for page in load_pages(project.config.plugins.rule_packs))
             # A similar workload name takes precedence over a similar rule name.
-            hint = "" if str(error).endswith("?") else format_suggestion(name, rules)
-            raise UsageError(f"{error}{hint}") from error
+            hint = error.suggestion or format_suggestion(name, rules)
+            raise UnknownWorkloadError(error.problem, hint) from error
         output.print(document, render_explanation)
     return 0
 

@@ -70,6 +70,6 @@ def _report_missing_namespaces(workloads: Sequence[EvaluatedWorkload]) -> Notice
         subject = f"namespace {names[0]}" if names[0] else "the target namespace"
     is_decisive = any(item.qos and lacks_main_request(item) for item in workloads)
     return Notice(
-        f"Assuming no LimitRange in {subject}; add one with --context.",
+        f"Assuming no LimitRange in {subject}. Pass one with --context.",
         kind=NoticeKind.INFO if is_decisive else NoticeKind.ASSUMPTION,
     )

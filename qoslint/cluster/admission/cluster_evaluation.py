@@ -172,6 +172,11 @@ SHORT_KIND_NAMES = {
 class UnknownWorkloadError(UsageError):
     """A name that matches no workload."""
 
+    def __init__(self, problem: str, suggestion: str = "") -> None:
+        """Store the problem, and the clause that names similar workloads if there are any."""
+        super().__init__(problem + (suggestion or "; run `qoslint pods` for the list"))
+        self.problem, self.suggestion = problem, suggestion
+
 
 def find_workload(
     name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None = None
@@ -203,8 +208,8 @@ def find_workload(
         )
     if not matches:
         raise UnknownWorkloadError(
-            "unknown workload "
-            f"{name!r}{_suggest_workload(name, [workload for workload, _ in workloads])}"
+            f"unknown workload {name!r}",
+            _suggest_workload(name, [workload for workload, _ in workloads]),
         )
     return tuple(matches)
 
@@ -278,7 +283,7 @@ def _suggest_workload(name: str, workloads: Iterable[EvaluatedWorkload]) -> str:
     containing = {full: None for alias, full in names.items() if "/" not in alias and name in alias}
     if containing:
         return f"; names that contain it: {_format_names(list(containing))}"
-    return " (list: qoslint pods)"
+    return ""
 
 
 def _iter_aliases(evaluated: EvaluatedWorkload) -> Iterator[str]:

@@ -31,7 +31,12 @@ from qoslint.core.gaps import Cause, Gap
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.roots import ClusterEvidence
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
+from qoslint.discovery.inference.variants import (
+    DEFAULT_VARIANT,
+    ENVIRONMENT_WORD,
+    is_production,
+    split_variant,
+)
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet, iter_parents
 from qoslint.source.worktree import STDIN
@@ -363,3 +368,12 @@ def _place(
 
 def _is_default_render(route: Route) -> bool:
     return route == Route(route.file) and posixpath.basename(route.file) == "Chart.yaml"
+
+
+def rank_environment(name: str) -> int:
+    """Put a name that says nothing, such as `default`, between production and the other stages."""
+    if name.partition("/")[0] == STANDALONE:
+        return 3  # The project has clusters, and none of them deploys this.
+    if is_production(name):
+        return 0
+    return 2 if ENVIRONMENT_WORD.search(name) else 1

@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
+from qoslint.config.annotated_yaml import format_flow_value
 from qoslint.core.doubts import Doubt, DoubtKind
 from qoslint.core.fields import Fields
 from qoslint.core.serialization import compute_digest
@@ -39,9 +40,10 @@ _TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
 _IMAGE_TAG_KEY = re.compile(r"(?:(?<![^._])tag|Tag)$")
 _CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
 """The files that chart-testing installs a chart with."""
+_UNKNOWN_FILE = "OTHER_FILE"
 _PARTIAL_VALUES = Doubt(
     DoubtKind.GUESSED_VALUES,
-    "this values file may need another beneath it",
+    "qoslint guessed which values files are used together",
     "list the files of each environment under `charts`",
 )
 
@@ -115,17 +117,48 @@ class StandaloneCharts:
         if default.errors and not working:
             # One failure stands for all variants, so its digest must cover all values.
             digests = [result.digest for result in (default, *alternatives)]
+            if sum(bool(result.target.variant) for result in alternatives) > 1:
+                advice = self._suggest_layers(default.target.directory, alternatives)
+                default = _add_help(default, f"No values file renders alone, so one {advice}")
             yield default._replace(digest=compute_digest(digests))
             yield from filter(_has_invalid_values, alternatives)
             return
+        checked = list(alternatives)
         if not (working and (is_blank or _is_base(default, alternatives, clusters))):
+            checked.insert(0, default)
             yield default
         elif not clusters:
             reason = "other values files seem to be layered on them"
             self.left_out.append(LeftOut(LeftOutKind.DEFAULTS, default.target.file, reason))
         # A values file may be meant to be combined with other files, but must parse.
         for result in alternatives:
-            yield result if _has_invalid_values(result) else _doubt_failures(result)
+            if _has_invalid_values(result) or not result.failures:
+                yield result
+            else:
+                advice = self._suggest_layers(default.target.directory, checked)
+                yield _add_help(_doubt_failures(result), f"This values file {advice}")
+
+    def _suggest_layers(self, chart: str, results: Sequence[RenderResult]) -> str:
+        """Return a predicate and a `charts` entry, with a further file in each failed variant."""
+        paths = [file.path for file in self._files[chart]]
+        environments, has_blank = {}, False
+        for result in results:
+            files = [f"/{layer.file}" for layer in _get_layers(result)]
+            if result.errors and files:
+                lower = _find_lower_layer(_get_layers(result)[-1].file, paths)
+                has_blank |= not lower
+                files.insert(-1, f"/{lower}" if lower else _UNKNOWN_FILE)
+            environments[result.target.variant or DEFAULT_VARIANT] = {"values": files}
+        entry = {"path": self._get_config_path(chart), "environments": environments}
+        setting = format_flow_value([entry])
+        blank = f", with its path for {_UNKNOWN_FILE}" if has_blank else ""
+        return (
+            f"may need another beneath it. If so, add `charts: {setting}` to "
+            f".qoslint.yaml{blank}. Otherwise, fix the values or the template."
+        )
+
+    def _get_config_path(self, chart: str) -> str:
+        return posixpath.relpath(f"/{chart}", f"/{self._options.project_directory}")
 
     def suggest_pairings(self) -> dict[str, Fields]:
         """Return a `charts` setting for each values file that more than one chart may read."""
@@ -225,12 +258,32 @@ class StandaloneCharts:
         if not environments:
             environments[DEFAULT_VARIANT] = []
         entry = {
-            "path": posixpath.relpath(f"/{chart}", f"/{self._options.project_directory}"),
+            "path": self._get_config_path(chart),
             "environments": {
                 name: {"values": [*shared, *paths]} for name, paths in environments.items()
             },
         }
         return {"charts": [entry]}
+
+
+def _find_lower_layer(file: str, others: Iterable[str]) -> str:
+    """Return `values-prod.yaml` for `values-prod-eu.yaml`, or "" if the names show no order."""
+    fitting = []
+    for other in others:
+        stem = posixpath.splitext(other)[0]
+        if other != file and file.startswith((f"{stem}-", f"{stem}.")):
+            fitting.append(other)
+    return max(fitting, key=len, default="")
+
+
+def _add_help(result: RenderResult, advice: str) -> RenderResult:
+    """Add advice to the failures that other values may avoid."""
+    failures = []
+    for failure in result.failures:
+        if failure.depends_on_values:
+            failure = replace(failure, help=f"{failure.help} {advice}".lstrip())
+        failures.append(failure)
+    return result._replace(failures=tuple(failures))
 
 
 def _doubt_failures(result: RenderResult) -> RenderResult:

@@ -14,7 +14,7 @@ from qoslint.core.text import format_count, join_with_and
 class LeftOutKind(StrEnum):
     """What is left out, as a noun that can be counted."""
 
-    ENTRY_POINT = "entry point"
+    ENTRY_POINT = "Argo CD or Flux file"
     """A file with a deployer. Its targets are checked, but in no cluster."""
     FILE = "file"
     """A file with a workload, a deployer, a context object or a setting, which is not checked."""

@@ -42,7 +42,7 @@ from qoslint.gitops.argocd.templates import (
 )
 from qoslint.gitops.globs import compile_doublestar_glob, compile_go_glob, compile_pathspec
 from qoslint.gitops.go_templates import gather
-from qoslint.gitops.objects import PIPE_ADVICE, parse_selector
+from qoslint.gitops.objects import parse_selector
 from qoslint.gitops.repository import LocalRepository
 from qoslint.k8s.api.metadata import LabelSelector
 from qoslint.remote.references import build_argocd_source
@@ -421,9 +421,7 @@ def run_generator(
 
 def _reject_generator(name: str) -> NoReturn:
     if name in _EXTERNAL_GENERATORS:
-        raise TemplateError(
-            f"the {name} generator needs data from outside the repository; {PIPE_ADVICE}"
-        )
+        raise TemplateError(f"the {name} generator needs data from outside the repository")
     raise TemplateError(f"unknown generator '{name}'")
 
 

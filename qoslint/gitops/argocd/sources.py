@@ -59,7 +59,6 @@ from qoslint.gitops.globs import (
 )
 from qoslint.gitops.known_fields import check_fields, drop_consequences
 from qoslint.gitops.objects import (
-    PIPE_ADVICE,
     GitOpsObject,
     TargetResolution,
     UnresolvedTargetError,
@@ -439,7 +438,7 @@ def _build_directory_spec(
     ]
     if jsonnet_files:
         source.reject(
-            f"'{jsonnet_files[0]}' is Jsonnet, which qoslint does not run; {PIPE_ADVICE}",
+            f"'{jsonnet_files[0]}' is Jsonnet, which qoslint does not run",
             "path",
         )
     return spec
@@ -708,9 +707,7 @@ def _build_spec(
     if tool == "plugin":
         translated = translate_plugin(merged.data["plugin"], source, context.repository)
         if translated is None:
-            source.reject(
-                f"qoslint does not run config management plugins; {PIPE_ADVICE}", "plugin"
-            )
+            source.reject("qoslint does not run config management plugins", "plugin")
         tool, options = translated
         if tool == "kustomize":
             return Overlay(directory, load_restrictor_none=is_true(options, "unrestricted"))

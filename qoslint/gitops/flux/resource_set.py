@@ -23,7 +23,6 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.flux.references import FluxContext
 from qoslint.gitops.go_templates import Dialect, gather
 from qoslint.gitops.objects import (
-    PIPE_ADVICE,
     GitOpsObject,
     TargetResolution,
     apply_merge_patch,
@@ -140,9 +139,7 @@ def _list_inputs(provider: GitOpsObject) -> list[Fields]:
     elif kind.endswith("Tag") and get_field(spec, "filter", "limit") == 1:
         inputs = [{**defaults, **dict.fromkeys(("tag", "digest", "sha"), UNKNOWN_VALUE)}]
     else:
-        raise TemplateError(
-            f"{provider.title} ({kind}) needs data from outside the repository; {PIPE_ADVICE}"
-        )
+        raise TemplateError(f"{provider.title} ({kind}) needs data from outside the repository")
     reference = {
         "apiVersion": provider.data.get("apiVersion"),
         "kind": provider.kind,

@@ -18,6 +18,7 @@ from pathlib import Path
 from qoslint.core.fields import Fields, as_mapping, get_field
 from qoslint.core.process import run_process
 from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.text import truncate_start
 from qoslint.render.helm.values import merge_maps
 from qoslint.source.document import load_yaml, parse_valid_documents
 from qoslint.source.loader import YamlError
@@ -108,8 +109,7 @@ class HelmfileProgram:
                 break
             self.placeholders[missing[1]] = f"${{{missing[1]}}}"
         cause = " ".join(stderr.split())
-        if len(cause) > _MAX_ERROR_LENGTH:  # The innermost cause comes last.
-            cause = f"…{cause[-_MAX_ERROR_LENGTH:]}"
+        cause = truncate_start(cause, _MAX_ERROR_LENGTH)  # The innermost cause comes last.
         if _FAILED_HOOK.search(stderr):
             cause += ". Move a hook that needs a cluster to the `presync` event of a release"
         raise HelmfileError(f"helmfile failed: {cause}")

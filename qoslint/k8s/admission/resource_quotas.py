@@ -36,6 +36,7 @@ from qoslint.k8s.api.pod import (
     FieldPath,
     Pod,
     ResourceList,
+    Resources,
     is_hugepage,
 )
 from qoslint.k8s.api.pod_resources import is_pod_level_resources_set, pod_limits, pod_requests
@@ -280,7 +281,7 @@ def enforce_quotas(
     if matching and not rejections:
         usage = compute_quota_usage(pod, features)
         for index, quota in matching:
-            yield from _check_hard_limits(usage, quota, index)
+            yield from _check_hard_limits(pod, usage, quota, index)
 
 
 def quota_matches_pod(quota: ResourceQuota, pod: Pod, qos: QOSClass) -> bool:
@@ -377,7 +378,7 @@ def compute_quota_usage(pod: Pod, features: Features) -> ResourceList:
 
 
 def _check_hard_limits(
-    usage: ResourceList, quota: ResourceQuota, index: int
+    pod: Pod, usage: ResourceList, quota: ResourceQuota, index: int
 ) -> Iterator[AdmissionRejection]:
     exceeded = {
         key: quantity
@@ -392,8 +393,30 @@ def _check_hard_limits(
             f"exceeded quota: {quota.name}, requested: {requested}, used: {used}, "
             f"limited: {limited}"
         )
-        cause = _build_cause(index, next(iter(exceeded)))
-        yield AdmissionRejection(AdmissionStage.RESOURCE_QUOTA, message, ("containers",), cause)
+        key = next(iter(exceeded))
+        path = find_largest_amount(pod, key) or ("containers",)
+        yield AdmissionRejection(
+            AdmissionStage.RESOURCE_QUOTA, message, path, _build_cause(index, key)
+        )
+
+
+def find_largest_amount(pod: Pod, key: str) -> FieldPath:
+    """Return the path of the largest amount that a quota's key counts; empty for `pods`."""
+    section = "limits" if key.startswith("limits.") else "requests"
+    resource = key.removeprefix(f"{section}.")
+    blocks: dict[FieldPath, Resources] = {(): pod.resources} if pod.resources else {}
+    for name, containers in (
+        ("containers", pod.containers),
+        ("initContainers", pod.init_containers),
+    ):
+        for index, container in enumerate(containers):
+            blocks[name, index] = container.resources
+    amounts: dict[FieldPath, int] = {}
+    for path, block in blocks.items():
+        quantities = block.limits if section == "limits" else block.requests
+        if resource in quantities:
+            amounts[*path, "resources", section, resource] = quantities[resource].nanos
+    return max(amounts, key=amounts.__getitem__, default=())
 
 
 def _build_cause(index: int, key: str) -> AdmissionCause:

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.core.escaping import sanitize_text, take_fitting_lines
+from qoslint.core.escaping import escape_hidden, sanitize_text, take_fitting_lines
 from qoslint.core.findings import (
     Finding,
     Remark,
@@ -21,7 +21,7 @@ from qoslint.core.findings import (
 )
 from qoslint.core.gaps import Cause, Gap, GapGroup
 from qoslint.core.style import Style
-from qoslint.core.text import format_count
+from qoslint.core.text import format_count, join_with_and
 
 _MAX_LISTED = 3
 _MAX_NAMED_FILES = 5
@@ -80,7 +80,7 @@ def list_unreported_groups(report: Report, style: Style) -> list[GapGroup]:
 def describe_groups(groups: Iterable[GapGroup]) -> list[GapEntry]:
     """Return a complete entry for each group."""
     return [
-        GapEntry(sanitize_text(_describe_group(group)), sanitize_text(group.remedy))
+        GapEntry(sanitize_text(_describe_group(group)), escape_hidden(group.remedy))
         for group in groups
     ]
 
@@ -96,17 +96,18 @@ def summarize_groups(groups: Sequence[GapGroup], limit: int) -> list[GapEntry]:
     for group, entry in zip(shown, describe_groups(shown), strict=True):
         # A command is never cut, and one that lists dozens of files would drown the report.
         if len(entry.remedy) > _MAX_REMEDY_LENGTH and len(group.gaps) > _MAX_LISTED:
-            entry = entry._replace(remedy="Add -v to see the remedy, which names each of them.")
+            hint = f"This names only the first; `qoslint check -v` names all {len(group.gaps)}."
+            entry = entry._replace(remedy=f"{escape_hidden(group.first_remedy)} {hint}")
         entries.append(entry)
     if rest := [group for group in groups if group not in shown]:
-        entries.append(GapEntry(f"{count_gaps(rest)} for other reasons (list: -v)", ""))
+        entries.append(GapEntry(f"{count_gaps(rest)} for other reasons. Add -v for the list.", ""))
     return entries
 
 
 def count_gaps(groups: Iterable[GapGroup]) -> str:
-    """Return a text such as `2 targets, 1 pod`, or "" if there are no gaps."""
+    """Return a text such as `2 targets and 1 pod`, or "" if there are no gaps."""
     counts = Counter(gap.cause.kind for group in groups for gap in group.gaps)
-    return ", ".join(format_count(count, kind) for kind, count in counts.items())
+    return join_with_and(format_count(count, kind) for kind, count in counts.items())
 
 
 def _describe_group(group: GapGroup) -> str:

@@ -2,24 +2,27 @@
 
 Thirty BestEffort pods are one thing to do, and thirty excerpts would bury the error between them:
 
-    warning QOS103 Each of these workloads is BestEffort: no container requests CPU or memory.
-      apps/certs.yaml:8:5  Application argocd/certs: resources and webhook.resources
+    warning QOS103 These workloads are BestEffort, because no container requests CPU or memory.
+      apps/certs.yaml:8:5  Deployment certs/webhook: set the Helm value `webhook.resources`
       apps/web.yaml:19:9  Deployment shop/web
-      help: Give each container a memory request close to its usage, ...
+      help: Give each container a memory request close to its usage.
 
-A list says once what its findings share: the first and last clauses of their messages, their
-clusters and their advice. An entry is a place to edit, with the rest. Errors are listed only if
-many objects have the same one, like a removed API version, or if one object has many in one file.
+A list is built from the fields of `Wording`. A rule gives one heading to each consequence, and a
+short text to each entry. If it gives only a message, the messages are listed under the summary of
+the rule. Entries with the same advice form a section, which ends with that advice.
+
+Errors are listed only if many objects have the same one, like a removed API version, or if one
+object has many in one file.
 """
 
 from __future__ import annotations
 
-import re
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
+from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import (
     LISTED_MISSING_REQUESTS,
@@ -27,330 +30,260 @@ from qoslint.core.findings import (
     Finding,
     Location,
     Report,
+    RuleInfo,
     Severity,
+    Wording,
     describe_values_keys,
 )
+from qoslint.core.grouping import group_by
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
-from qoslint.discovery.inference.variants import is_production
 from qoslint.output.formats.findings import (
     format_location,
     join_sentences,
-    prepare_findings_by_severity,
 )
 
 _MAX_WARNING_ENTRIES = 15
 """The number of entries that the lists of warnings share, apart from missing requests."""
 _MIN_ENTRIES = 5
 _MAX_KEYS = 6
-_MAX_NOTE_LENGTH = 55
-"""The room for the names of a rule and its objects in a line of 80 columns."""
+_MAX_CLUSTERS = 4
+_MAX_ENTRIES_PER_LINE = 2
+"""A template that many workloads share must not crowd out the other places to edit."""
 _MAX_FULL_ERRORS = 4
 """The number of errors that are alike and still each shown with an excerpt."""
-_SAME_ADVICE = "Same fix."
-_CLAUSE_START = re.compile(r"`[^`]*`|\([^()]*\)|(?P<start>[:;] |, (?=because |so ))")
-_SENTENCE = re.compile(r"(?:`[^`]*`|.)+?(?:[.?](?= |$)|$)", re.DOTALL)
 
 
-@dataclass(frozen=True, slots=True)
-class GroupEntry:
-    """A line of a list: `count` findings at one place. `text` is sanitized."""
+class GroupEntry(NamedTuple):
+    """A line of a list. `text` is sanitized."""
 
     location: Location
     text: str
-    count: int
 
 
-@dataclass(frozen=True, slots=True)
+class GroupSection(NamedTuple):
+    """The entries of a list that have the same fix."""
+
+    entries: tuple[GroupEntry, ...]
+    help: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class FindingGroup:
-    """Several findings of one rule and severity. `omitted` counts the findings left out."""
+    """Several findings of one rule and severity."""
 
     rule: str
     severity: Severity
     title: str
-    entries: tuple[GroupEntry, ...] = ()
+    sections: tuple[GroupSection, ...]
+    count: int
+    omitted: int
+    """The number of findings that have no entry."""
+    is_missing_request: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NoteSummary:
+    """The line that stands for all notes of a rule."""
+
+    rule: str
+    title: str
     help: str = ""
-    omitted: int = 0
-    short_title: str = ""
-    """The line that stands for the notes of a rule in a long report."""
 
 
-def group_findings(report: Report, *, fold_notes: bool = True) -> list[Finding | FindingGroup]:
-    """Return the errors, then one finding or list for each rule with warnings, then the notes.
+ReportItem: TypeAlias = Finding | FindingGroup
+_Alike: TypeAlias = Sequence[Finding]
+"""The findings of one entry."""
 
-    With `fold_notes`, the notes of a rule are only a title.
+
+def group_findings(findings: Sequence[Finding], report: Report) -> list[ReportItem]:
+    """Return the errors, and then one finding or list for each heading of each rule.
+
+    `findings` are in the order of `prepare_findings_by_severity`.
     """
-    errors = []
-    by_rule: dict[tuple[Severity, str], list[Finding]] = defaultdict(list)
-    for finding in prepare_findings_by_severity(report):
-        if finding.severity is Severity.ERROR:
-            errors.append(finding)
-        else:
-            by_rule[finding.severity, finding.rule].append(finding)
+    errors = [item for item in findings if item.severity is Severity.ERROR]
+    others = [item for item in findings if item.severity is not Severity.ERROR]
     items = list(_group_errors(errors, report))
-    sharing = sum(_shares_entries(findings[0]) for findings in by_rule.values())
+    lists = group_by(others, _identify_list).values()
+    sharing = sum(_shares_entries(members[0]) for members in lists)
     missing_room = LISTED_MISSING_REQUESTS
-    for (severity, _), findings in by_rule.items():
-        if any(finding.details for finding in findings):
-            items += findings  # An entry has no room for the summary of an upgrade.
-        elif severity is Severity.NOTE and fold_notes:
-            items.append(_summarize_notes(findings, report))
-        elif len(findings) == 1:
-            items += findings
-        elif _shares_entries(findings[0]):
+    for members in lists:
+        first = members[0]
+        has_details = any(finding.details for finding in members)  # An entry has no room for them.
+        if has_details or (len(members) == 1 and first.is_traced):
+            items += members
+        elif _shares_entries(first):
             limit = max(_MAX_WARNING_ENTRIES // sharing, _MIN_ENTRIES)
-            items.append(_shorten_list(_build_list(findings, report), limit))
-        elif severity is Severity.NOTE:
-            items.append(_shorten_list(_build_list(findings, report), _MIN_ENTRIES))
+            items.append(_build_list(members, _choose_entries(members, limit), report))
+        elif first.severity is Severity.NOTE:
+            items.append(_build_list(members, _choose_entries(members, _MIN_ENTRIES), report))
         else:
-            group = _shorten_list(_build_list(findings, report), max(missing_room, 1))
-            missing_room -= len(group.entries)
-            items.append(group)
+            entries = _choose_entries(members, max(missing_room, 1))
+            missing_room -= len(entries)
+            items.append(_build_list(members, entries, report))
     return items
+
+
+def _get_wording(finding: Finding) -> Wording:
+    return finding.wording or Wording(template=finding.message, advice=finding.help)
+
+
+def _find_rule(finding: Finding, report: Report) -> RuleInfo | None:
+    return next((rule for rule in report.rules if rule.code == finding.rule), None)
+
+
+def _identify_list(finding: Finding) -> Hashable:
+    return finding.severity, finding.rule, _get_wording(finding).heading
 
 
 def _shares_entries(finding: Finding) -> bool:
     return finding.severity is Severity.WARNING and not finding.is_missing_request
 
 
-def _shorten_list(group: FindingGroup, limit: int) -> FindingGroup:
-    omitted = group.omitted + sum(entry.count for entry in group.entries[limit:])
-    return replace(group, entries=group.entries[:limit], omitted=omitted)
+def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[ReportItem]:
+    counts = Counter(map(_identify_problem, errors))
 
+    def identify_group(finding: Finding) -> Hashable:
+        problem = _identify_problem(finding)
+        if counts[problem] > _MAX_FULL_ERRORS:
+            return problem
+        return _identify_list(finding), finding.location.file, finding.objects
 
-def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[Finding | FindingGroup]:
-    wordings = Counter(_get_wording(finding, report) for finding in errors)
-    groups: dict[object, list[Finding]] = defaultdict(list)
-    for finding in errors:
-        wording = _get_wording(finding, report)
-        place = (finding.rule, finding.location.file, finding.objects)
-        groups[wording if wordings[wording] > _MAX_FULL_ERRORS else place].append(finding)
-    for findings in groups.values():
-        if len(findings) <= _MAX_FULL_ERRORS:
-            yield from findings
+    for members in group_by(errors, identify_group).values():
+        if len(members) <= _MAX_FULL_ERRORS:
+            yield from members
         else:
-            yield _build_list(findings, report)
+            yield _build_list(members, list(group_by(members, _identify_entry).values()), report)
 
 
-def _get_wording(finding: Finding, report: Report) -> tuple[str, str]:
-    return _get_template(finding), _get_advice(finding, report)
+def _identify_problem(finding: Finding) -> Hashable:
+    """Return what is equal for findings that differ only in their objects and places."""
+    wording = _get_wording(finding)
+    return _identify_list(finding), wording.entry_text or wording.template, wording.advice
 
 
-def _get_template(finding: Finding) -> str:
-    """Return the message with `OBJECT` in place of the object that it names."""
-    named = _find_named_object(finding)
-    return finding.message.replace(named, OBJECT, 1) if named else finding.message
-
-
-def _find_named_object(finding: Finding) -> str:
-    named = (label for label in finding.objects if label in finding.message)
-    return max(named, key=len, default="")
-
-
-def _get_advice(finding: Finding, report: Report) -> str:
-    """Return the help without the values key, which the entry shows."""
-    own = finding.help.removesuffix(_describe_keys(finding)).rstrip()
-    return own or next((rule.help for rule in report.rules if rule.code == finding.rule), "")
-
-
-def _describe_keys(finding: Finding) -> str:
-    return describe_values_keys(finding.location, finding.values_keys)
-
-
-def _get_summary(finding: Finding, report: Report) -> str:
-    return next((rule.summary for rule in report.rules if rule.code == finding.rule), "")
-
-
-class _Row(NamedTuple):
-    """A finding of a list, with what the heading and the help of the list do not say."""
-
-    finding: Finding
-    text: str
-    """What the heading leaves of the message, which can be only `OBJECT`, or nothing."""
-    advice: str
-
-
-def _build_list(findings: Sequence[Finding], report: Report) -> FindingGroup:
-    first = findings[0]
-    title, texts = _split_messages(findings, report)
-    shared_advice, own_advice = _split_advice([_get_advice(item, report) for item in findings])
-    if len({frozenset(finding.clusters) for finding in findings}) == 1 and first.clusters:
-        title += f" ({_join_clusters(first.clusters)})"
-        findings = [replace(finding, clusters=()) for finding in findings]
-    if _has_one_object(findings) and title.startswith(f"{first.objects[0]} "):
-        findings = [replace(finding, objects=()) for finding in findings]
-    by_place: dict[object, list[_Row]] = defaultdict(list)
-    for row in map(_Row, findings, texts, own_advice):
+def _identify_entry(finding: Finding) -> Hashable:
+    if _is_named_by_keys(finding):
         # Releases of different clusters can have the same name.
-        release = (row.finding.targets, row.finding.location.file)
-        place = release if _is_named_by_keys(row) else format_location(row.finding.location)
-        if row.finding.is_traced:
-            by_place[place, row.advice].append(row)
-    entries, previous_advice = [], ""
-    for rows in by_place.values():
-        advice = rows[0].advice
-        is_repeated = advice == previous_advice and len(advice) > len(_SAME_ADVICE)
-        entries.append(_build_entry(rows, _SAME_ADVICE if is_repeated else advice))
-        previous_advice = advice
-    omitted = sum(not finding.is_traced for finding in findings)
-    return FindingGroup(first.rule, first.severity, title, tuple(entries), shared_advice, omitted)
+        return finding.targets, finding.location.file, _get_wording(finding).advice
+    return format_location(finding.location), _identify_problem(finding)
 
 
-def _split_messages(findings: Sequence[Finding], report: Report) -> tuple[str, list[str]]:
-    """Return a heading with the clauses that all messages share, and the rest of each message.
-
-    "A is rejected: class x does not exist" and "B is rejected: class y does not exist" give
-    "Each of these workloads is rejected", "A: class x does not exist" and "B: class y ...".
-    """
-    templates = [_get_template(finding) for finding in findings]
-    if len(set(templates)) == 1:
-        is_named = _has_one_object(findings) and OBJECT in templates[0]
-        rest = "" if is_named else OBJECT
-        return _generalize(templates[0], findings, report), [rest] * len(findings)
-    messages = []
-    for finding, template in zip(findings, templates, strict=True):
-        messages.append(_split_clauses((finding.entry_text or template).removesuffix(".")))
-    ending = ""
-    while _has_shared_clause(messages, -1) and OBJECT not in messages[0][-1]:
-        ending = messages[0][-1] + ending
-        messages = [clauses[:-1] for clauses in messages]
-    heading = _get_summary(findings[0], report).removesuffix(".")
-    # An entry text can start with the object alone, which would be no heading.
-    subject = messages[0][0]
-    has_shared_subject = _has_shared_clause(messages, 0) and OBJECT in subject and subject != OBJECT
-    if has_shared_subject and all(clauses[1].startswith(": ") for clauses in messages):
-        heading = _generalize(subject, findings, report)
-        prefix = "" if _has_one_object(findings) else f"{OBJECT}: "
-        messages = [[prefix, second.removeprefix(": "), *tail] for _, second, *tail in messages]
-    return _end_sentence(heading + ending), ["".join(clauses) for clauses in messages]
+def _is_named_by_keys(finding: Finding) -> bool:
+    """Return whether the heading and the Helm values to set say all that the reader needs."""
+    has_heading = bool(_get_wording(finding).heading)
+    return finding.is_missing_request and has_heading and bool(finding.values_keys)
 
 
-def _split_clauses(text: str) -> list[str]:
-    """Split a message before each colon, semicolon or reason that is not quoted."""
-    starts = [match.start() for match in _CLAUSE_START.finditer(text) if match["start"]]
-    return [text[start:end] for start, end in zip([0, *starts], [*starts, None], strict=True)]
+def _choose_entries(findings: Sequence[Finding], limit: int) -> list[_Alike]:
+    entries: list[_Alike] = []
+    per_line: Counter[str] = Counter()
+    for alike in group_by((item for item in findings if item.is_traced), _identify_entry).values():
+        place = format_location(alike[0].location)
+        per_line[place] += 1
+        if per_line[place] <= _MAX_ENTRIES_PER_LINE:
+            entries.append(alike)
+    return entries[:limit]
 
 
-def _has_shared_clause(messages: Sequence[Sequence[str]], index: int) -> bool:
-    """Return whether all messages have the same clause at `index`, and another one."""
-    return all(len(clauses) > 1 and clauses[index] == messages[0][index] for clauses in messages)
-
-
-def _end_sentence(text: str) -> str:
-    return text if text.endswith((".", "?")) else f"{text}."
-
-
-def _has_one_object(findings: Sequence[Finding]) -> bool:
-    return len({finding.objects for finding in findings}) == len(findings[0].objects) == 1
-
-
-def _generalize(template: str, findings: Sequence[Finding], report: Report) -> str:
-    if _has_one_object(findings):
-        return template.replace(OBJECT, findings[0].objects[0])
-    workloads = {f"{pod.kind} {pod.namespace}/{pod.name}" for pod in report.pods}
-    noun = "workloads" if workloads.issuperset(findings[0].objects) else "objects"
-    subject = f"{'Each' if template.startswith(OBJECT) else 'each'} of these {noun}"
-    return template.replace(OBJECT, subject)
-
-
-def _split_advice(advice: Sequence[str]) -> tuple[str, list[str]]:
-    """Return the sentences that are most common in some advice, and the rest of each."""
-    sentences = [[match.strip() for match in _SENTENCE.findall(text)] for text in advice]
-    counts = Counter(item for own in sentences for item in set(own))
-    most = max([2, *counts.values()])
-    shared = max(([item for item in own if counts[item] == most] for own in sentences), key=len)
-    rest = [" ".join(item for item in own if item not in shared) for own in sentences]
-    return " ".join(shared), rest
-
-
-def _is_named_by_keys(row: _Row) -> bool:
-    """Return whether the Helm values to set say all that the reader needs of a finding."""
-    finding = row.finding
-    has_only_names = row.text in ("", OBJECT) or (finding.is_missing_request and finding.entry_text)
-    return bool(finding.values_keys and has_only_names and not row.advice)
-
-
-def _build_entry(rows: Sequence[_Row], advice: str) -> GroupEntry:
-    findings = [row.finding for row in rows]
+def _build_list(
+    findings: Sequence[Finding], entries: Sequence[_Alike], report: Report
+) -> FindingGroup:
     first = findings[0]
-    keys = list(dict.fromkeys(key for item in findings for key in item.values_keys))
-    if _is_named_by_keys(rows[0]):
-        release = join_truncated(first.targets, limit=1)
-        label = "Helm values" if _is_release_in_path(first) else release
-        text = f"{label}: {join_truncated(map(format_field_path, keys), limit=_MAX_KEYS)}"
-        sentences = []
-    else:
-        text = _describe_rows(row for row in rows if row.text)
-        sentences = [advice, describe_values_keys(first.location, keys)]
-    if clusters := [name for item in findings for name in item.clusters]:
-        text = f"{text} ({_join_clusters(clusters)})".lstrip()
-    text = join_sentences(*filter(None, [text, *sentences]))
-    return GroupEntry(first.location, sanitize_text(text), len(findings))
+    rule = _find_rule(first, report)
+    title = _get_wording(first).heading or (rule.summary if rule else "")
+    if first.clusters and all(set(item.clusters) == set(first.clusters) for item in findings):
+        title = join_sentences(title, f"Found in {_name_clusters(first.clusters)}.")
+        entries = [[replace(item, clusters=()) for item in alike] for alike in entries]
+    sections = []
+    for advice, members in group_by(entries, lambda alike: _get_wording(alike[0]).advice).items():
+        advice = advice or (rule.help if rule else "")
+        sections.append(GroupSection(tuple(_build_entries(members)), advice))
+    if rule and not sections:
+        sections.append(GroupSection((), rule.help))
+    return FindingGroup(
+        rule=first.rule,
+        severity=first.severity,
+        title=title,
+        sections=tuple(sections),
+        count=len(findings),
+        omitted=len(findings) - sum(map(len, entries)),
+        is_missing_request=first.is_missing_request,
+    )
 
 
-def _is_release_in_path(finding: Finding) -> bool:
-    """Return whether the path names the release, as `apps/web/release.yaml` names `shop/web`."""
-    directories = finding.location.file.split("/")[:-1]
-    return all(_shorten_label(target) in directories for target in finding.targets)
-
-
-def _shorten_label(label: str) -> str:
-    """Return `web` for `Deployment shop/web`."""
-    return label.rpartition("/")[2]
-
-
-def _describe_rows(rows: Iterable[_Row]) -> str:
-    """Say each text once, with all the objects that it is about."""
-    objects_by_text: dict[str, dict[str, None]] = defaultdict(dict)
-    for finding, text, _ in rows:
-        labels = list(finding.objects)
-        if OBJECT not in text:
-            # A text that a rule wrote for a list names the object if that is needed.
-            others = [label for label in labels if label != finding.location.file]
-            labels = [] if finding.entry_text else others
-        objects_by_text[text].update(dict.fromkeys(labels))
-    texts = []
-    for text, objects in objects_by_text.items():
-        names = join_truncated(objects, limit=2 if text == OBJECT else 1)
-        if OBJECT in text:
-            texts.append(text.replace(OBJECT, names))
+def _build_entries(entries: Iterable[_Alike]) -> Iterator[GroupEntry]:
+    previous_problem = None
+    for alike in entries:
+        finding = _merge_findings(alike)
+        wording, problem = _get_wording(finding), _identify_problem(finding)
+        objects = join_truncated(finding.objects, limit=1)
+        clusters = f" ({_name_clusters(finding.clusters)})" if finding.clusters else ""
+        keys = describe_values_keys(finding.location, finding.values_keys)
+        if _is_named_by_keys(finding):
+            sentences = [f"{objects}{clusters}: set {_name_values(finding)}"]
+        elif wording.entry_text:
+            sentences = [wording.entry_text.replace(OBJECT, objects) + clusters, keys]
+        elif problem == previous_problem and objects:
+            sentences = [f"The same applies to {objects}{clusters}.", keys]
         else:
-            texts.append(f"{text} ({names})" if names and names not in text else text)
-    return join_sentences(*texts)
+            sentences = [finding.message, keys, describe_other_objects(finding)]
+        previous_problem = problem
+        yield GroupEntry(finding.location, sanitize_text(join_sentences(*filter(None, sentences))))
 
 
-def _join_clusters(names: Iterable[str]) -> str:
-    ordered = sorted(dict.fromkeys(names), key=lambda name: not is_production(name))
-    return join_truncated(ordered, limit=2 if len(ordered) == 2 else 1)
+def _merge_findings(alike: _Alike) -> Finding:
+    return replace(
+        alike[0],
+        objects=tuple(dict.fromkeys(label for item in alike for label in item.objects)),
+        clusters=tuple(dict.fromkeys(name for item in alike for name in item.clusters)),
+        values_keys=tuple(dict.fromkeys(key for item in alike for key in item.values_keys)),
+    )
+
+
+def _name_values(finding: Finding) -> str:
+    names = [f"`{format_field_path(key)}`" for key in finding.values_keys]
+    noun = "values" if len(names) > 1 else "value"
+    return f"the Helm {noun} {join_truncated(names, limit=_MAX_KEYS)}"
+
+
+def _name_clusters(names: Iterable[str], limit: int = 2) -> str:
+    ordered = sorted(names, key=rank_environment)
+    noun = "clusters" if len(ordered) > 1 else "cluster"
+    return f"{noun} {join_truncated(ordered, limit=limit)}"
 
 
 def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> str:
-    """Name the objects that the message does not, and the clusters: `(also Job a/b; prod)`."""
-    named = _find_named_object(finding)
+    """Name the clusters and objects that the message omits: `(cluster a; affects Job a/b)`."""
+    named = _get_wording(finding).subject
     others = [label for label in finding.objects if label not in (named, finding.location.file)]
-    listed = join_truncated(others, limit=1 if is_shortened else len(others))
-    clusters = join_truncated(finding.clusters, separator=", ")
-    if named and others:
-        return f"(also {listed}; {clusters})" if clusters else f"(also {listed})"
-    return f"{listed} ({clusters})".lstrip() if clusters else listed
+    parts = []
+    if finding.clusters:
+        parts.append(_name_clusters(finding.clusters, _MAX_CLUSTERS))
+    if others:
+        listed = join_truncated(others, limit=1 if is_shortened else len(others))
+        parts.append(f"{'also affects' if named else 'affects'} {listed}")
+    return f"({'; '.join(parts)})" if parts else ""
 
 
-def _summarize_notes(findings: Sequence[Finding], report: Report) -> FindingGroup:
-    """Return the one line for the notes of a rule."""
-    # A note on a chart's defaults is not traced to its line for this format.
-    located = [finding for finding in findings if not finding.is_chart_default]
-    first = (located or findings)[0]
-    title = short_title = _describe_notes(findings, report)
-    advice = ""
-    if len(findings) == len(located) == 1:
-        title = f"{format_location(first.location)}: {first.message}"
-        is_minor = any(item.severity > Severity.NOTE for item in report.findings)
-        advice = "" if is_minor and not report.is_change else first.help
-    return FindingGroup(first.rule, first.severity, title, help=advice, short_title=short_title)
+def summarize_notes(notes: Iterable[Finding], report: Report) -> Iterator[NoteSummary]:
+    """Yield one line for the notes of each rule."""
+    is_minor = any(item.severity > Severity.NOTE for item in report.findings)
+    for code, findings in group_by(notes, lambda finding: finding.rule).items():
+        first = findings[0]
+        # A note on a chart's defaults is not traced to its line for this format.
+        if len(findings) == 1 and not first.is_chart_default:
+            title = f"{format_location(first.location)}: {first.message}"
+            advice = "" if is_minor and not report.is_change else first.help
+            yield NoteSummary(rule=code, title=title, help=advice)
+        else:
+            rule = _find_rule(first, report)
+            sentences = [rule.summary] if rule else []
+            sentences.append(f"This affects {_describe_subjects(findings)}.")
+            yield NoteSummary(rule=code, title=join_sentences(*sentences))
 
 
-def _describe_notes(findings: Sequence[Finding], report: Report) -> str:
-    """Return a line such as `best-effort-pod: backup and 2 more (list: -v)`."""
+def _describe_subjects(findings: Sequence[Finding]) -> str:
     subjects: dict[str, None] = {}
     defaults = []
     for finding in findings:
@@ -358,14 +291,9 @@ def _describe_notes(findings: Sequence[Finding], report: Report) -> str:
             defaults.append(finding)
         else:
             subjects.update(dict.fromkeys(finding.objects or [finding.location.file]))
-    name = next((rule.name for rule in report.rules if rule.code == findings[0].rule), "")
-    places = []
-    if subjects:
-        names = join_truncated(map(_shorten_label, subjects), limit=1)
-        count = format_count(len(findings) - len(defaults), "finding")
-        places.append(names if len(name) + len(names) <= _MAX_NOTE_LENGTH else count)
+    places = [join_truncated(subjects, limit=1)] if subjects else []
     if defaults:
         charts = {target for finding in defaults for target in finding.targets}
         pods = format_count(len({name for item in defaults for name in item.objects}), "pod")
         places.append(f"{pods} with the default values of {format_count(len(charts), 'chart')}")
-    return f"{name}: {', '.join(places)} (list: -v)"
+    return ", as well as ".join(places)

@@ -26,7 +26,8 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.gaps import omit_summarized_findings
-from qoslint.output.formats.grouping import FindingGroup, group_findings
+from qoslint.output.formats.grouping import FindingGroup, ReportItem, group_findings
+from qoslint.output.formats.sizing import SAMPLE_CAVEAT, build_sizing_steps
 from qoslint.output.formats.summary import (
     format_details,
     format_settings,
@@ -59,6 +60,10 @@ def _format_report(report: Report, lines: LineLookup, style: Style) -> Iterator[
     yield f"**{conclusion}**"
     yield ""
     yield from _format_table(omit_summarized_findings(report, style), lines, style)
+    if steps := build_sizing_steps(report):
+        commands = html.escape("\n".join(steps.commands))
+        yield from (escape_markdown(steps.introduction), "", f"<pre>{commands}</pre>", "")
+        yield from (SAMPLE_CAVEAT, "")
     if tables:
         yield render_markdown(tables)
     items = (f"  - {line.lstrip()}" if line.startswith(" ") else f"- {line}" for line in summary)
@@ -81,11 +86,10 @@ def _format_table(report: Report, lines: LineLookup, style: Style) -> Iterator[s
     names = {rule.code: rule.name for rule in report.rules}
     yield "| Severity | Location | Rule | Message |"
     yield "| --- | --- | --- | --- |"
-    findings: Sequence[Finding | FindingGroup]
-    if style.verbosity > 0:
-        findings = prepare_findings_by_severity(report)
-    else:
-        findings = group_findings(report, fold_notes=False)  # A row is short already.
+    findings: Sequence[ReportItem]
+    findings = ordered = prepare_findings_by_severity(report)
+    if style.verbosity <= 0:
+        findings = group_findings(ordered, report)
     rows = [
         *take_fitting_lines(
             _MAX_TABLE_LENGTH,
@@ -99,10 +103,9 @@ def _format_table(report: Report, lines: LineLookup, style: Style) -> Iterator[s
         yield ""
 
 
-def _format_row(item: Finding | FindingGroup, names: Mapping[str, str], lines: LineLookup) -> str:
+def _format_row(item: ReportItem, names: Mapping[str, str], lines: LineLookup) -> str:
     if isinstance(item, FindingGroup):
-        count = sum(entry.count for entry in item.entries) + item.omitted
-        location = format_count(count, "finding") if count else ""
+        location = format_count(item.count, "finding")
         message = "<br>".join(map(_escape, _describe_group(item)))
     else:
         location = _format_line(item.location)
@@ -115,12 +118,13 @@ def _format_row(item: Finding | FindingGroup, names: Mapping[str, str], lines: L
 
 def _describe_group(group: FindingGroup) -> Iterator[str]:
     yield group.title
-    for entry in group.entries:
-        yield f"{_format_line(entry.location)}: {entry.text}"
+    for section in group.sections:
+        for entry in section.entries:
+            yield f"{_format_line(entry.location)}: {entry.text}"
+        if section.help:
+            yield f"Help: {section.help}"
     if group.omitted:
-        yield f"and {group.omitted} more"
-    if group.help:
-        yield f"Help: {group.help}"
+        yield f"{format_count(group.omitted, 'more finding')} not shown here."
 
 
 def _format_excerpt(finding: Finding, lines: LineLookup) -> str:

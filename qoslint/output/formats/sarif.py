@@ -30,7 +30,7 @@ from qoslint.core.findings import (
 from qoslint.core.gaps import GapGroup
 from qoslint.core.span import Span
 from qoslint.core.style import Style
-from qoslint.core.text import join_truncated
+from qoslint.core.text import join_truncated, truncate
 from qoslint.output.formats.findings import (
     clip_to_first_line,
     compute_line_hashes,
@@ -205,9 +205,7 @@ def _truncate_guide(guide: str) -> str:
 
 
 def _build_description(text: str) -> om.MultiformatMessageString:
-    escaped = escape_hidden(text)
-    if len(escaped) > _MAX_DESCRIPTION_LENGTH:
-        escaped = f"{escaped[: _MAX_DESCRIPTION_LENGTH - 1]}…"
+    escaped = truncate(escape_hidden(text), _MAX_DESCRIPTION_LENGTH)
     return om.MultiformatMessageString(text=escaped)
 
 

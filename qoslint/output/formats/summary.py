@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
 
+from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import (
@@ -19,12 +19,11 @@ from qoslint.core.findings import (
     fold_chart_defaults,
 )
 from qoslint.core.gaps import GapGroup
-from qoslint.core.style import MAX_PIPED_LENGTH, Style
-from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.output.console import Cell, Column, Role, Table, join, styled
+from qoslint.core.style import Style
+from qoslint.core.text import format_count, join_truncated
+from qoslint.output.console import Cell, Column, ListItem, Role, Table, join, styled
 from qoslint.output.formats.gaps import (
     GapEntry,
-    count_gaps,
     describe_groups,
     format_remark,
     format_unchecked_names,
@@ -41,6 +40,7 @@ SEVERITY_ROLES: Mapping[Severity, Role] = {
 _QOS_CLASSES = ("Guaranteed", "Burstable", "BestEffort")
 _POD_STATUSES = (*_QOS_CLASSES, "rejected", "unknown")
 _MAX_ROWS = 6
+_TABLE_WIDTH = 80
 MAX_CAVEAT_LINES = 3
 """The room for unchecked input and notices after the result of any command, without `-v`."""
 _MAX_GAPS = 5
@@ -61,33 +61,39 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
 
 def format_summary(
     report: Report, style: Style, *, is_published: bool = False
-) -> Iterator[Cell | Table]:
+) -> Iterator[Cell | ListItem | Table]:
     """Yield the closing lines of a report, ending with the overall result.
 
     The reader of a report that `is_published` cannot pass `-v`, so it lists every gap instead.
     """
-    hint_style = replace(style, verbosity=1) if is_published else style
     if style.verbosity >= 0:
         yield from _format_checked(report)
-    yield from _format_gaps(list_unreported_groups(report, style), hint_style)
+    groups = list_unreported_groups(report, style)
+    entries = (
+        summarize_groups(groups, len(groups)) if is_published else _list_entries(groups, style)
+    )
+    yield from _format_gaps(entries)
     yield from _format_notices(report, style)
     for line in report.failed_checks:
         yield styled(f"A check failed: {sanitize_text(line)}", "error")
     # A change that affects no workload is no news, but an empty project is.
     is_expected = report.is_change and not _is_incomplete(report)
     if style.verbosity >= 0 or not (_count_checked_pods(report) or is_expected):
-        yield _format_conclusion(report, style, "; ".join(_format_remarks(report, hint_style)))
+        hint = _suggest_fix(report)
+        if not (hint or is_published) and _has_hidden_details(report, style):
+            hint = "Add -v for details."
+        yield _format_conclusion(report, style, hint)
 
 
 def _format_checked(report: Report) -> Iterator[Cell | Table]:
     """Say what was checked: a row for each cluster or variant, and the pods of all."""
-    rows = report.checked
+    rows = _merge_standalone([row for row in report.checked if any(row.pods.values())])
     if len(rows) > 1:
         yield _build_cluster_table(rows[:_MAX_ROWS])
     if rest := rows[_MAX_ROWS:]:
         guessed = sum(row.is_guessed for row in rest)
-        remark = f", {guessed} of them guessed" if guessed else ""
-        yield join(f"and {len(rest)} more{remark} ", styled("(list: qoslint clusters)", "faint"))
+        remark = f" ({guessed} guessed)" if guessed else ""
+        yield f"To see {len(rest)} more{remark}, run `qoslint clusters`."
     if pods := report.coverage.pods:
         counts = ", ".join(f"{pods[key]} {key}" for key in _POD_STATUSES if pods.get(key))
         total = format_count(sum(pods.values()), "pod")
@@ -95,31 +101,46 @@ def _format_checked(report: Report) -> Iterator[Cell | Table]:
             total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
         # A project without clusters and variants has nothing to name.
         if len(rows) == 1 and rows[0].variant != "":
-            place = sanitize_text(f"{_name_cluster(rows[0])}, from {rows[0].origin}")
-            yield f"{total}: {counts} in {place}"
+            noun = "cluster" if rows[0].variant is None else "variant"
+            yield f"{total}: {counts} in {noun} {_name_cluster(rows[0])}"
         elif len(rows) > 1:
             yield f"{total}: {counts}"
         else:
-            yield join(f"{total}: {counts} ", styled("(list: qoslint pods)", "faint"))
-    if any(row.is_guessed for row in rows) and (pods or len(rows) > 1):
+            yield join(f"{total}: {counts}. ", styled("Run `qoslint pods` for the list.", "faint"))
+    if any(row.is_guessed and (len(rows) > 1 or row.variant != "") for row in rows):
         if report.has_config:
             yield "To correct a guess, run `qoslint init`, which prints the entries to copy."
         else:
             yield "To correct a guess, run `qoslint init --write` and edit .qoslint.yaml."
 
 
+def _merge_standalone(rows: Sequence[ClusterSummary]) -> list[ClusterSummary]:
+    """Replace the rows `standalone` and `standalone/*`, which no cluster deploys, by one."""
+    merged = []
+    pods: Counter[str] = Counter()
+    for row in rows:
+        if row.variant is not None and row.name.partition("/")[0] == STANDALONE:
+            pods.update(row.pods)
+        else:
+            merged.append(row)
+    if pods:
+        merged.append(ClusterSummary(f"{STANDALONE} (no cluster)", pods, origin="", variant=""))
+    return merged
+
+
 def _build_cluster_table(rows: Sequence[ClusterSummary]) -> Table:
+    present = {status for row in rows for status in row.pods}
+    statuses = [key for key in _POD_STATUSES if key in _QOS_CLASSES or key in present]
     cells = []
     for row in rows:
-        counts = [row.pods.get(name, 0) for name in _QOS_CLASSES]
-        counts.append(sum(row.pods.values()) - sum(counts))
-        cells.append([*map(sanitize_text, (_name_cluster(row), *map(str, counts), row.origin))])
-    numbers = (Column(name.upper(), "right") for name in (*_QOS_CLASSES, "other"))
-    return Table(("CLUSTER", *numbers, "FROM"), cells, is_shrinkable=False)
+        cells.append([_name_cluster(row), *(str(row.pods.get(key, 0)) for key in statuses)])
+    names = Column("CLUSTER", shrink=1, overflows=True)
+    numbers = (Column(key.upper(), "right") for key in statuses)
+    return Table((names, *numbers), cells, max_width=_TABLE_WIDTH)
 
 
 def _name_cluster(row: ClusterSummary) -> str:
-    return f"{row.name} (guessed)" if row.is_guessed else row.name
+    return sanitize_text(f"{row.name} (guessed)" if row.is_guessed else row.name)
 
 
 def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
@@ -130,22 +151,17 @@ def _list_entries(groups: Sequence[GapGroup], style: Style) -> list[GapEntry]:
     return describe_groups(groups) if style.verbosity > 0 else summarize_groups(groups, _MAX_GAPS)
 
 
-def _format_gaps(groups: Sequence[GapGroup], style: Style) -> Iterator[Cell]:
-    label = styled("Not checked: ", "warning")
-    for entry in _list_entries(groups, style):
-        line = join(label, str(entry))
-        fits = line.cell_len <= (style.width if style.is_terminal else MAX_PIPED_LENGTH)
-        if entry.remedy and (style.verbosity > 0 or not fits):
-            yield from (join(label, entry.text), f"  help: {entry.remedy}")
-        else:
-            yield line
+def _format_gaps(entries: Iterable[GapEntry]) -> Iterator[Cell | ListItem]:
+    for entry in entries:
+        yield ListItem(join(styled("Not checked: ", "warning"), entry.text))
+        if entry.remedy:
+            yield f"  help: {entry.remedy}"
 
 
 def _get_notice_limit(report: Report, style: Style) -> int:
-    """Give notices the lines that unchecked input leaves, but only one in a clean run."""
+    """Give notices the room that unchecked input leaves, but only one in a clean run."""
     if report.findings or _is_incomplete(report):
-        gap_lines = list(_format_gaps(list_unreported_groups(report, style), style))
-        return max(MAX_CAVEAT_LINES - len(gap_lines), 0)
+        return max(MAX_CAVEAT_LINES - len(list_unreported_groups(report, style)), 0)
     return 1
 
 
@@ -168,10 +184,8 @@ def _count_checked_pods(report: Report) -> int:
 
 
 def _describe_empty_run(report: Report) -> str:
-    if report.coverage.unchecked:
-        return f"No pods were checked: {count_gaps(report.coverage.unchecked)} unchecked"
-    if report.failed_checks:
-        return "No pods were checked: see above"
+    if _is_incomplete(report):
+        return "No pods were checked, for the reasons above"
     if report.is_change:
         return "No pods were checked: the change affects no selected workload"
     return f"No pods were checked: no workloads in {format_count(report.coverage.files, 'file')}"
@@ -182,7 +196,7 @@ def _count_severities(findings: Iterable[Finding]) -> list[str]:
     return [format_count(counts[key], str(key)) for key in sorted(counts, reverse=True)]
 
 
-def _format_conclusion(report: Report, style: Style, remarks: str) -> Cell:
+def _format_conclusion(report: Report, style: Style, hint: str) -> Cell:
     shown = omit_summarized_findings(report, style).findings
     if style.verbosity <= 0:
         shown = fold_chart_defaults(shown)
@@ -194,20 +208,19 @@ def _format_conclusion(report: Report, style: Style, remarks: str) -> Cell:
         text = "No findings in the checked input"
     elif not text:
         text, role = "No findings", "good"
-    return join(styled(text, role), f" ({remarks})" if remarks else "")
+    suppressed = f" ({len(report.suppressed)} suppressed)" if report.suppressed else ""
+    return join(styled(text, role), suppressed, f". {hint}" if hint else "")
 
 
-def _format_remarks(report: Report, style: Style) -> Iterator[str]:
-    if fixable := sum(bool(finding.fixes) for finding in report.findings):
-        yield f"{fixable} fixable with --fix"
-    if unverified := sum(map(_may_be_fixable, report.findings)):
-        yield f"try --fix for {unverified}{' more' if fixable else ''}"
+def _suggest_fix(report: Report) -> str:
+    """Return a sentence with the options that fix the most findings, or "" if none does."""
+    fixable = sum(bool(finding.fixes) for finding in report.findings)
+    unverified = sum(map(_may_be_fixable, report.findings))
     if resizable := sum(finding.is_resizable for finding in report.findings):
-        yield f"try --fix --unsafe-fixes for {resizable}"
-    if report.suppressed:
-        yield f"{len(report.suppressed)} suppressed"
-    if style.verbosity <= 0 and (hidden := list(_describe_hidden(report, style))):
-        yield f"-v shows {', '.join(hidden)}"
+        return f"Add --fix --unsafe-fixes to fix up to {fixable + unverified + resizable}."
+    if unverified:
+        return f"Add --fix to fix up to {fixable + unverified}."
+    return f"Add --fix to fix {fixable}." if fixable else ""
 
 
 def _may_be_fixable(finding: Finding) -> bool:
@@ -216,17 +229,15 @@ def _may_be_fixable(finding: Finding) -> bool:
     return is_replacement and finding.location.exact and not finding.fixes
 
 
-def _describe_hidden(report: Report, style: Style) -> Iterator[str]:
-    shown = set(omit_summarized_findings(report, style).findings)
-    if summarized := [finding for finding in report.findings if finding not in shown]:
-        yield f"{join_with_and(_count_severities(summarized))} on unchecked input"
-    notices = {
-        "more notice": len(
-            _select_notices(report, NoticeKind.INFO)[_get_notice_limit(report, style) :]
-        ),
-        "assumption": len(_select_notices(report, NoticeKind.ASSUMPTION)),
-    }
-    yield from (format_count(count, noun) for noun, count in notices.items() if count)
+def _has_hidden_details(report: Report, style: Style) -> bool:
+    """Return whether `-v` would add findings, the rest of a note, notices or assumptions."""
+    if style.verbosity > 0:
+        return False
+    shown = omit_summarized_findings(report, style).findings
+    if len(shown) < len(report.findings) or any(item.severity is Severity.NOTE for item in shown):
+        return True
+    notices = _select_notices(report, NoticeKind.INFO)[_get_notice_limit(report, style) :]
+    return bool(notices or _select_notices(report, NoticeKind.ASSUMPTION))
 
 
 def format_details(report: Report) -> Iterator[str]:

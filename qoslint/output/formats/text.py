@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import zip_longest
+from itertools import filterfalse, zip_longest
 from typing import NamedTuple
 
 from rich.cells import cell_len
@@ -17,7 +17,7 @@ from qoslint.core.span import FILE_START, Span
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
 from qoslint.output import console
-from qoslint.output.console import Block, Column, Role, Table, join, styled
+from qoslint.output.console import Block, Cell, Column, ListItem, Role, Table, join, styled
 from qoslint.output.formats.findings import (
     LineLookup,
     format_location,
@@ -26,7 +26,14 @@ from qoslint.output.formats.findings import (
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.gaps import omit_summarized_findings
-from qoslint.output.formats.grouping import FindingGroup, describe_other_objects, group_findings
+from qoslint.output.formats.grouping import (
+    FindingGroup,
+    ReportItem,
+    describe_other_objects,
+    group_findings,
+    summarize_notes,
+)
+from qoslint.output.formats.sizing import SAMPLE_CAVEAT, build_sizing_steps, needs_sizing
 from qoslint.output.formats.summary import (
     SEVERITY_ROLES,
     format_details,
@@ -138,32 +145,33 @@ def _format_body(
     report: Report, lines: LineLookup, style: Style, min_full: Severity
 ) -> Iterator[Block]:
     """Yield the findings, shortening those below the severity `min_full`."""
-    advice = {rule.code: rule.help for rule in report.rules}
     shown = omit_summarized_findings(report, style)
-    items = prepare_findings_by_severity(shown) if style.verbosity > 0 else group_findings(shown)
-    previous_help = ""
+    findings = prepare_findings_by_severity(shown)
+    items: Sequence[ReportItem] = findings
+    notes = []
+    if style.verbosity <= 0:
+        notes = list(filter(_is_brief_note, findings))
+        items = group_findings(list(filterfalse(_is_brief_note, findings)), shown)
+
+    advice = {rule.code: rule.help for rule in report.rules}
+    last_unsized = next(filter(needs_sizing, reversed(items)), None)
     for item, following in zip_longest(items, items[1:]):
         if isinstance(item, FindingGroup):
-            is_shortened = item.short_title and item.severity < min_full
-            yield _format_title(item, item.short_title if is_shortened else item.title)
-            yield from _format_entries(item, report, style)
-            text = item.help
+            yield from _format_group(item, report, style)
         else:
             yield from _format_finding(item, lines, style, min_full)
-            text = item.help or advice.get(item.rule, "")
-            if (
-                item.details
-                and following
-                and (following.rule, following.help) == (item.rule, item.help)
-            ):
-                text = ""  # The last summary gives the advice for all.
-        if text:
-            is_repeated = text == previous_help and item.severity < min_full
-            shown_help = "As above." if is_repeated else sanitize_text(text)
-            yield join("  ", styled("help:", "strong"), f" {shown_help}")
-        previous_help = text
-        if not (_is_one_line(item) and _is_one_line(following)):
-            yield ""
+            if not _leaves_help_to(item, following):
+                yield from _format_help(item.help or advice.get(item.rule, ""))
+        if item is last_unsized and (steps := build_sizing_steps(shown)):
+            yield f"  {steps.introduction}"
+            yield from (join(f"    {command}", wrap=False) for command in steps.commands)
+            yield f"  {SAMPLE_CAVEAT}"
+        yield ""
+    for summary in summarize_notes(notes, shown):
+        yield ListItem(_format_title(Severity.NOTE, summary.rule, summary.title))
+        yield from _format_help(summary.help)
+    if notes:
+        yield ""
     if style.verbosity > 0:
         if report.pods:
             yield from (_build_pod_table(report.pods, style), "")
@@ -172,21 +180,37 @@ def _format_body(
             yield from (join(line, wrap=False) for line in (*settings, ""))
 
 
-def _format_title(item: Finding | FindingGroup, title: str) -> Block:
-    label = styled(f"{item.severity} {item.rule}", SEVERITY_ROLES[item.severity])
+def _is_brief_note(finding: Finding) -> bool:
+    return finding.severity is Severity.NOTE and not finding.details
+
+
+def _leaves_help_to(finding: Finding, following: ReportItem | None) -> bool:
+    """Return whether both summarize an upgrade, so that the last gives the advice for all."""
+    if not (finding.details and isinstance(following, Finding)):
+        return False
+    return following.rule == finding.rule and not (finding.help or following.help)
+
+
+def _format_title(severity: Severity, rule: str, title: str) -> Cell:
+    label = styled(f"{severity} {rule}", SEVERITY_ROLES[severity])
     return join(label, " ", styled(sanitize_text(title), "strong"))
 
 
-def _is_one_line(item: Finding | FindingGroup | None) -> bool:
-    return isinstance(item, FindingGroup) and not item.entries
+def _format_help(text: str) -> Iterator[Block]:
+    if text:
+        yield join("  ", styled("help:", "strong"), f" {sanitize_text(text)}")
 
 
-def _format_entries(group: FindingGroup, report: Report, style: Style) -> Iterator[Block]:
-    for entry in group.entries:
-        yield from _format_pointer("  ", entry.location, entry.text, style)
+def _format_group(group: FindingGroup, report: Report, style: Style) -> Iterator[Block]:
+    yield _format_title(group.severity, group.rule, group.title)
+    for section in group.sections:
+        for entry in section.entries:
+            yield from _format_pointer("  ", entry.location, entry.text, style)
+        yield from _format_help(section.help)
     if group.omitted:
-        command = f"`{report.command} --select {group.rule} -o concise`" if report.command else "-v"
-        yield f"  and {group.omitted} more (list: {command})"
+        command = f"{report.command} --select {group.rule} -o concise"
+        action = f"run `{command}`" if report.command else "add -v"
+        yield f"  To see {group.omitted} more, {action}."
 
 
 def _format_pointer(marker: str, location: Location, text: str, style: Style) -> Iterator[Block]:
@@ -202,28 +226,26 @@ def _format_finding(
     finding: Finding, lines: LineLookup, style: Style, min_full: Severity
 ) -> Iterator[Block]:
     role, location = SEVERITY_ROLES[finding.severity], finding.location
-    yield _format_title(finding, finding.message)
+    yield _format_title(finding.severity, finding.rule, finding.message)
     affected = sanitize_text(describe_other_objects(finding, is_shortened=style.verbosity <= 0))
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
-    remark = "" if location.exact else f" nearest source of {_shorten_field(finding.field)}"
+    remark = "" if location.exact else f" closest line to {_shorten_field(finding.field)}"
     if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
     yield from (f"  - {sanitize_text(line)}" for line in finding.details)
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]
     for note in related:
         text = f" {format_location(note.location)}: {sanitize_text(note.message)}"
-        if finding.message.rstrip(".").endswith(f": {note.message}"):
-            text = f" see {format_location(note.location)}"
         yield join("  ", styled("note:", "note"), text)
         if style.verbosity > 0:
             yield from _format_source(note.location, lines, style, "note")
     if omitted := len(finding.related) - len(related):
-        yield f"  and {format_count(omitted, 'more location')} (list: -v)"
+        yield f"  To see {format_count(omitted, 'more location')}, add -v."
 
 
 def _shorten_field(field: str) -> str:
-    return sanitize_text(field.rpartition("].")[2]) or "the object"
+    return f"`{sanitize_text(field.rpartition('].')[2])}`" if field else "the object"
 
 
 def _format_source(

@@ -70,7 +70,12 @@ class ComparedRevisions:
         revisions = self.pair.base.revision, self.pair.head.revision
         not_compared = list_uncompared_input(self.base, self.head)
         return build_diff_document(
-            *revisions, self.comparison, self.locations, not_compared, self.upgrades
+            *revisions,
+            self.comparison,
+            self.locations,
+            not_compared,
+            self.upgrades,
+            self.base.cluster_names | self.head.cluster_names,
         )
 
     def build_check_input(self) -> ChangeInput:

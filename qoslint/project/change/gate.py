@@ -158,7 +158,9 @@ def _select_findings(
         if is_new and _is_lowered(group):
             group = [evidence.complete_violation(violation) for violation in group]
             [decided] = build_findings([group], compared.head.documents)
-            finding = replace(finding, severity=decided.severity, help=decided.help)
+            finding = replace(
+                finding, severity=decided.severity, help=decided.help, wording=decided.wording
+            )
         is_minor = finding.severity is not Severity.ERROR
         if is_minor and _is_lowered_by_change(group, was_error=not had_no_error):
             keys = {(Cause.LOWERED_ERROR, label) for label in finding.objects}
@@ -179,7 +181,9 @@ def _select_findings(
     if uncovered:
         count = format_count(len(fold_chart_defaults(uncovered)), "older finding")
         names = join_truncated(repaired.names)
-        notices.append(Notice(f"Repairing {names} uncovers {count} (list: qoslint check)."))
+        notices.append(
+            Notice(f"Repairing {names} uncovers {count}. Run `qoslint check` for the list.")
+        )
     if omitted := len(fold_chart_defaults(shown + existing)) - len(fold_chart_defaults(shown)):
         count = format_count(omitted, "existing finding")
         base_name = compared.pair.base.revision.label
@@ -267,7 +271,10 @@ def _combine(trusted: ChangeCheckResult, own: CheckResult, config_from: str) -> 
     rules = {rule.code: rule for rule in (*second.rules, *first.rules)}
 
     def mark(finding: Finding, remark: str) -> Finding:
-        return replace(finding, help=f"{finding.help or rules[finding.rule].help} {remark}")
+        general, wording = rules[finding.rule].help, finding.wording
+        if wording:
+            wording = replace(wording, advice=f"{wording.advice or general} {remark}")
+        return replace(finding, help=f"{finding.help or general} {remark}", wording=wording)
 
     old_only = f"Found only with the configuration and context of {config_from}."
     if all(finding.severity is not Severity.ERROR for finding in second.findings):

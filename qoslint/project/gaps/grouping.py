@@ -52,6 +52,7 @@ def group_gaps(gaps: Iterable[Gap], discovery: Discovery) -> tuple[GapGroup, ...
             gaps=tuple(alike),
             wording=_fill_template(first.wording or first.cause.value, alike, exclusions),
             remedy=_fill_template(remedy, alike, exclusions),
+            first_remedy=_fill_template(remedy, [first], exclusions),
             setting=_merge_settings(gap.setting for gap in alike),
         )
         groups.append(group)

@@ -75,6 +75,10 @@ def iter_target_gaps(
             )
         elif gap.cause is Cause.REMOTE and not has_untried_source:
             yield replace(gap, remedy=SEE_FINDINGS)
+        elif (
+            gap.cause is Cause.STANDALONE and failure and failure.depends_on_values and failure.help
+        ):
+            yield replace(gap, remedy=failure.help)
         elif gap.cause is Cause.STANDALONE and is_root and directory not in used_directories:
             remedy = "Fix what `qoslint check {paths}` reports" + OR_EXCLUDE
             yield replace(

@@ -13,6 +13,7 @@ from qoslint.core.fields import get_field
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.core.span import FileLine
+from qoslint.core.text import truncate
 from qoslint.core.verdicts import Fault
 from qoslint.render.errors import LOOKUP, BrokenFileError, HelmCause, RenderError
 from qoslint.render.helm import renderers
@@ -147,8 +148,7 @@ def _parse_template_error(prepared: PreparedChart, text: str) -> RenderError:
 
 def _format_message(prepared: PreparedChart, cause: HelmCause) -> str:
     summary = str(cause)
-    if len(summary) > _MAX_MESSAGE_LENGTH:
-        summary = f"{summary[:_MAX_MESSAGE_LENGTH]}..."
+    summary = truncate(summary, _MAX_MESSAGE_LENGTH)
     return f"chart {prepared.tree.name}: {summary}"
 
 

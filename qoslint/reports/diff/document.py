@@ -136,6 +136,8 @@ class WorkloadChangeJson(TypedDict):
     previousName: str | None
     """The namespace/Kind/name in the base revision. None for a new workload."""
     at: RevisionLocationJson
+    editedAt: list[RevisionLocationJson]
+    """The lines of the manifests, patches or values whose edits change its pod template."""
     before: PodSummaryJson | None
     after: PodSummaryJson | None
     differences: list[DifferenceJson]
@@ -189,6 +191,8 @@ class DiffDocument(TypedDict):
     schemaVersion: Literal[1]
     base: RevisionJson
     head: RevisionJson
+    clusters: list[str]
+    """The clusters and variants of the project in either revision, whether changed or not."""
     upgrades: list[UpgradeJson]
     causes: list[CauseJson]
     workloads: list[WorkloadChangeJson]
@@ -227,6 +231,7 @@ def build_diff_document(
     locations: Mapping[RevisionRef, Location],
     not_compared: Iterable[str] = (),
     upgrades: Iterable[Upgrade] = (),
+    clusters: Iterable[str] = (),
 ) -> DiffDocument:
     """Build the document, with causes by impact and workloads by cluster and name."""
     impacts = group_by_cause(comparison.workloads, locations)
@@ -238,6 +243,7 @@ def build_diff_document(
         "schemaVersion": SCHEMA_VERSION,
         "base": {"name": base.name, "commit": base.commit},
         "head": {"name": head.name, "commit": head.commit},
+        "clusters": sorted(clusters),
         "upgrades": _serialize_upgrades(upgrades),
         "causes": [_serialize_cause(impact, locations) for impact in impacts],
         "workloads": [
@@ -310,6 +316,9 @@ def _serialize_workload(
 ) -> WorkloadChangeJson:
     subject, before = change.subject, change.before
     obj = subject.workload.object
+    edits = [
+        edit for cause in change.causes if cause.kind is CauseKind.TEMPLATE for edit in cause.edits
+    ]
     return {
         "cluster": subject.cluster,
         "namespace": subject.namespace,
@@ -318,6 +327,7 @@ def _serialize_workload(
         "changeType": str(change.change_type),
         "previousName": None if before is None else format_qualified_name(before),
         "at": _serialize_location(get_change_ref(change), locations),
+        "editedAt": [_serialize_location(edit.ref, locations) for edit in edits],
         "before": _serialize_summary(before) if before else None,
         "after": _serialize_summary(change.after) if change.after else None,
         "differences": [_serialize_difference(entry, change) for entry in change.differences],

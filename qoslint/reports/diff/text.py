@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from typing import TypeAlias
+from itertools import chain
+from typing import TypeAlias, TypeVar
 
 from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.core.escaping import MAX_MARKDOWN_ROWS, take_fitting_lines
@@ -18,7 +20,8 @@ from qoslint.diff.messages import (
     NO_MEMORY_EVICTION,
     format_transition,
 )
-from qoslint.diff.records import MEMORY_THRESHOLD
+from qoslint.diff.records import MEMORY_THRESHOLD, ExposureChange
+from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.output.console import Cell, render, styled
 from qoslint.output.markdown_blocks import escape_cell
 from qoslint.output.prose import format_container_label, format_file_line
@@ -41,15 +44,18 @@ from qoslint.reports.diff.document import (
 _MAJOR_FIELDS = {"admitted": "admission", "qosClass": "QoS class", "priority": "priority"}
 """Labels of the properties that are reported first, most important first."""
 _CAUSE_PREFIXES = {
-    "template": "Template of ",
+    "template": "Pod spec of ",
     "namespace": "Namespace of ",
     "unknown": "Inputs of ",
 }
+_CLASSES = ("BestEffort", "Burstable", "Guaranteed")
+_UNSET_AMOUNTS = {"requests": 0, "limits": math.inf}
 _MAX_TABLE_LENGTH = 40_000
 _MAX_CAUSES_LENGTH = 15_000
 _MAX_CELL_LENGTH = 4000
 """Prevents one workload from crowding out the others."""
 
+_Line = TypeVar("_Line")
 _Copies: TypeAlias = list[WorkloadChangeJson]
 """One workload in several environments."""
 
@@ -74,13 +80,43 @@ def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
     if verbosity < 0:
         return
     yield from _describe_uncompared(document)
-    show_cluster = _has_several_clusters(document)
+    show_cluster = len(document["clusters"]) > 1
+    listed = document["workloads"] if verbosity else _omit_upgraded(document)
+    yield from _put_regressions_first(
+        _describe_upgrades(document), _describe_workloads(document, listed, verbosity), listed
+    )
+    for node in document["nodes"]:
+        title, *lines = _describe_node(node, show_cluster)
+        yield from ("", styled(title, "strong"))
+        yield from (f"  {line}" for line in lines)
+    if listed or document["nodes"] or document["upgrades"]:
+        yield ""
+    hint = " Add -v for details." if document["workloads"] and not verbosity else ""
+    yield styled(f"{_format_revisions(document)}{hint}", "faint")
+
+
+def _put_regressions_first(
+    upgrades: Iterable[_Line], workloads: Iterable[_Line], listed: Iterable[WorkloadChangeJson]
+) -> Iterator[_Line]:
+    """Order the two sections. `listed` are the changes that `workloads` describes."""
+    if any(map(_is_regression, listed)):
+        return chain(workloads, upgrades)
+    return chain(upgrades, workloads)
+
+
+def _describe_upgrades(document: DiffDocument) -> Iterator[Cell]:
+    show_cluster = len(document["clusters"]) > 1
     for upgrade in document["upgrades"]:
         yield from ("", styled(_format_upgrade(upgrade), "strong"))
         yield f"  {_format_upgraded_targets(upgrade, show_cluster)}"
         yield from (f"    - {line}" for line in upgrade["summary"])
+
+
+def _describe_workloads(
+    document: DiffDocument, listed: Sequence[WorkloadChangeJson], verbosity: int
+) -> Iterator[Cell]:
+    show_cluster = len(document["clusters"]) > 1
     groups: dict[tuple[int, ...], list[_Copies]] = defaultdict(list)
-    listed = document["workloads"] if verbosity else _omit_upgraded(document)
     for copies in _group_copies(listed, document["causes"]):
         cause_numbers = {number for item in copies for number in item["causes"]}
         groups[tuple(sorted(cause_numbers))].append(copies)
@@ -97,14 +133,6 @@ def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
             for line in _describe_copies(copies, verbosity > 0):
                 if verbosity > 0 or len(workloads) > 1 or line not in printed:
                     yield f"    {line}"
-    for node in document["nodes"]:
-        title, *lines = _describe_node(node, show_cluster)
-        yield from ("", styled(title, "strong"))
-        yield from (f"  {line}" for line in lines)
-    if groups or document["nodes"] or document["upgrades"]:
-        yield ""
-    hint = " Details: -v" if document["workloads"] and not verbosity else ""
-    yield styled(f"{_format_revisions(document)}{hint}", "faint")
 
 
 def _build_markdown(
@@ -113,18 +141,39 @@ def _build_markdown(
     yield from ("<!-- qoslint diff -->", f"### {_format_totals(document)}", "")
     for line in _describe_uncompared(document):
         yield from (escape_cell(line), "")
-    show_cluster = _has_several_clusters(document)
+    show_cluster = len(document["clusters"]) > 1
     upgrades = [item for item in document["upgrades"] if not _has_summary(item, findings)]
+    listed = document["workloads"] if verbose else _omit_upgraded(document)
+    workloads = [item for item in listed if not _has_finding(item, findings)]
+    if described := len(listed) - len(workloads):
+        yield from (f"The findings above describe {described} of them.", "")
+    groups = _group_copies(workloads, document["causes"])
+    yield from _put_regressions_first(
+        _list_upgrades(upgrades, show_cluster),
+        _build_table(groups, show_cluster, verbose),
+        workloads,
+    )
+    named = {label for finding in findings for label in finding.objects}
+    unlisted = _iter_unlisted_causes(document["causes"], groups)
+    causes = [
+        *(_describe_cause(cause) for cause in unlisted if cause["name"] not in named),
+        *(_describe_node(node, show_cluster) for node in document["nodes"]),
+    ]
+    if items := [f"- {escape_cell('; '.join(cause))}" for cause in causes]:
+        yield from ("**Causes**", "", *_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
+    yield escape_cell(_format_revisions(document))
+
+
+def _list_upgrades(upgrades: Sequence[UpgradeJson], show_cluster: bool) -> Iterator[str]:
     for upgrade in upgrades[:MAX_MARKDOWN_ROWS]:
         targets = _format_upgraded_targets(upgrade, show_cluster)
         yield from (f"**{escape_cell(_format_upgrade(upgrade))}**: {escape_cell(targets)}", "")
         items = [f"- {escape_cell(line)}" for line in upgrade["summary"]]
         yield from (*_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
-    listed = document["workloads"] if verbose else _omit_upgraded(document)
-    workloads = [item for item in listed if not _has_finding(item, findings)]
-    if described := len(listed) - len(workloads):
-        yield from (f"The findings above describe {described} of them.", "")
-    rows, groups = [], _group_copies(workloads, document["causes"])
+
+
+def _build_table(groups: Sequence[_Copies], show_cluster: bool, verbose: bool) -> Iterator[str]:
+    rows = []
     for copies in groups:
         lines = [escape_cell(line) for line in _describe_copies(copies, verbose)]
         rows.append(
@@ -135,15 +184,6 @@ def _build_markdown(
     if rows:
         yield from ("| Workload | Change | Location |", "|---|---|---|")
         yield from (*_truncate(rows, _MAX_TABLE_LENGTH, "\n{} more not shown."), "")
-    named = {label for finding in findings for label in finding.objects}
-    unlisted = _iter_unlisted_causes(document["causes"], groups)
-    causes = [
-        *(_describe_cause(cause) for cause in unlisted if cause["name"] not in named),
-        *(_describe_node(node, show_cluster) for node in document["nodes"]),
-    ]
-    if items := [f"- {escape_cell('; '.join(cause))}" for cause in causes]:
-        yield from ("**Causes**", "", *_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
-    yield escape_cell(_format_revisions(document))
 
 
 def _format_upgrade(upgrade: UpgradeJson) -> str:
@@ -214,13 +254,6 @@ def _truncate(lines: Sequence[str], budget: int, notice: str) -> list[str]:
     return shown if len(shown) == len(lines) else [*shown, notice.format(len(lines) - len(shown))]
 
 
-def _has_several_clusters(document: DiffDocument) -> bool:
-    clusters = {workload["cluster"] for workload in document["workloads"]}
-    for upgrade in document["upgrades"]:
-        clusters.update(target["cluster"] for target in upgrade["targets"])
-    return len(clusters | {node["cluster"] for node in document["nodes"]}) > 1
-
-
 def _is_newly_rejected(workload: WorkloadChangeJson) -> bool:
     before, after = (
         side is not None and side["admitted"] is False
@@ -232,7 +265,27 @@ def _is_newly_rejected(workload: WorkloadChangeJson) -> bool:
 def _rank_importance(workload: WorkloadChangeJson) -> tuple[bool, ...]:
     fields = {difference["field"] for difference in workload["differences"]}
     major = (field not in fields for field in _MAJOR_FIELDS)
-    return not _is_newly_rejected(workload), *major, not fields
+    return not _is_newly_rejected(workload), not _is_regression(workload), *major, not fields
+
+
+def _is_regression(workload: WorkloadChangeJson) -> bool:
+    """Return whether the pod is rejected, evicted, killed or throttled sooner than before."""
+    if _is_newly_rejected(workload) or workload["exposure"] == ExposureChange.EXPOSED:
+        return True
+    return any(map(_is_worse, workload["differences"]))
+
+
+def _is_worse(difference: DifferenceJson) -> bool:
+    field, before, after = difference["field"], difference["before"], difference["after"]
+    if field == "qosClass" and before in _CLASSES and after in _CLASSES:
+        return _CLASSES.index(after) < _CLASSES.index(before)
+    if field == "priority" and isinstance(before, int) and isinstance(after, int):
+        return after < before
+    unset = _UNSET_AMOUNTS.get(field.partition(".")[0])
+    if unset is None:
+        return False
+    old, new = (parse_quantity(str(value or 0)).nanos or unset for value in (before, after))
+    return new < old
 
 
 def _format_totals(document: DiffDocument) -> str:
@@ -286,8 +339,12 @@ def _format_location(at: RevisionLocationJson) -> str:
 
 
 def _format_locations(copies: _Copies) -> str:
-    locations = dict.fromkeys(_format_location(item["at"]) for item in copies)
-    return join_truncated(locations, len(locations))
+    """Name the first edited line of each file, or the workload if only its context changed."""
+    by_file: dict[str, str] = {}
+    for item in copies:
+        for at in item["editedAt"] or [item["at"]]:
+            by_file.setdefault(at["file"], _format_location(at))
+    return join_with_and(by_file.values())
 
 
 def _group_copies(
@@ -364,7 +421,7 @@ def _describe_cause(cause: CauseJson) -> Iterator[str]:
     name = f"{_CAUSE_PREFIXES.get(cause['kind'], '')}{cause['name']}"
     count = len(cause["workloads"])
     if cause["kind"] == "template" and count > 1:
-        name = "Shared template"
+        name = "Shared setting"
     impact = f": affects {count} workloads" if count > 1 else ""
     yield f"{name} {cause['changeType']} ({_format_location(cause['edits'][0]['at'])}){impact}"
     yield from _describe_edits(cause["edits"])

@@ -56,15 +56,22 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
         totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
         blocks += ["", f"{format_count(counts.total(), 'pod')}: {totals}"]
         if folded := counts.total() - len(pods):
-            blocks.append(f"Not shown: {folded} unknown pods of workflow templates (list: -v)")
+            blocks.append(f"To see {folded} unknown pods of workflow templates, add -v.")
         unscored = any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods)
         if unscored and (wide or "OOM" not in hidden):
             hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
             blocks.append(styled(hint, "faint"))
         if hidden and not wide:
-            hint = f"No room for {join_with_and(hidden[::-1])}: add -v."
-            blocks.append(styled(hint, "faint"))
+            blocks.append(styled(_describe_hidden_columns(hidden), "faint"))
     return render(blocks, style)
+
+
+def _describe_hidden_columns(headers: list[str]) -> str:
+    spelled_out = {"OOM": "oom_score_adj", "PRIO": "priority"}
+    names = join_with_and(spelled_out.get(name, name.lower()) for name in reversed(headers))
+    if len(headers) == 1:
+        return f"The {names} column is hidden. Add -v to show it."
+    return f"The {names} columns are hidden. Add -v to show them."
 
 
 def _fold_unknown_templates(pods: list[PodRow]) -> list[PodRow]:

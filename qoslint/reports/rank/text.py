@@ -13,7 +13,7 @@ from dataclasses import replace
 from qoslint.cluster.admission.wording import format_size
 from qoslint.core.grouping import group_by
 from qoslint.core.style import PLAIN_STYLE, Style
-from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.core.text import format_count, join_truncated, join_with_and, join_with_or
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
 from qoslint.output.console import Cell, Column, Role, Table, render, styled
@@ -322,8 +322,8 @@ def _call_out_exposed(ranking: RankingJson) -> Iterator[str]:
         return
     names = _map_short_names(ranking)
     for label, pods in (
-        ("Exposed and stateful", ranking["exposedStateful"]),
-        ("Exposed despite a high priority", ranking["exposedHighPriority"]),
+        ("Stateful, but evicted early", ranking["exposedStateful"]),
+        ("Evicted early despite a high priority", ranking["exposedHighPriority"]),
     ):
         if pods["count"]:
             yield f"{label}: {_join_briefly([names[pod] for pod in pods['pods']], pods['count'])}"
@@ -383,7 +383,7 @@ def _describe_excluded(ranking: RankingJson, *, verbose: bool) -> Iterator[str]:
         pods = join_truncated([cut_middle(name, _MAX_NAME_LENGTH)], count, 1)
         yield f"Not ranked: {pods} ({reason})"
     if rest := len(excluded) - sum(count for _, count in common):
-        yield f"Not ranked: {rest} more for other reasons (list: -v)"
+        yield f"Not ranked: {rest} more for other reasons. Add -v for the list."
 
 
 def _describe_others(others: Sequence[RankingJson], shown: RankingJson) -> str:
@@ -410,8 +410,8 @@ def _describe_legend(
         row["tie"] and row["evictable"] for ranking in rankings for row in ranking["rows"]
     )
     key = "higher usage" if is_count_signal(rankings[0]["signal"]) else "larger usage minus request"
-    tie = " (=: tied)" if has_tie else ""
-    yield f"In a group: lower priority first, then {key}{tie}."
+    tie = " A rank with = is a tie." if has_tie else ""
+    yield f"Within a group, lower priority goes first, then {key}.{tie}"
     is_assumed = any(ranking["population"]["kind"] == "possible" for ranking in rankings)
     pods = "one running pod per workload" if is_assumed else "that each pod is running"
     usage = " at its limit" if _is_at_limits(rankings[0], scenario) else ""
@@ -430,4 +430,5 @@ def _describe_legend(
         options.append("--node TYPE")
     if not any(ranking["measured"] for ranking in rankings):
         options.append("--usage FILE")
-    yield f"To protect a pod: qoslint explain NAME. More: {', '.join(options)}"
+    yield "Run `qoslint explain NAME` to see how to protect a pod."
+    yield f"For more detail, add {join_with_or(options)}."

@@ -85,7 +85,7 @@ def test_a_second_run_has_nothing_to_fix(qoslint, app):
 
 def test_without_fix_no_file_is_written(qoslint, app):
     before = read_all_files(app.parent)
-    assert qoslint("check").stdout.endswith("2 errors (2 fixable with --fix)\n")
+    assert qoslint("check").stdout.endswith("2 errors. Add --fix to fix 2.\n")
     assert read_all_files(app.parent) == before
 
 

@@ -78,7 +78,7 @@ def test_lists_the_names_that_contain_an_unknown_one(repository, qoslint):
     repository.write({"worker.yaml": pod + "{containers: [{name: a, image: a}]}}"})
     message = "names that contain it: Pod/default/shop-payments-gateway-worker"
     assert message in qoslint("explain", "worker").stderr
-    assert "(list: qoslint pods)" in qoslint("explain", "zzz").stderr
+    assert "run `qoslint pods` for the list" in qoslint("explain", "zzz").stderr
 
 
 @pytest.mark.parametrize(

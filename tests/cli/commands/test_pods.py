@@ -67,7 +67,7 @@ def test_unknown_workflow_templates_take_one_line(repository, qoslint):
     output = qoslint("pods").stdout
     assert "ci:build" not in output
     assert "6 pods: " in output
-    assert "Not shown: 2 unknown pods of workflow templates (list: -v)\n" in output
+    assert "To see 2 unknown pods of workflow templates, add -v.\n" in output
     assert "ci:build" in qoslint("pods", "-v").stdout
     assert "ci:build" in qoslint("pods", "--qos", "Unknown").stdout
 
@@ -130,7 +130,7 @@ def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository)
     assert {"Cluster prod", "Cluster test"} <= set(lines)
     assert lines[0].split() == ["NAMESPACE", "WORKLOAD", "QOS", "REASON"]
     assert any(line.endswith("no requests or limits") for line in lines)
-    assert lines[-1].startswith("No room for")
+    assert "hidden. Add -v" in " ".join(lines[-2:])
 
 
 @pytest.mark.slow

@@ -89,8 +89,8 @@ def test_a_large_cluster_fits_on_a_screen(run_rank):
     assert len(text.splitlines()) <= 24
     assert max(map(len, text.splitlines())) <= 80
     assert "Can exceed the request, evicted first: 64 pods, 61 with no request (" in text
-    assert "Exposed and stateful: default/db\n" in text
-    assert "Exposed despite a high priority: default/b\n" in text
+    assert "Stateful, but evicted early: default/db\n" in text
+    assert "Evicted early despite a high priority: default/b\n" in text
     names = [row.split()[1] for row in list_rows(text)]
     assert len(set(names)) == len(names) > 10
     assert names[-2:] == ["default/d", "default/dns"]

@@ -38,13 +38,13 @@ def remote_report(repository):
 
 def test_clean_run_is_two_lines(repository):
     report = repository.write({"pod.yaml": POD}).check()
-    assert render(report) == "1 pod: 1 Guaranteed (list: qoslint pods)\nNo findings\n"
+    assert render(report) == "1 pod: 1 Guaranteed. Run `qoslint pods` for the list.\nNo findings\n"
     assert render(report, verbosity=-1) == render(report, "concise") == ""
 
 
-def test_assumptions_are_counted_unless_verbose(repository):
+def test_assumptions_are_hidden_unless_verbose(repository):
     report = repository.write({"a/pod.yaml": POD, "a/b.yaml": ""}).check("a/pod.yaml")
-    assert render(report).splitlines()[1:] == ["No findings (-v shows 1 assumption)"]
+    assert render(report).splitlines()[1:] == ["No findings. Add -v for details."]
     assert report.notices[0].message in render(report, verbosity=1)
 
 
@@ -71,12 +71,12 @@ def test_errors_and_a_few_warnings_are_shown(remote_report, severity, count, sho
     assert render(report, "concise").count("QOS902") == shown
 
 
-def test_warning_that_only_asks_to_fetch_is_counted_apart(remote_report):
+def test_warning_that_only_asks_to_fetch_is_not_counted(remote_report):
     findings = (replace(remote_report.findings[0], severity=Severity.WARNING),)
     coverage = replace(remote_report.coverage, pods={"Burstable": 1})
     output = render(replace(remote_report, findings=findings, coverage=coverage), "text")
     assert "QOS902" not in output
-    assert "No findings in the checked input (-v shows 1 warning on unchecked input" in output
+    assert "No findings in the checked input. Add -v for details." in output
 
 
 @pytest.mark.parametrize("name", HUMAN_FORMATS)
@@ -99,4 +99,4 @@ def test_unsupported_tool_is_not_a_clean_run(repository):
 def test_clean_run_with_notices_is_three_lines(repository):
     report = replace(repository.write({"pod.yaml": POD}).check(), notices=(*map(Notice, "abc"),))
     _, note, result = render(report).splitlines()
-    assert (note, result) == ("note: a", "No findings (-v shows 2 more notices)")
+    assert (note, result) == ("note: a", "No findings. Add -v for details.")

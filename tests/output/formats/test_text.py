@@ -43,7 +43,7 @@ def test_a_line_of_a_crlf_file_is_shown_without_its_line_end(report, texts):
 
 
 def test_a_missing_field_is_named_at_its_nearest_parent(report, texts):
-    assert "   |           ^^^^^^^^^ nearest source of resources.limits" in render_lines(
+    assert "   |           ^^^^^^^^^ closest line to `resources.limits`" in render_lines(
         report, texts
     )
 
@@ -67,7 +67,7 @@ def test_output_fits_the_terminal(report, texts):
     [
         ({"unchecked": (), "pods": {"Burstable": 3}}, "No findings"),
         ({"pods": {"Burstable": 3}}, "No findings in the checked input"),
-        ({"pods": {"unknown": 1}}, "No pods were checked: 2 files, 1 pod unchecked"),
+        ({"pods": {"unknown": 1}}, "No pods were checked, for the reasons above"),
         ({"unchecked": (), "pods": {}}, "No pods were checked: no workloads in 20 files"),
     ],
 )
@@ -77,7 +77,7 @@ def test_conclusion_distinguishes_clean_from_unchecked(report, texts, changes, c
 
 def test_conclusion_counts_severities(report, texts):
     assert render_lines(report, texts)[-1].startswith(
-        "1 error, 1 warning, 4 notes (1 fixable with --fix"
+        "1 error, 1 warning, 4 notes. Add --fix to fix 1."
     )
 
 
@@ -101,7 +101,7 @@ def test_notes_of_a_rule_are_one_line_that_names_an_object(report, texts):
         replace(report, findings=(report_pod("a", Severity.WARNING), *notes)), texts
     )
     [note] = [line for line in lines if line.startswith("note QOS103")]
-    assert note.endswith(": Pod b and 1 more (list: -v)")
+    assert note.endswith("This affects Pod b and 1 more.")
 
 
 @pytest.mark.slow
@@ -154,14 +154,15 @@ def test_advice_with_backticks_and_a_line_break_is_listed(report, texts):
         return Finding("QOS712", Severity.WARNING, "It selects nothing.", location, help=advice)
 
     lines = render_lines(replace(report, findings=tuple(map(report_patch, "ab"))), texts)
-    assert "  help: Move the patch." in lines
+    assert "\n".join(lines).count("Move the patch.") == 2
 
 
-def test_entry_names_the_helm_values_of_its_findings_in_one_sentence(report, texts):
+def test_one_line_has_at_most_two_entries_and_joins_no_messages(report, texts):
     location = Location("values.yaml", Span(Position(1, 1), Position(1, 2)))
     findings = tuple(
         Finding("QOS103", Severity.WARNING, f"It lost {key}.", location, values_keys=((key,),))
-        for key in "ab"
+        for key in "abc"
     )
-    entry = render_lines(replace(report, findings=findings), texts)[1]
-    assert entry.endswith("It lost a. It lost b. The Helm values to set are `a` and `b`.")
+    lines = render_lines(replace(report, findings=findings), texts)
+    assert lines[1:3] == ["  values.yaml:1:1  It lost a.", "  values.yaml:1:1  It lost b."]
+    assert "  To see 1 more, add -v." in lines

@@ -13,7 +13,7 @@ from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
 
-SUMMARY = "note QOS103 best-effort-pod: {} with the default values of {} (list: -v)\n"
+SUMMARY = "note QOS103 A pod runs as BestEffort. This affects {} with the default values of {}.\n"
 
 
 @pytest.fixture
@@ -113,7 +113,7 @@ def test_text_traces_the_five_releases_that_it_lists(check_releases):
     output, probed = check_releases()
     assert probed == NAMES[:5]
     assert re.findall(r"^  (\w+)\.yaml:\d+:\d+ .*app\.resources", output, re.M) == NAMES[:5]
-    assert "and 6 more" in output
+    assert "To see 6 more" in output
     assert output.splitlines()[-1].startswith("16 warnings")
 
 
@@ -145,6 +145,5 @@ def test_pods_that_no_value_sizes_are_one_entry_that_asks_for_a_patch(project, s
     server.add_chart("web", "1.0.0", pack(files))
     project.write({"app.yaml": application(server.url, "1.0.0", "chart: web")})
     output = project.run("check", "--fetch").stdout
-    [entry] = [line for line in output.splitlines() if "patch the output" in line]
-    assert re.search(r"Pod \S+/a and Pod \S+/b", entry)
-    assert ": app.resources\n" in output
+    assert re.search(r"Pod \S+/a and 1 more\n  help: .* patch the output", output)
+    assert ": set the Helm value `app.resources`\n" in output

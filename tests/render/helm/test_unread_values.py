@@ -426,8 +426,8 @@ def test_sections_that_belong_beside_the_key_are_not_named_by_their_parent(repos
 
 SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
 SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
-OR_MOVE = "Or move it to the right one of the keys that the chart reads:"
-READ_IT = "Read it, probably in web/templates/pod.yaml. Remove it only if you do not need it."
+LAST_RESORT = "Remove it only if you do not need it."
+READ_IT = f"Use the value in the template of the container that needs it. {LAST_RESORT}"
 
 
 @pytest.mark.parametrize(
@@ -443,19 +443,22 @@ READ_IT = "Read it, probably in web/templates/pod.yaml. Remove it only if you do
                 )
             }
             | {"web/values.yaml": "other: {}\n" + SIDECAR},
-            READ_IT.replace("Remove", f"{OR_MOVE} `other.resources`. Remove"),
+            READ_IT,
         ),
         (
             chart(values=DEFAULTS + "vpa: {minAllowed: {cpu: 1}}"),
-            f"Read it in a template. {OR_MOVE} `server.resources.limits.cpu` or "
-            "`server.resources.requests.cpu`. Remove it only if you do not need it.",
+            READ_IT,
         ),
-        (wrapper(nest("db:", SIDECAR)), "Remove it."),
+        (
+            wrapper(nest("db:", SIDECAR)),
+            "No other key was found for it, so patch the chart's output to apply it. "
+            + LAST_RESORT,
+        ),
         (
             wrapper(
                 nest("db:", SIDECAR), defaults="server: {resources: {}, proxy: {resources: {}}}"
             ),
-            "The chart documents it, but its template web/charts/db/templates/pod.yaml does not "
+            "The chart documents it, but its templates do not "
             "read it. Upgrade the chart or patch its output. Remove it only if you do not need it.",
         ),
         (
@@ -464,11 +467,12 @@ READ_IT = "Read it, probably in web/templates/pod.yaml. Remove it only if you do
                 values="{server: {}, metrics: {}}",
             )
             | {"web/values-prod.yaml": SET.replace("server", "metrics") + MISPLACED},
-            READ_IT,
+            f"Use the value in web/templates/pod.yaml. {LAST_RESORT}",
         ),
         (
             wrapper(nest("db:", SET + MISPLACED)),
-            "Remove it, and check the amounts in `db.server.resources`, which is set.",
+            "The chart uses `db.server.resources` instead, which is set too. "
+            "Move what you need there.",
         ),
     ],
 )
@@ -496,7 +500,7 @@ def test_no_template_is_named_for_a_component_that_the_chart_lacks(repository, c
         files | {"web/values-prod.yaml": f"resources:\n  app: {size}\n{values % size}"}
     )
     [finding] = check()["findings"]
-    assert finding["help"].startswith("Read it in a template.")
+    assert finding["help"] == READ_IT
 
 
 def pods(*keys):
@@ -555,19 +559,19 @@ def test_without_a_certain_match_the_open_keys_are_listed(repository, check, rea
     repository.write(wrapper(nest("db:", values), pods(*keys), build_defaults(*keys)))
     for _ in ("cold", "warm"):
         [finding] = check()["findings"]
-        assert f"the keys that the chart reads: {listed}. Remove it only if" in finding["help"]
+        assert f"If {listed} is for the same container, move it there." in finding["help"]
 
 
 def test_advice_names_the_template_by_its_path(repository, check):
-    files = chart("deploy/api", values=SIDECAR)
+    files = chart("deploy/api", values=SET + MISPLACED.replace("resources", "appResources"))
     files["deploy/api/Chart.yaml"] = chart()["web/Chart.yaml"]
     repository.write(files)
     assert "in deploy/api/templates/pod.yaml." in check()["findings"][0]["help"]
 
 
 def test_advice_names_no_template_in_an_archive(repository, check):
-    defaults = "server: {resources: {}, proxy: {resources: {}}}"
-    repository.write(wrapper(nest("db:", SIDECAR), defaults=defaults))
+    defaults = "server: {resources: {}, app: {resources: {}}}"
+    repository.write(wrapper(nest("db:", SIDECAR.replace("proxy", "app")), defaults=defaults))
     directory = repository.root / "web/charts/db"
     package_chart(directory, directory.with_name("db-1.0.0.tgz"))
     shutil.rmtree(directory)

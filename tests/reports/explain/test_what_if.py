@@ -66,7 +66,7 @@ def test_same_value_is_shown_as_unchanged(repository):
     lines = explain_what_if(
         repository, make_pod("{requests: {memory: 1Gi}}"), "requests.memory=1Gi"
     )
-    assert "- app: requests.memory 1Gi (unchanged; a.yaml:7)" in lines
+    assert "- app: requests.memory 1Gi (unchanged) (a.yaml:7)" in lines
 
 
 @pytest.mark.parametrize("resources", ["{}", "{requests: {cpu: 700m}}"])

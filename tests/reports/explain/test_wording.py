@@ -11,7 +11,7 @@ def test_fractional_bytes_show_rounded_value(repository):
     text = explain_manifest(
         repository, make_pod("{requests: {memory: 1500m}, limits: {memory: 1536Mi}}")
     )
-    assert "app: requests.memory 1500m (1.5 bytes, counted as 2 bytes; a.yaml:7)" in text
+    assert "app: requests.memory 1500m (1.5 bytes, counted as 2 bytes) (a.yaml:7)" in text
     assert "trunc(1000 * request 2 / capacity 16Gi) = 1000" in text
     assert "1000 becomes 999" in text
     assert "reserves memory 1500m (1.5 bytes, counted as 2 bytes) per pod" in text

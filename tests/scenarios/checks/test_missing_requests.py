@@ -112,7 +112,9 @@ def test_shortened_notes_name_a_workload(run_text):
     critical = "priorityClassName: system-node-critical"
     files |= {f"{name}.yaml": app("{}", name=name, spec=critical) for name in "cd"}
     text = run_text("check", files, "--select", "QOS103")
-    assert "note QOS103 best-effort-pod: a and 3 more (list: -v)" in text
+    assert (
+        "note QOS103 A pod runs as BestEffort. This affects Deployment shop/a and 3 more." in text
+    )
 
 
 @pytest.mark.parametrize(
@@ -156,7 +158,9 @@ def test_releases_of_one_name_keep_their_files(run_text):
         }
     text = run_text("check", files)
     for cluster in ("prod", "staging"):
-        assert f"charts/{cluster}/values.yaml:1:1 Application shop/a: resources ({cluster})" in text
+        assert re.search(
+            rf"charts/{cluster}/values.yaml:1:1 \w+ \S+ \(cluster {cluster}\): set", text
+        )
 
 
 @pytest.mark.slow

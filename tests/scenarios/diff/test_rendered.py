@@ -67,7 +67,7 @@ def test_base_edit_changes_all_overlays(history):
         == """\
 4 workloads changed (4 with a new QoS class), 0 unchanged
 
-Shared template changed (base base/api.yaml:15): affects 4 workloads
+Shared setting changed (base base/api.yaml:15): affects 4 workloads
   container 'app' limits.cpu: 1 → none
   Deployment dev/api, prod/api, staging/api, test/api (base/api.yaml:4)
     QoS class: Guaranteed → Burstable
@@ -124,7 +124,7 @@ Upgrade of web 1.0.0 → 2.0.0
     - Deployment shop/web-web: Guaranteed → Burstable
     - total requests: cpu unchanged, memory unchanged
 
-Template of Deployment shop/web-web changed (charts/web/templates/web.yaml:12)
+Pod spec of Deployment shop/web-web changed (charts/web/templates/web.yaml:12)
   init container 'migrate': none → present
   Deployment shop/web-web (charts/web/templates/web.yaml:4)
     QoS class: Guaranteed → Burstable
@@ -156,7 +156,7 @@ def test_chart_value_is_shared_cause(history):
         == """\
 2 workloads changed (2 with a new QoS class), 0 unchanged
 
-Shared template changed (base charts/web/values.yaml:2): affects 2 workloads
+Shared setting changed (base charts/web/values.yaml:2): affects 2 workloads
   container 'web' requests.cpu: 500m → none
   container 'web' limits.cpu: 500m → none (base charts/web/values.yaml:3)
   Deployment default/web-web (charts/web/templates/web.yaml:4)

@@ -302,3 +302,14 @@ def test_key_named_by_an_error(message, key):
     text = "{auth: {legacy: true}, image: db, hosts: [a], cache: {size: 1}, replicaCount: 1}"
     cause = HelmCause(*f"the schema of: {message}".split("|"))
     assert find_named_key(cause, [ValuesLayer("values.yaml", text)]) == key
+
+
+@slow
+def test_equal_containers_share_an_entry(upgrade):
+    lower = SIZED | {"limits": {"memory": "512Mi"}}
+    before = chart("1.0.0", workload("server", {"a": SIZED, "b": SIZED}))
+    after = chart("2.0.0", workload("server", {"a": lower, "b": lower, "c": SIZED, "d": SIZED}))
+    [message] = [item["message"] for item in upgrade(before, after) if item["rule"] == "QOS005"]
+    assert "1Gi → 512Mi for container 'a' and container 'b' of" in message
+    assert "container 'a' and container 'b': limits.memory 1Gi → 512Mi" in message
+    assert "container 'c' and container 'd', each with requests" in message

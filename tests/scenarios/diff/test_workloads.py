@@ -116,7 +116,7 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
         == """\
 1 workload changed, 0 unchanged
 
-Template of Deployment shop/door changed (api.yaml:17)
+Pod spec of Deployment shop/door changed (api.yaml:17)
   container 'app' requests.memory: 1Gi → 2Gi
   container 'app' limits.memory: 1Gi → 2Gi (api.yaml:18)
   Deployment shop/door (api.yaml:4)
@@ -160,7 +160,7 @@ def test_same_qos_class_allows_in_place_resize(history):
         == """\
 1 workload changed, 0 unchanged
 
-Template of Deployment shop/api changed (api.yaml:17)
+Pod spec of Deployment shop/api changed (api.yaml:17)
   container 'app' requests.memory: 1Gi → 2Gi
   container 'app' limits.memory: 1Gi → 2Gi (api.yaml:18)
   Deployment shop/api (api.yaml:4)

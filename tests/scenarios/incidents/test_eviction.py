@@ -136,7 +136,7 @@ def test_ranking_prints_sort_keys(run_text):
             {"apiVersion": "v1", "kind": "List", "items": list(ONE_POD_PER_CLASS)}
         ),
     }
-    keys = "lower priority first, then larger usage minus request"
+    keys = "lower priority goes first, then larger usage minus request"
     for arguments in (("--format", "text"), ("--format", "markdown"), DISK):
         text = run_text("rank", files, *arguments)
         assert "Can exceed the request, evicted first" in text

@@ -448,7 +448,7 @@ def test_document_without_a_kind_is_listed_if_it_has_settings(repository, rest, 
 def test_custom_resource_with_pods_is_listed(repository, api_version, kind, spec, is_listed):
     text = f"{{apiVersion: {api_version}, kind: {kind}, metadata: {{name: a}}, spec: {spec}}}"
     template = f"{{apiVersion: template.openshift.io/v1, kind: Template, objects: [{text}]}}"
-    expected = {f"{kind} default/a": "no operator model"} if is_listed else {}
+    expected = {f"{kind} default/a": "custom resource with unknown pods"} if is_listed else {}
     assert list_gaps(repository, {"a.yaml": text}) == expected
     assert list_gaps(repository, {"a.yaml": template}) == expected
 

@@ -76,7 +76,7 @@ def test_sample_entry_point_is_counted_and_named(repository, file, path):
     repository.write({**PLATFORM, file: app("site", path), "site/pod.yaml": pod("site")})
     assert list_rules(repository) == []
     [(_, count)] = list_notices(repository, NoticeKind.HINT)
-    assert "1 entry point" in count
+    assert "1 Argo CD or Flux file" in count
     assert (
         "because its path suggests" in dict(list_notices(repository, NoticeKind.ASSUMPTION))[file]
     )

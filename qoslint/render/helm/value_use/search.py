@@ -10,7 +10,7 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
@@ -21,11 +21,11 @@ from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.rendering import collect_templates
 from qoslint.render.helm.resource_settings import (
     find_block,
-    is_component_key,
     is_preset_key,
     is_priority_key,
     is_resources_key,
     iter_settings,
+    split_words,
 )
 from qoslint.render.helm.scopes import (
     find_scope,
@@ -37,11 +37,13 @@ from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.render.helm.templates.steps import Step, walk_steps
-from qoslint.render.helm.value_use.containers import ContainerIndex, may_have_container
+from qoslint.render.helm.value_use.containers import ContainerIndex
 from qoslint.render.helm.value_use.settings import rank_keys
 from qoslint.render.helm.value_use.suggestions import (
+    get_component,
     is_certain_match,
     is_meant_for,
+    is_related,
     list_destinations,
     suggest_keys,
 )
@@ -57,7 +59,8 @@ _MAX_NULLS = 20
 _MAX_SUGGESTIONS = 3
 _MAX_SUGGESTED_KEYS = 100
 _POD_FIELD = re.compile(r"\bcontainers:|\bimage:")
-_SERVING_KINDS = frozenset({"Deployment", "StatefulSet", "DaemonSet"})
+_CONTAINER_NAME = re.compile(r"\bname: ([a-z][-a-z0-9]*),?\s+image:")
+_JOB_KINDS = frozenset({"Job", "CronJob"})
 _CHECKSUM = re.compile(r"\b[0-9a-f]{64}\b")
 
 
@@ -269,7 +272,7 @@ class _Suggester:
         chart_names = [item.name for item in ([chart] if has_manifests(chart) else chart.subcharts)]
         suggestions, alternatives, is_certain = [], [], True
         for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
-            if self._containers.is_misdirected(name, other):
+            if self._is_for_another_container(unread, other):
                 continue
             pair = name[len(scope) :], other[len(scope) :]
             occupant = self._find_occupant(name, other)
@@ -280,14 +283,27 @@ class _Suggester:
                 alternatives.append(occupant)
 
         unset = self._list_unset_destinations(name, candidates)
-        # Amounts that are named after one container are offered to another only as a last resort.
-        open_keys = [other for other in unset if not self._containers.is_misdirected(name, other)]
+        open_keys = [other for other in unset if not self._is_for_another_container(unread, other)]
         is_only_choice = set(open_keys) <= set(suggestions)
         if 0 < len(suggestions) <= _MAX_SUGGESTIONS and (is_certain or is_only_choice):
             return unread._replace(suggestions=tuple(suggestions))
-        if not (open_keys or alternatives or unread.has_own_templates or unread.is_documented):
-            open_keys = unset
+        if unread.has_own_templates:  # A template can read it, so no other key is needed.
+            open_keys = [other for other in open_keys if is_related(name, other)]
         return unread._replace(alternatives=tuple(alternatives), open_keys=tuple(open_keys))
+
+    def _is_for_another_container(self, unread: UnreadKey, destination: FieldPath) -> bool:
+        name = unread.name
+        if self._containers.is_misdirected(name, destination):
+            return True
+        if unread.key not in self._declared:
+            return False
+        # The chart's defaults have this component, so no other one is meant.
+        scope, chart = find_scope(self._tree, name)
+        parent = find_block(name)[len(scope) : -1]
+        has_own_image = _has_key(load_chart_defaults(chart), (*parent, "image"))
+        if has_own_image and parent != (chart.name,):
+            return not is_under_any_key(destination, [(*scope, *parent)])
+        return not is_related(name, destination)
 
     def _list_unset_destinations(
         self, name: FieldPath, candidates: Sequence[FieldPath]
@@ -329,34 +345,52 @@ def _has_key(values: HelmValues, key: FieldPath) -> bool:
 def _find_intended_template(
     chart: ChartTree, scope: FieldPath, key: FieldPath, steps: Iterable[Step]
 ) -> str:
-    """Return the file that is most likely meant to read a key, or "" if the repository has none.
+    """Return the file in the repository that should read a key, or "" unless only one fits.
 
-    For `worker.resources`, that is the one with containers that reads the most of `.Values.worker`.
-    A key such as `vpa.minAllowed.cpu` is not for a pod, so a template must read a part of it.
-    No file is meant for `jobs.resources` or `resources.redis` in a chart without such a component.
+    A key such as `vpa.minAllowed.cpu` is not for a pod, so the template must read a key beside it.
     """
-    if is_component_key(key) and not may_have_container(chart, str(key[-1])):
-        return ""
-    components = list(map(str, key[len(scope) : -1]))
-    ends = range(len(key), len(scope), -1)
-    reads: Counter[tuple[str, int]] = Counter()
+    reads: dict[str, set[FieldPath]] = defaultdict(set)
     for step in steps:
-        reads.update(
-            (step.template, end) for item in step.keys for end in ends if item[:end] == key[:end]
-        )
+        reads[step.template].update(step.keys)
     is_for_pod = is_priority_key(key) or any(is_resources_key((name,)) for name in key)
-    ranks = {}
-    for name, content in sorted(chart.files.items()):
+    fitting = []
+    for name, content in chart.files.items():
         if not name.startswith("templates/") or name.endswith("NOTES.txt"):
             continue
-        text = content.decode(errors="replace")
-        mentions = [reads[f"{chart.path}/{name}", end] for end in ends]
-        is_named = any(part in name for part in components)
-        is_related = is_named or any(mentions) or not components or is_resources_key(key[:-1])
-        if (is_related and _POD_FIELD.search(text)) if is_for_pod else any(mentions):
-            ranks[name] = mentions, is_named, bool(find_kinds(text) & _SERVING_KINDS), -len(name)
-    file, archive_path = chart.locate_file(max(ranks, key=ranks.__getitem__, default=""))
-    return file if ranks and not archive_path and not is_mounted(file) else ""
+        own_reads = [item[len(scope) :] for item in reads[f"{chart.path}/{name}"]]
+        own_key = key[len(scope) :]
+        if is_for_pod:
+            fits = _has_container(name, content.decode(errors="replace"), own_key, own_reads)
+        else:
+            fits = len(own_key) > 1 and any(
+                is_under_any_key(item, [own_key[:-1]]) for item in own_reads
+            )
+        if fits:
+            fitting.append(name)
+    if len(fitting) != 1:
+        return ""
+    file, archive_path = chart.locate_file(fitting[0])
+    return "" if archive_path or is_mounted(file) else file
+
+
+def _has_container(name: str, text: str, key: FieldPath, reads: Sequence[FieldPath]) -> bool:
+    """Return whether a template has the container that a key such as `worker.resources` is for.
+
+    The file or a container is then named `worker`, or the template reads `worker.image`. Reading
+    `worker.port` shows nothing, because the worker's clients do that too.
+    """
+    if not _POD_FIELD.search(text):
+        return False
+    component = get_component(key)
+    if not component:  # It is for the chart's main container.
+        return not (find_kinds(text) & _JOB_KINDS or "helm.sh/hook" in text)
+    for label in (name, *_CONTAINER_NAME.findall(text)):
+        if set(split_words((label,))).issuperset(component[-1].split()):
+            return True
+    block = find_block(key)
+    if get_component(block[:-1]) != component:  # As in `scanner_resources`.
+        return False
+    return any(is_under_any_key(item, [block, (*block[:-1], "image")]) for item in reads)
 
 
 def _iter_declared_settings(

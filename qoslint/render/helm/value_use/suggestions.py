@@ -46,7 +46,7 @@ def suggest_keys(
     """
     candidates = [other for other in effective if _is_same_kind(key, other)]
     if is_declared or len(candidates) > 1:
-        candidates = [other for other in candidates if _is_related(key, other)]
+        candidates = [other for other in candidates if is_related(key, other)]
     ranks = {other: _rank(key, other) for other in candidates}
     best = max(ranks.values(), default=None)
     inner = key[len(name) :]
@@ -76,16 +76,16 @@ def list_destinations(
 
 def is_certain_match(key: FieldPath, other: FieldPath, chart_names: Collection[str]) -> bool:
     """Return whether the names of two keys of a chart show that one is meant for the other."""
-    is_nested = bool(_get_component(other)) and _is_same_component(other, key)
+    is_nested = bool(get_component(other)) and _is_same_component(other, key)
     return is_nested or is_meant_for(key, other, chart_names)
 
 
 def is_meant_for(key: FieldPath, other: FieldPath, chart_names: Collection[str]) -> bool:
     """Return whether two keys of a chart size the same thing. The top level is its main one."""
-    if _get_component(key):
+    if get_component(key):
         return _is_same_component(key, other)
-    main = {*_MAIN_COMPONENTS, *_get_component(tuple(chart_names))}
-    return main.issuperset(_get_component(other))
+    main = {*_MAIN_COMPONENTS, *get_component(tuple(chart_names))}
+    return main.issuperset(get_component(other))
 
 
 def _strip_suffix(key: FieldPath, suffix: FieldPath) -> FieldPath:
@@ -94,13 +94,13 @@ def _strip_suffix(key: FieldPath, suffix: FieldPath) -> FieldPath:
 
 def _is_same_component(key: FieldPath, other: FieldPath) -> bool:
     """Return whether `key` only omits or misspells steps of `other`. `db` is not `dbCanary`."""
-    steps = _get_component(other)
-    return all(_match_step(step, steps) >= _MIN_SIMILARITY for step in _get_component(key))
+    steps = get_component(other)
+    return all(_match_step(step, steps) >= _MIN_SIMILARITY for step in get_component(key))
 
 
-def _is_related(key: FieldPath, other: FieldPath) -> bool:
+def is_related(key: FieldPath, other: FieldPath) -> bool:
     """Return whether the components differ only in spelling and by added words or levels."""
-    shorter, longer = sorted(map(_get_component, (key, other)), key=len)
+    shorter, longer = sorted(map(get_component, (key, other)), key=len)
     return all(_match_step(step, longer) for step in shorter)
 
 
@@ -118,12 +118,18 @@ def _find_resource(key: FieldPath) -> str:
     return next((_RESOURCES[word] for word in words if word in _RESOURCES), str(key[-1]))
 
 
+def is_volume_size(key: FieldPath) -> bool:
+    """Return whether a setting is like `persistence.size`, which belongs to no container."""
+    return _find_resource(key) == "storage"
+
+
 def _find_section(key: FieldPath) -> str:
-    words = [word.removesuffix("s") for word in split_words(key[-2:])]
+    # The last word decides: `limits.memory_request` is a request.
+    words = [word.removesuffix("s") for word in reversed(split_words(key[-2:]))]
     return next((word for word in words if word in _SECTIONS), "")
 
 
-def _get_component(key: FieldPath) -> list[str]:
+def get_component(key: FieldPath) -> list[str]:
     """Return the steps of a key without generic words: `web.initResources` is `web`, `init`."""
     steps = []
     for step in key:
@@ -134,7 +140,7 @@ def _get_component(key: FieldPath) -> list[str]:
 
 def _rank(key: FieldPath, other: FieldPath) -> tuple[float, ...]:
     """Prefer more steps in common, then fewer other steps, a main component and a similar name."""
-    steps, other_steps = _get_component(key), _get_component(other)
+    steps, other_steps = get_component(key), get_component(other)
     common = sum(_match_step(step, other_steps) for step in steps)
     name, other_name = (str(find_block(item)[-1]) for item in (key, other))
     is_main = not _MAIN_COMPONENTS.isdisjoint(other_steps)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.text import join_with_and
-from qoslint.output.prose import append_parenthetical, format_amount, format_file_line
+from qoslint.output.prose import append_location, format_amount, format_file_line
 from qoslint.reports.explain.document import (
     AdmissionJson,
     AuthoredJson,
@@ -97,7 +97,7 @@ def _format_scaled(item: ScaledJson) -> str:
     if item["ratio"]:
         text += f", limit {item['ratio']:g} times that"
         text += f", so at least {item['limit']}" if has_minimum else ""
-    return append_parenthetical(text, format_file_line(item["at"]))
+    return append_location(text, item["at"])
 
 
 def describe_manifest(pod: PodExplanation, authored: AuthoredJson) -> Iterator[str]:
@@ -107,7 +107,7 @@ def describe_manifest(pod: PodExplanation, authored: AuthoredJson) -> Iterator[s
         label = label_container(pod, name)
         for field in fields:
             text = f"  - {label}: {field['field']} {format_amount(field['field'], field['value'])}"
-            yield append_parenthetical(text, format_file_line(field["at"]))
+            yield append_location(text, field["at"])
         if location and not fields:
             yield f"  - {label}: no requests or limits ({format_file_line(location)})"
 
@@ -153,4 +153,4 @@ def _format_change(change: StageChangeJson, pod: PodExplanation) -> str:
     transition = " -> ".join(format_amount(field, value) for value in values if value)
     text = f"{label_container(pod, change['container'])}: {field} {transition}"
     text += f" from `{key}`" if key else ""
-    return append_parenthetical(text, format_file_line(change["at"])) if change["at"] else text
+    return append_location(text, change["at"]) if change["at"] else text

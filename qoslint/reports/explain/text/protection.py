@@ -43,7 +43,7 @@ def _explain_group(protection: ProtectionJson) -> str:
         return "No request protects against this signal."
     if group == EvictionGroup.WITHIN_REQUEST:
         verb = "was measured within" if protection["measured"] else "cannot exceed"
-        return f"It {verb} its {request}, so it goes late."
+        return f"It {verb} its {request}, so it is evicted late."
     if protection["minimums"]:
         return f"Its autoscaler may lower its {request}, and then it goes first."
     if not protection["hasRequest"]:
@@ -97,5 +97,5 @@ def _describe_consequences(
 
 def _describe_priority(advice: PriorityAdviceJson) -> Iterator[str]:
     change = advice["change"]
-    yield f"To be last in its group, it needs a priority above {advice['highestRival']}:"
+    yield f"To outlast similar pods, it needs a priority above {advice['highestRival']}:"
     yield f"  - {format_assignment(change, '<name>')} ({format_source(change)})"

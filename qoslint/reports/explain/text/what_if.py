@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.output.console import Block, Table
-from qoslint.output.prose import append_parenthetical, format_amount, format_file_line
+from qoslint.output.prose import append_location, format_amount
 from qoslint.reports.explain.document import AdmissionJson, PodExplanation, WhatIfJson
 from qoslint.reports.explain.edits import EditJson
 from qoslint.reports.explain.text.admission import describe_unknowns, format_rejection
@@ -84,9 +84,9 @@ def _format_edit(pod: PodExplanation, edit: EditJson) -> str:
         format_amount(edit["field"], value or "unset") for value in (edit["before"], edit["after"])
     )
     text = f"{before} (unchanged)" if before == after else f"{before} -> {after}"
-    return append_parenthetical(
+    return append_location(
         f"{label_container(pod, edit['container'])}: {edit['field']} {text}",
-        format_file_line(edit["at"]),
+        edit["at"],
     )
 
 

@@ -21,7 +21,7 @@ from qoslint.cluster.assembly.expectations import (
 )
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.kinds import KindRegistry, build_kind_registry
-from qoslint.cluster.manifests.operators import validate_kind_table
+from qoslint.cluster.manifests.operators import find_kind_problem
 from qoslint.cluster.manifests.selectors import build_pod_selector
 from qoslint.config.charts import ConfiguredCharts, assign_charts, parse_charts
 from qoslint.config.clusters import ClusterEntry, parse_clusters
@@ -261,16 +261,11 @@ def _validate_and_add_kinds(
     without_kinds.validate("config")
     table, notices = dict(plugins.kinds.table), []
     for index, entry in enumerate(entries):
-        single = {"kinds": [entry]}
-        if problem := next(validate_kind_table(single), None):
-            message = problem.message.replace("kinds[0]", f"kinds[{index}]")
-            path_in_entry = problem.path[2:]  # After `kinds[0]`.
-            line = file.find_line(("kinds", index, *path_in_entry))
-            notices.append(
-                Notice(f"Ignoring an invalid kind definition: {message}", file.name, line)
-            )
+        if problem := find_kind_problem(entry, index):
+            message = f"Ignoring an invalid kind definition: {problem.message}"
+            notices.append(Notice(message, file.name, file.find_line(problem.path)))
         else:
-            table.update(build_kind_registry([single]).table)
+            table.update(build_kind_registry([{"kinds": [entry]}]).table)
     return (plugins._replace(kinds=KindRegistry(table)) if entries else plugins), notices
 
 

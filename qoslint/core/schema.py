@@ -49,8 +49,8 @@ class SchemaProblem(NamedTuple):
     message: str
 
 
-def _translate_error(error: ValidationError) -> Iterator[SchemaProblem]:
-    path: FieldPath = tuple(error.absolute_path)
+def _translate_error(error: ValidationError, root: FieldPath) -> Iterator[SchemaProblem]:
+    path: FieldPath = (*root, *error.absolute_path)
     constraint: Json = error.validator_value
     instance: Json = error.instance
     if error.validator == "additionalProperties":
@@ -200,15 +200,23 @@ def validate_json(data: Json, name: str) -> Iterator[SchemaProblem]:
     Unknown keys come first, because a misspelled key often explains a missing one. Only the first
     1,000 errors, ordered by path, are reported.
     """
+    return _iter_problems(data, _load_schema(name), ())
+
+
+def validate_list_item(item: Json, name: str, field: str, index: int) -> Iterator[SchemaProblem]:
+    """Validate like `validate_json`, but only one item of the top-level list `field`."""
+    return _iter_problems(item, _load_schema(name)["properties"][field]["items"], (field, index))
+
+
+def _iter_problems(data: Json, schema: Json, root: FieldPath) -> Iterator[SchemaProblem]:
     # The import takes about 70 ms, and a run without configuration validates nothing.
     from jsonschema import Draft202012Validator
 
-    schema = _load_schema(name)
     # jsonschema visits mapping keys in arbitrary order, so the errors must be sorted.
     errors = Draft202012Validator(schema).iter_errors(data)
     reported = set()
     for error in heapq.nsmallest(_MAX_ERRORS, errors, key=_error_sort_key):
-        for problem in _translate_error(error):
+        for problem in _translate_error(error, root):
             # Each missing key has its own `required` error, and each expands to all missing keys.
             if problem not in reported:
                 reported.add(problem)

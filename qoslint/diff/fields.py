@@ -219,5 +219,20 @@ def _build_field_change(
     else:
         ref = RevisionRef(RevisionSide.HEAD, head_ref)
     return FieldChange(
-        field, edit.before, edit.after, ref, head_ref, base_ref if edit.before else None
+        field,
+        edit.before,
+        edit.after,
+        ref,
+        head_ref,
+        base_ref if edit.before else None,
+        setting=_identify_setting((*paths[1], *edit.path)),
     )
+
+
+def _identify_setting(path: FieldPath) -> FieldPath:
+    match path:
+        case ["priorityClassName"]:
+            return path
+        case [*_, "requests" | "limits", "cpu" | "memory"]:
+            return path[-2:]
+    return ()

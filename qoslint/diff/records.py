@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import FieldPart, FieldRef, Location
+from qoslint.k8s.api.pod import FieldPath
 from qoslint.usage.sizing import MeasuredRequest
 
 MEMORY_THRESHOLD = "evictionHard[memory.available]"
@@ -71,6 +72,8 @@ class FieldChange(NamedTuple):
     """The path that a removed field would have in the head revision's object."""
     base_ref: FieldRef | None = None
     """For a field of a pod template, the one that had `before` in the base revision."""
+    setting: FieldPath = ()
+    """For a CPU or memory amount or the PriorityClass, such as `("limits", "memory")`."""
 
     @property
     def head_ref(self) -> FieldRef | None:

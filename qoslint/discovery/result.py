@@ -21,7 +21,13 @@ from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DataReference, is_deploying_object
 from qoslint.render.parsing import ParsedFile, get_kind
-from qoslint.render.records import DroppedSettings, PatchResult, UnreadKey, list_values_files
+from qoslint.render.records import (
+    DroppedSettings,
+    PatchResult,
+    PatchSetting,
+    UnreadKey,
+    list_values_files,
+)
 from qoslint.render.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Route, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
@@ -75,7 +81,7 @@ class PatchUse(NamedTuple):
         return FieldRef(ObjectId(self.target.document.source.id, 0, ()), ("patches", name.strip()))
 
     @property
-    def settings(self) -> tuple[str, ...]:
+    def settings(self) -> tuple[PatchSetting, ...]:
         """The settings that are not in force, such as `limits.memory 2Gi`."""
         return (self.dropped or self.patch).settings
 

@@ -64,5 +64,5 @@ def _has_dropped_amount(use: PatchUse, obj: KubeObject, missing: FieldRef) -> bo
     """Return whether a patch drops the amount that a container lacks. `resources` means memory."""
     name = get_at_path(obj.document.data, (*find_container_path(missing), "name"))
     resource = "cpu" if "cpu" in missing.path else "memory"
-    has_amount = any(f".{resource} " in setting for setting in use.settings)
+    has_amount = any(resource in setting.field for setting in use.settings)
     return has_amount and use.dropped is not None and use.dropped.container == name

@@ -24,7 +24,7 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.doubts import ASSUMED_REPOSITORY, IGNORED_FILE, UNKNOWN_INPUT
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
-from qoslint.remote.references import RemoteChart, format_remedy, normalize_repo_url
+from qoslint.remote.references import FETCH_COMMAND, RemoteChart, format_remedy, normalize_repo_url
 from qoslint.render.records import ArgoCluster, DocumentOrigin
 from qoslint.render.target import UnresolvedTarget, has_blank_word
 from qoslint.source.document import parse_valid_documents, try_load_yaml
@@ -464,13 +464,15 @@ def name_remote_chart(url: str, path: str) -> str:
     return location.rstrip("/").removesuffix(".git").rpartition("/")[2]
 
 
-def format_vendoring_advice(chart: RemoteChart, repository: LocalRepository) -> str:
+def format_vendoring_advice(
+    chart: RemoteChart, repository: LocalRepository, fetch_command: str = FETCH_COMMAND
+) -> str:
     """Explain how to make a remote chart available for rendering."""
     url = redact_url(chart.url)
     advice = f"map {url or chart.name} to a local directory under `remotes`"
     if url and repository.is_file(f"charts/{chart.name}/Chart.yaml"):
         advice = f'set `remotes: {{"{url}": charts}}` if charts/{chart.name} is its source'
-    return format_remedy(chart.source, advice)
+    return format_remedy(chart.source, advice, fetch_command)
 
 
 def _read_chart_name(path: str, repository: LocalRepository) -> str:

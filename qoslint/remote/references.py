@@ -12,6 +12,8 @@ from qoslint.remote.semver import is_range
 from qoslint.source.paths import secure_join
 from qoslint.source.remote import RemoteSource, strip_credentials
 
+FETCH_COMMAND = "qoslint fetch"
+
 _REPOSITORY_ALIAS = re.compile(r"(?:@|alias:)([^/]+)")
 _SCP_URL = re.compile(r"[\w.-]+@[\w.-]+:")
 _GIT_HOST = re.compile(
@@ -42,10 +44,12 @@ def is_fetchable(source: RemoteSource) -> bool:
     return not any("${" in field for field in source)
 
 
-def format_remedy(source: RemoteSource | None, alternative: str) -> str:
+def format_remedy(
+    source: RemoteSource | None, alternative: str, fetch_command: str = FETCH_COMMAND
+) -> str:
     """Explain how to make a source available."""
     can_fetch = source is not None and is_fetchable(source)
-    return f"run `qoslint fetch`, or {alternative}" if can_fetch else alternative
+    return f"run `{fetch_command}`, or {alternative}" if can_fetch else alternative
 
 
 def build_chart_source(url: str, name: str, version: str) -> RemoteSource | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import StrEnum
 from typing import NamedTuple
 
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
@@ -28,6 +29,13 @@ class RendererDownloadError(RendererUnavailableError):
     """Helm or Kustomize is missing, and could not be downloaded."""
 
 
+class Blank(StrEnum):
+    """A field that an unset value leaves incomplete, although Helm reports no error."""
+
+    IMAGE = "an image is incomplete"
+    NAME = "a name or label is incomplete"
+
+
 class HelmCause(NamedTuple):
     """What Helm says about a failure, without its call stack."""
 
@@ -42,6 +50,8 @@ class HelmCause(NamedTuple):
     concerns_unset_value: bool = False
     invalid_keys: tuple[tuple[str, ...], ...] = ()
     """The keys that the chart's own schema rejects, whatever is set beside them."""
+    blank: Blank | None = None
+    """What is incomplete in the output, if Helm itself did not fail."""
 
     def __str__(self) -> str:
         """Join both for a message."""

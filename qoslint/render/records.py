@@ -166,6 +166,18 @@ class Overlay(NamedTuple):
     """Whether the objects may be located. Tracking their files makes each patch much slower."""
 
 
+class PatchSetting(NamedTuple):
+    """An amount or a PriorityClass that a patch sets or drops."""
+
+    field: tuple[str, ...]
+    """Such as `("limits", "memory")` or `("priorityClassName",)`."""
+    value: str
+
+    def __str__(self) -> str:
+        """Format it for a message: `limits.memory 2Gi`."""
+        return f"{'.'.join(self.field)} {self.value}"
+
+
 class DroppedSettings(NamedTuple):
     """The settings that a patch removes from one part of an object, without saying so."""
 
@@ -173,7 +185,7 @@ class DroppedSettings(NamedTuple):
     """The kind and name of the object."""
     part: str
     """Such as `container 'app'`; "" for the pod or the object as a whole."""
-    settings: tuple[str, ...]
+    settings: tuple[PatchSetting, ...]
     advice: str
     line: FileLine | None
     """None if a deployer adds the patch."""
@@ -195,8 +207,8 @@ class PatchResult(NamedTuple):
     """
     target: str
     """Its `target` on one line."""
-    settings: tuple[str, ...]
-    """Such as `limits.memory 2Gi`; none if it only removes settings, or has them in a string."""
+    settings: tuple[PatchSetting, ...]
+    """Empty if it only removes settings, or has them in a string."""
     digest: str
     """It identifies the text of the patch."""
     selects: bool | None
@@ -213,7 +225,7 @@ class PatchResult(NamedTuple):
         return self._replace(file="", field=(stage, *self.field), dropped=dropped)
 
 
-register_types(DroppedSettings, FileLine, PatchResult)
+register_types(DroppedSettings, FileLine, PatchResult, PatchSetting)
 
 
 class ChartOrigin(NamedTuple):

@@ -18,7 +18,7 @@ from qoslint.core.parallel import has_worker_processes, map_in_processes
 from qoslint.core.span import FILE_START, FieldPath, FileLine, Position, Span
 from qoslint.core.verdicts import Facts, Fault, decide
 from qoslint.source import loader
-from qoslint.source.loader import AliasBudget, LoadResult, YamlError
+from qoslint.source.loader import AliasBudget, AliasLimitError, LoadResult, YamlError
 from qoslint.source.paths import PathSet
 from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import CRD_KIND, is_plain_crd, scan_kind, split_documents
@@ -175,6 +175,7 @@ class ParseWarning(NamedTuple):
 
     span: Span
     message: str
+    duplicate_key: str | None = None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -250,6 +251,7 @@ class InvalidDocument:
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
     facts: Facts = _SYNTAX_ERROR
+    exceeds_alias_limit: bool = False
 
     @property
     def is_finding(self) -> bool:
@@ -466,18 +468,26 @@ def _parse_chunk(
             loaded = chunk.loaded or _load_cached(chunk.text, alias_budget.get_limit(chunk.text))
     except YamlError as error:
         span = _get_character_span(chunk, error.position)
+        message, reason = error.message, None
         has_expressions = source.is_template or has_template_syntax(chunk.text)
         if has_expressions and not source.is_applied:
-            message = f"a template, not plain YAML: {error.message}"
-            return InvalidDocument(source, number, span, message, chunk.kind, SkipReason.TEMPLATE)
-        return InvalidDocument(source, number, span, error.message, chunk.kind)
+            message, reason = f"a template, not plain YAML: {message}", SkipReason.TEMPLATE
+        return InvalidDocument(
+            source,
+            number,
+            span,
+            message,
+            chunk.kind,
+            reason,
+            exceeds_alias_limit=isinstance(error, AliasLimitError),
+        )
     if loaded.aliased_nodes:
         alias_budget.spend(loaded.aliased_nodes)
     elif not source.is_template:
         chunk.loaded = loaded
     notices = tuple(
-        ParseWarning(_get_character_span(chunk, position), message)
-        for position, message in loaded.warnings
+        ParseWarning(_get_character_span(chunk, position), message, duplicate_key)
+        for position, message, duplicate_key in loaded.warnings
     )
     return Document(source, number, chunk.line, loaded.value, notices, chunk.start, chunk.end)
 

@@ -11,7 +11,7 @@ import math
 import re
 from collections.abc import Callable, Iterable, Iterator
 from sys import intern
-from typing import NamedTuple, TypeAlias, TypeVar
+from typing import NamedTuple, NoReturn, TypeAlias, TypeVar
 
 from ruamel.yaml import YAML
 from ruamel.yaml.error import MarkedYAMLError, YAMLError
@@ -93,11 +93,17 @@ class YamlError(Exception):
         self.position = position
 
 
+class AliasLimitError(YamlError):
+    """A document that has too many values once its aliases are expanded."""
+
+
 class LoadWarning(NamedTuple):
     """A problem that only strict parsing rejects, such as a duplicate key."""
 
     position: Position
     message: str
+    duplicate_key: str | None = None
+    """The key, if the warning is that a mapping has the same key twice."""
 
 
 class LoadResult(NamedTuple):
@@ -291,7 +297,7 @@ class _YamlDecoder:
         self._max_aliased = max_aliased
         self._next = next_event
         self._anchors: dict[str, _Anchor] = {}
-        self._warnings: list[tuple[int, str]] = []
+        self._warnings: list[tuple[int, str, str | None]] = []
         # Like goyaml's decodeCount, this includes the document node.
         self._nodes = 1
         self._aliased = 0
@@ -324,8 +330,8 @@ class _YamlDecoder:
     def _locate_warnings(self) -> Iterator[LoadWarning]:
         if self._warnings:
             lines = LineIndex(self._text)
-            for index, message in self._warnings:
-                yield LoadWarning(lines.position(index), message)
+            for index, message, duplicate_key in self._warnings:
+                yield LoadWarning(lines.position(index), message, duplicate_key)
 
     def _check_trailing_content(self, end: Event) -> None:
         """Warn about content after the document, which Kubernetes ignores even if invalid."""
@@ -394,7 +400,7 @@ class _YamlDecoder:
             raw_key = self._read_value(event)
             key = raw_key if type(raw_key) is str else _decode_key(raw_key, event)
             if key in mapping:
-                self._warn(_describe_duplicate_key(key, types.get(key, str), type(raw_key)), event)
+                self._warn_of_duplicate(key, types.get(key, str), type(raw_key), event)
             if types or type(raw_key) is not str:
                 types[key] = type(raw_key)
             mapping[key] = self._read_value(next_event())
@@ -417,7 +423,7 @@ class _YamlDecoder:
             )
         for mapping in reversed(merged):
             for key in mapping.keys() & target.keys():
-                self._warn(_describe_duplicate_key(key, str, str), event)
+                self._warn_of_duplicate(key, str, str, event)
             target.update(mapping)
 
     def _read_alias(self, event: AliasEvent) -> object:
@@ -442,19 +448,25 @@ class _YamlDecoder:
         if self._deepest > MAX_DEPTH:
             raise _build_decode_error(f"nested deeper than {MAX_DEPTH} levels", event)
         if self._nodes + self._aliased_text > MAX_NODES:
-            raise _build_decode_error(
-                f"more than {MAX_NODES:,} values after expanding aliases", event
-            )
+            self._reject_aliases(f"more than {MAX_NODES:,} values after expanding aliases", event)
         if self._aliased > 100 and self._aliased > self._nodes * _allowed_alias_ratio(self._nodes):
-            raise _build_decode_error("document contains excessive aliasing", event)
+            self._reject_aliases("document contains excessive aliasing", event)
         if self._aliased + self._aliased_text > self._max_aliased:
-            raise _build_decode_error(
-                f"aliases expand to more than {self._max_aliased:,} values", event
-            )
+            self._reject_aliases(f"aliases expand to more than {self._max_aliased:,} values", event)
 
-    def _warn(self, message: str, event: Event) -> None:
+    def _reject_aliases(self, message: str, event: Event) -> NoReturn:
+        raise AliasLimitError(message, LineIndex(self._text).position(event.start_mark.index))
+
+    def _warn_of_duplicate(self, key: str, old_type: type, new_type: type, event: Event) -> None:
+        name = _truncate_name(key)
+        if old_type is new_type:
+            self._warn(f'key "{name}" already set in map', event, duplicate_key=key)
+        else:
+            self._warn(f'key "{name}" appears with two types; the result is undefined', event)
+
+    def _warn(self, message: str, event: Event, duplicate_key: str | None = None) -> None:
         if len(self._warnings) < MAX_WARNINGS:
-            self._warnings.append((event.start_mark.index, message))
+            self._warnings.append((event.start_mark.index, message, duplicate_key))
 
 
 def _build_decode_error(message: str, event: Event) -> _DecodeError:
@@ -477,13 +489,6 @@ def _decode_tagged(event: ScalarEvent) -> object:
 
 def _truncate_name(name: str) -> str:
     return name if len(name) <= _MAX_NAME_LENGTH else f"{name[:_MAX_NAME_LENGTH]}…"
-
-
-def _describe_duplicate_key(key: str, old_type: type, new_type: type) -> str:
-    key = _truncate_name(key)
-    if old_type is new_type:
-        return f'key "{key}" already set in map'
-    return f'key "{key}" appears with two types; the result is undefined'
 
 
 def _has_non_finite(value: object) -> bool:

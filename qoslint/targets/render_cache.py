@@ -20,7 +20,7 @@ from qoslint.core.package_data import hash_own_code
 from qoslint.core.serialization import decode_record, encode_record, register_types
 from qoslint.gitops.argocd.clusters import read_cluster_secret, redact_cluster_secret
 from qoslint.gitops.objects import DATA_KINDS
-from qoslint.render.errors import HelmCause, RenderError
+from qoslint.render.errors import Blank, HelmCause, RenderError
 from qoslint.render.helm.capabilities import list_builtin_apis, strip_crd_schemas
 from qoslint.render.kustomize.inputs import TextReader
 from qoslint.render.parsing import (
@@ -192,7 +192,7 @@ def _hide_secret_values(
     return hidden
 
 
-register_types(RenderOutput, MissingValue, HelmCause, Notice, NoticeKind)
+register_types(RenderOutput, MissingValue, HelmCause, Blank, Notice, NoticeKind)
 
 
 def encode_cache_entry(entry: RenderOutput) -> object:

@@ -17,7 +17,8 @@ _MOVED_PATH = "If it is in another repository, refer to it there."
 def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Problem]:
     """Report the reference. The users of one missing object share a finding."""
     if isinstance(broken, PatchUse):
-        target, settings = broken.patch.target, join_truncated(broken.settings or ["its settings"])
+        target = broken.patch.target
+        settings = join_truncated(map(str, broken.settings)) if broken.settings else "its settings"
         message = (
             f"This patch no longer selects an object ({target}), so it does not apply {settings}."
         )

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.cluster.manifests.expressions import JVM_SIZE_PROBLEM
 from qoslint.cluster.manifests.quantities import BINARY_QUANTITY
 from qoslint.cluster.manifests.workloads import UnknownPods
 from qoslint.core.fields import as_str
@@ -32,4 +31,4 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
 
 def _is_jvm_size(value: object, pods: UnknownPods) -> bool:
     """Return whether the field is a JVM size with a Kubernetes suffix, which QOS707 reports."""
-    return pods.reason.endswith(JVM_SIZE_PROBLEM) and bool(BINARY_QUANTITY.fullmatch(as_str(value)))
+    return pods.needs_jvm_size and bool(BINARY_QUANTITY.fullmatch(as_str(value)))

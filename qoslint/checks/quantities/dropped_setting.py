@@ -14,6 +14,5 @@ def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
     assert use.dropped is not None
     part, advice = use.dropped.part, use.dropped.advice
     owner = f"{part} of {OBJECT}" if part else OBJECT
-    yield Problem(
-        use.ref, f"This patch drops {join_truncated(use.settings)} from {owner}.", help=advice
-    )
+    settings = join_truncated(map(str, use.settings))
+    yield Problem(use.ref, f"This patch drops {settings} from {owner}.", help=advice)

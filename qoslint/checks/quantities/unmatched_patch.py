@@ -11,7 +11,8 @@ from qoslint.plugin import Problem
 
 def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
     """Report the `target`, with the nearest object. All builds share one finding."""
-    target, settings = use.patch.target, join_truncated(use.settings or ["its settings"])
+    target = use.patch.target
+    settings = join_truncated(map(str, use.settings)) if use.settings else "its settings"
     message = f"This patch selects no object ({target}), so it does not apply {settings}."
     advice = f"{use.patch.advice} Review the settings first, and delete an obsolete patch."
     yield Problem(use.ref, message, help=advice, group_key=str(use.location))

@@ -14,6 +14,6 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     for rejection in workload.find_rejections(RejectionReason.QUOTA_REQUIRED_FIELD):
         fix = "Set each listed field in each listed container, or add defaults to a LimitRange."
         # With only CPU amounts, the pod would be admitted and then evicted first.
-        if "memory" not in rejection.message and lacks_main_request(workload.evaluated):
+        if "memory" not in rejection.missing_resources and lacks_main_request(workload.evaluated):
             fix += " Also give each container a memory request."
         yield replace(workload.report_rejection(rejection), help=fix)

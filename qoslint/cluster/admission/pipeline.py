@@ -277,6 +277,7 @@ def _collect_pod_rejections(
                 condition=condition,
                 injected_container=_find_injected_container(rejection.path, outcome),
                 doubts=doubts,
+                missing_resources=rejection.missing_resources,
             )
 
 

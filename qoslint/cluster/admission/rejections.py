@@ -34,6 +34,8 @@ class WorkloadRejection:
     """The name of the rejected container, if an injector added it."""
     doubts: Doubts = ()
     """Internal: what outside the repository may prevent the rejection."""
+    missing_resources: frozenset[str] = frozenset()
+    """Internal: the resources for which a quota requires a request or limit that is not set."""
 
     @property
     def rejecter(self) -> str:

@@ -38,8 +38,6 @@ from qoslint.render.parsing import name_values_kind
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
-JVM_SIZE_PROBLEM = "must be a JVM size such as 512m or 2g"
-
 _MAX_STEPS = 200_000
 _MAX_TEXT_LENGTH = 1000
 _MAX_NUMBER = 2**63
@@ -110,6 +108,10 @@ class ModelError(Exception):
         """Record the problem and the value that has it."""
         super().__init__(problem)
         self.problem, self.value = problem, value
+
+
+class JvmSizeError(ModelError):
+    """A value that is not a size in the syntax of the JVM."""
 
 
 class Scope:
@@ -371,7 +373,7 @@ class Interpreter:
         """Convert a JVM size such as `2g` to MiB, like Spark's `JavaUtils.byteStringAsMb`."""
         match = _JVM_SIZE.fullmatch(value.to_text().strip().lower())
         if not match:
-            raise ModelError(JVM_SIZE_PROBLEM, value)
+            raise JvmSizeError("must be a JVM size such as 512m or 2g", value)
         unit = match[2][:1]
         if not unit:
             unit = "b" if default_unit.data == "b" else "m"

@@ -19,7 +19,7 @@ from qoslint.cluster.manifests.kinds import KindTable, ModelGap, WorkloadKind, p
 from qoslint.cluster.manifests.objects import KubeObject, iter_authored_containers
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.fields import Fields, as_mapping
-from qoslint.core.schema import Json, SchemaProblem, validate_json
+from qoslint.core.schema import Json, SchemaProblem, validate_json, validate_list_item
 from qoslint.core.span import FieldPath
 
 _OBJECT_FIELDS = ("kind", "metadata", "spec")
@@ -150,10 +150,17 @@ def validate_kind_table(table: KindTable) -> Iterator[SchemaProblem]:
         yield from problems
         return
     for index, entry in enumerate(table["kinds"]):
-        owners = (entry, *entry.get("roles", ()))
-        names = {
-            "item",
-            *_OBJECT_FIELDS,
-            *(key for owner in owners for key in owner.get("let", ())),
-        }
-        yield from validate_template(entry, ("kinds", index), names)
+        yield from _validate_expressions(entry, index)
+
+
+def find_kind_problem(entry: Json, index: int) -> SchemaProblem | None:
+    """Return the first problem of one kind definition, which is at `index` in its table."""
+    violation = next(validate_list_item(entry, "kinds", "kinds", index), None)
+    return violation or next(_validate_expressions(entry, index), None)
+
+
+def _validate_expressions(entry: Json, index: int) -> Iterator[SchemaProblem]:
+    names = {"item", *_OBJECT_FIELDS}
+    for owner in (entry, *entry.get("roles", ())):
+        names.update(owner.get("let", ()))
+    return validate_template(entry, ("kinds", index), names)

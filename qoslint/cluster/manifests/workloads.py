@@ -17,7 +17,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from qoslint.cluster.manifests.api_types import ApiType, find_intended_type, has_unserved_type
-from qoslint.cluster.manifests.expressions import ModelError, ObjectFinder
+from qoslint.cluster.manifests.expressions import JvmSizeError, ModelError, ObjectFinder
 from qoslint.cluster.manifests.kinds import (
     GapExtent,
     KindRegistry,
@@ -88,6 +88,8 @@ class UnknownPods(NamedTuple):
     priority_classes: tuple[FieldPath, ...] = ()
     has_model: bool = False
     is_external: bool = False
+    needs_jvm_size: bool = False
+    """Whether `invalid_field` is invalid because it is not a JVM size."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -283,7 +285,12 @@ def build_operator_workloads(
             yield _build_unknown_workload(obj, kind, tags, f"placeholder in {field}")
         else:
             yield _build_unknown_workload(
-                obj, kind, tags, f"{field} {error.problem}", path or ("spec",)
+                obj,
+                kind,
+                tags,
+                f"{field} {error.problem}",
+                path or ("spec",),
+                needs_jvm_size=isinstance(error, JvmSizeError),
             )
         return
     if not pods and _has_expectation(obj):
@@ -327,6 +334,8 @@ def _build_unknown_workload(
     tags: tuple[str, ...],
     reason: str,
     invalid_field: FieldPath | None = None,
+    *,
+    needs_jvm_size: bool = False,
 ) -> Workload:
     classes: list[FieldPath] = []
     if kind is not None:
@@ -339,6 +348,7 @@ def _build_unknown_workload(
         tuple(classes),
         has_model=bool(kind and kind.roles),
         is_external=bool(kind and kind.is_external),
+        needs_jvm_size=needs_jvm_size,
     )
     return Workload(obj, (_BUILT_PODS,), None, None, tags, is_custom=True, unknown_pods=unknown)
 

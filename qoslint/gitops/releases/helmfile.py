@@ -13,7 +13,7 @@ from __future__ import annotations
 import json
 import posixpath
 import re
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from fnmatch import fnmatchcase
 
 from qoslint.core.doubts import Doubts
@@ -37,7 +37,7 @@ from qoslint.gitops.objects import (
     UnresolvedTargetError,
     collect_layers,
 )
-from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
+from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.gitops.releases.helmfile_build import (
     DEFAULT_ENVIRONMENT,
     BuiltHelmfile,
@@ -220,9 +220,7 @@ class HelmfileResolver:
                 continue
             entry = _build_evaluated_entry(release, built.file, text)
             embedded = as_list(get_at_path(built.embedded, ("releases", index, "values")))
-            yield from map(
-                _add_exec_option, self._resolve_entry([entry], built.settings, embedded, variant)
-            )
+            yield from self._resolve_entry([entry], built.settings, embedded, variant)
 
     def _read_parts(self, file: str, *, is_base: bool = False) -> list[GitOpsObject] | None:
         """Return the documents, each after its `bases`, or None if the program is needed.
@@ -279,9 +277,8 @@ class HelmfileResolver:
         namespace = get_str(settings, "namespace") or get_str(entry.data, "namespace") or "default"
         chart = self._find_chart(entry, settings)
         fields = {**settings, **defaults, **entry.data}
-        layers = self._iter_layers(parts, fields, embedded)
         yield from label_targets(
-            self._resolve_release(parts, fields, namespace, chart, layers),
+            self._resolve_release(parts, fields, namespace, chart, embedded),
             "helmfile",
             f"release {namespace}/{get_str(entry.data, 'name')}",
             variant or get_str(entry.data, "kubeContext"),
@@ -316,7 +313,7 @@ class HelmfileResolver:
         fields: Fields,
         namespace: str,
         chart: str | RemoteChart | None,
-        layers: Iterable[ValuesLayer | UnresolvedTarget],
+        embedded: Sequence[object] | None,
     ) -> Iterator[TargetResolution]:
         entry = merge_parts(parts)
         for field in filter(fields.get, _EVALUATED_FIELDS):
@@ -336,13 +333,14 @@ class HelmfileResolver:
             chart,
             tuple(
                 layer._replace(text=_SECRET_REFERENCE.sub(UNKNOWN_VALUE, layer.text))
-                for layer in collect_layers(layers)
+                for layer in collect_layers(self._iter_layers(parts, fields, embedded))
             ),
             tuple(self._iter_parameters(parts)),
             "secrets" if entry.data.get("secrets") else "",
             tuple(iter_strings(fields.get("apiVersions"))),
             skip_schema=is_true(fields, "skipSchemaValidation"),
             kubernetes=format_scalar(fields.get("kubeVersion")).removeprefix("v"),
+            needs_program=embedded is not None,
         )
         title = f"helmfile release {namespace}/{release.name}"
         for part in parts:
@@ -422,14 +420,6 @@ class HelmfileResolver:
                         part, get_str(item, "name"), value, field, index, "value"
                     )
                     yield parameter._replace(force_string=field == "setString", literal=bool(file))
-
-
-def _add_exec_option(item: TargetResolution) -> TargetResolution:
-    """Add --allow-exec to the advice to fetch, since only helmfile can list the remote charts."""
-    if not (isinstance(item, UnresolvedTarget) and item.remote):
-        return item
-    message = item.message.replace("qoslint fetch", EXEC_FETCH_COMMAND)
-    return item._replace(message=message, needs_program=True)
 
 
 def _check_settings(part: GitOpsObject) -> Iterator[TargetResolution]:

@@ -12,13 +12,14 @@ from qoslint.core.gaps import Cause
 from qoslint.core.span import FieldPath, Position, Span, get_at_path
 from qoslint.gitops.doubts import build_unreadable_doubt
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
+from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND
 from qoslint.gitops.repository import (
     LocalRepository,
     find_vendored_chart,
     format_vendoring_advice,
     resolve_source_roots,
 )
-from qoslint.remote.references import RemoteChart, build_chart_source
+from qoslint.remote.references import FETCH_COMMAND, RemoteChart, build_chart_source
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import RenderTarget, UnresolvedTarget
@@ -43,6 +44,8 @@ class Release(NamedTuple):
     skip_schema: bool = False
     kubernetes: str = ""
     """The Kubernetes version passed to the chart, or "" for the cluster's version."""
+    needs_program: bool = False
+    """Whether only a program can list it, so that fetching its chart takes --allow-exec."""
 
 
 def get_child(owner: GitOpsObject, *path: str | int) -> GitOpsObject:
@@ -111,9 +114,10 @@ def resolve_release(
         directory = find_vendored_chart(chart, repository, resolve_source_roots(repository, ()))
         if directory is None:
             title = f"{chart.name} {chart.version}".strip()
+            command = EXEC_FETCH_COMMAND if release.needs_program else FETCH_COMMAND
             message = (
                 f"chart {title} is not in the repository; "
-                f"{format_vendoring_advice(chart, repository)}"
+                f"{format_vendoring_advice(chart, repository, command)}"
             )
             remote = build_chart_remote(chart.url, chart.name, chart.source)
             unresolved = owner.build_unresolved(message, *field, remote=remote)
@@ -122,6 +126,7 @@ def resolve_release(
                 chart=chart.name,
                 parameters=release.parameters,
                 unread_after=unread_after,
+                needs_program=release.needs_program,
             )
             return
         chart = directory

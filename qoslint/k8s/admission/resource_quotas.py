@@ -350,6 +350,7 @@ def _check_required_keys(
                 _build_cause(index, key),
                 RejectionReason.QUOTA_REQUIRED_FIELD,
                 frozenset(item.name for lacking in missing.values() for _, item in lacking),
+                frozenset(_REQUIRED_KEYS[name][1] for name in missing),
             )
 
 

@@ -85,6 +85,8 @@ class AdmissionRejection(NamedTuple):
     reason: RejectionReason = RejectionReason.OTHER
     containers: frozenset[str] = frozenset()
     """The names of all containers that lack a field which a quota requires."""
+    missing_resources: frozenset[str] = frozenset()
+    """The resources of those fields, such as `memory`."""
 
 
 class UnknownDependency(NamedTuple):

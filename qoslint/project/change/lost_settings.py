@@ -13,7 +13,6 @@ edit of an amount does not render the base again.
 from __future__ import annotations
 
 import posixpath
-import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -29,8 +28,6 @@ from qoslint.source.document import Document, LocationQuery
 from qoslint.source.locations import locate_query, locate_refs
 from qoslint.source.path_roles import is_vendored
 from qoslint.targets.field_sources import get_document_target
-
-_SETTING = re.compile(r"\b(?:(?:requests|limits)\.(?:cpu|memory)|priorityClassName)$")
 
 
 class _Candidate(NamedTuple):
@@ -71,7 +68,7 @@ def find_lost_settings(
         if not _is_overridden_default(item, location, replacements[item], lost.values(), files):
             groups[item.after, location.file].append(item)
     for (workload, _), items in groups.items():
-        items.sort(key=lambda item: not item.edit.field.endswith("limits.memory"))
+        items.sort(key=lambda item: item.edit.setting != ("limits", "memory"))
         yield LostSettings(workload, tuple(item.edit for item in items), lost[items[0]])
 
 
@@ -82,7 +79,7 @@ def _iter_candidates(changes: Iterable[WorkloadChange]) -> Iterator[_Candidate]:
             continue  # A rejection has its own finding.
         for cause in change.causes:
             for edit in cause.edits if cause.kind is CauseKind.TEMPLATE else ():
-                if edit.base_ref and edit.head_ref and _SETTING.search(edit.field):
+                if edit.base_ref and edit.head_ref and edit.setting:
                     yield _Candidate(before, after, edit, edit.base_ref, edit.head_ref)
 
 

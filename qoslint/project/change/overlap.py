@@ -139,8 +139,8 @@ def _is_located_in_change(
 
 def _has_settings(uses: list[PatchUse], lost: LostSettings) -> bool:
     """Return whether the patches fail to apply, or drop, the very amounts that are lost."""
-    settings = {setting for use in uses for setting in use.settings}
-    return all(f"{edit.field.rpartition(' ')[2]} {edit.before}" in settings for edit in lost.edits)
+    settings = {(setting.field, setting.value) for use in uses for setting in use.settings}
+    return all((edit.setting, edit.before) in settings for edit in lost.edits)
 
 
 def _has_same_target(

@@ -15,6 +15,7 @@ from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
+from qoslint.remote.references import FETCH_COMMAND
 from qoslint.remote.store import FetchFailure
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import DirectorySpec
@@ -98,7 +99,7 @@ def _build_target_gap(target: TargetStatus, digest: str) -> Gap:
         message=target.failure,
         arguments={
             "paths": target.blocked_by or target.files[-1],
-            "fetch": EXEC_FETCH_COMMAND if target.needs_program else "qoslint fetch",
+            "fetch": EXEC_FETCH_COMMAND if target.needs_program else FETCH_COMMAND,
             "revisions": target.revision,
         },
         digest=digest,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from functools import cache
+from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping, get_field, get_str, is_true, iter_mappings, iter_strings
 from qoslint.core.findings import Notice
@@ -18,7 +19,6 @@ from qoslint.source.text_fields import find_kinds
 _CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?>(?:\1 .*+\n?|\n)*)", re.MULTILINE)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
-_EMPTY_LOOKUP = "calls lookup, which is assumed to find nothing"
 _LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')
 _VERSION_TEST = re.compile(rb'semverCompare\s+"([^"\n]{1,256})"[^\n]{0,200}?KubeVersion')
 _POLICY_KINDS = ("LimitRange", "ResourceQuota", "PriorityClass")
@@ -86,16 +86,13 @@ def report_cluster_assumptions(tree: ChartTree, chart: ChartSpec) -> Iterable[No
             if not name.startswith("templates/") or name.endswith("NOTES.txt"):
                 continue
             file, archive_path = node.locate_file(name)
-            for offset, assumption in _iter_assumptions(content, chart):
+            for offset, assumption, may_hide_pods in _iter_assumptions(content, chart):
                 line = 1 if archive_path else content.count(b"\n", 0, offset) + 1
                 # Each template with a pod counts separately, because the pod may be hidden.
                 notices.setdefault(
                     (assumption, file if b"containers" in content else ""),
                     Notice(
-                        f"Chart {tree.name} {assumption}.",
-                        file,
-                        line,
-                        may_hide_pods=assumption is not _EMPTY_LOOKUP,
+                        f"Chart {tree.name} {assumption}.", file, line, may_hide_pods=may_hide_pods
                     ),
                 )
     return notices.values()
@@ -106,17 +103,23 @@ def _affects_pods(template: bytes) -> bool:
     return b"containers" in template or not kinds.isdisjoint(_POLICY_KINDS)
 
 
-def _iter_assumptions(template: bytes, chart: ChartSpec) -> Iterator[tuple[int, str]]:
+class _Assumption(NamedTuple):
+    offset: int
+    predicate: str
+    may_hide_pods: bool = True
+
+
+def _iter_assumptions(template: bytes, chart: ChartSpec) -> Iterator[_Assumption]:
     if chart.has_lookup and b"lookup" in template and (lookup := _LOOKUP.search(template)):
-        yield lookup.end(), _EMPTY_LOOKUP
+        predicate = "calls lookup, which is assumed to find nothing"
+        yield _Assumption(lookup.end(), predicate, may_hide_pods=False)
     if (absent := find_absent_apis(template, chart)) and _affects_pods(template):
-        yield min(absent.values()), f"tests for APIs that are assumed absent: {', '.join(absent)}"
+        predicate = f"tests for APIs that are assumed absent: {', '.join(absent)}"
+        yield _Assumption(min(absent.values()), predicate)
     if chart.kubernetes.count(".") == 1:
         later_patch = re.compile(re.escape(chart.kubernetes).encode() + rb"\.[1-9]")
+        predicate = f"tests the Kubernetes patch version, assumed to be {chart.kubernetes}.0"
         for match in _VERSION_TEST.finditer(template):
             if later_patch.search(match[1]):
-                yield (
-                    match.start(),
-                    f"tests the Kubernetes patch version, assumed to be {chart.kubernetes}.0",
-                )
+                yield _Assumption(match.start(), predicate)
                 break

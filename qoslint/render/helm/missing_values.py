@@ -20,7 +20,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
-from qoslint.render.errors import HelmCause
+from qoslint.render.errors import Blank, HelmCause
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.templates.conditions import find_deciding_keys
 from qoslint.render.helm.templates.data_flow import trace_steps
@@ -30,8 +30,6 @@ from qoslint.render.records import HelmParameter
 from qoslint.render.secrets import iter_placeholders
 from qoslint.source.document import parse_valid_documents
 
-_EMPTY_IMAGE_ERROR = "an image is incomplete"
-_INCOMPLETE_NAME_ERROR = "a name or label is incomplete"
 _EMPTY_IMAGE = re.compile(r' image: (?:\S*:|"")?$', re.MULTILINE)
 _DANGLING_HYPHEN = re.compile(r""": ["']?-|\w-["']?(?: *$|[,}])""", re.MULTILINE)
 _MAX_KEYS = 200
@@ -41,17 +39,17 @@ _DECISIVE_KEY = re.compile(r"resources|requests|limits|memory|cpu|priority", re.
 _NIL_VALUE = re.compile(r"nil pointer|untyped nil|invalid value; expected|got interface \{\}")
 
 
-def iter_incomplete_fields(output: str) -> Iterator[str]:
-    """Yield an error message for each kind of blank in the workloads of a rendered template."""
+def iter_incomplete_fields(output: str) -> Iterator[Blank]:
+    """Yield each kind of blank in the workloads of a rendered template."""
     if _EMPTY_IMAGE.search(output):
-        yield _EMPTY_IMAGE_ERROR
+        yield Blank.IMAGE
     if "containers:" not in output or not _DANGLING_HYPHEN.search(output):
         return
     for document in parse_valid_documents("output", output):
         for path, value in walk_fields(document.data):
             is_name = path == ("metadata", "name") or path[-3:-1] == ("metadata", "labels")
             if is_name and isinstance(value, str) and value != value.strip("-"):
-                yield _INCOMPLETE_NAME_ERROR
+                yield Blank.NAME
                 return
 
 
@@ -71,11 +69,11 @@ def find_missing_values(
         # Creating the parents of a key may be all that the line needs.
         if all(uses.find_unset_parent(key) == key for key in named):
             named = required = _find_blocking_keys(uses, failing, named)
-    elif cause.text == _EMPTY_IMAGE_ERROR or cause.is_invalid_output:
+    elif cause.blank is Blank.IMAGE or cause.is_invalid_output:
         # An empty tag leaves `image: web:`.
         images = (step for step in uses.steps if step.action.field_name == "image")
         named = uses.list_keys(walk_steps(images, uses.can_enter)) - optional
-    elif cause.text == _INCOMPLETE_NAME_ERROR:
+    elif cause.blank is Blank.NAME:
         joined = _find_hyphenated_keys(uses, position.file)
         named = required = (joined - optional) or joined
     else:

@@ -15,7 +15,7 @@ from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.core.span import FileLine
 from qoslint.core.text import truncate
 from qoslint.core.verdicts import Fault
-from qoslint.render.errors import LOOKUP, BrokenFileError, HelmCause, RenderError
+from qoslint.render.errors import LOOKUP, Blank, BrokenFileError, HelmCause, RenderError
 from qoslint.render.helm import renderers
 from qoslint.render.helm.capabilities import find_absent_apis, find_tested_groups
 from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
@@ -352,12 +352,12 @@ def _find_blank_value(
     prepared: PreparedChart, templates: Sequence[RenderedTemplate]
 ) -> MissingValueError | None:
     """Return an error if an unset value leaves a field incomplete, which Helm may not notice."""
-    first_templates: dict[str, RenderedTemplate] = {}
+    first_templates: dict[Blank, RenderedTemplate] = {}
     for template in templates:
-        for text in iter_incomplete_fields(template.text):
-            first_templates.setdefault(text, template)
-    for text, (name, file, _, _) in first_templates.items():
-        cause = HelmCause(text, concerns_unset_value=True)
+        for blank in iter_incomplete_fields(template.text):
+            first_templates.setdefault(blank, template)
+    for blank, (name, file, _, _) in first_templates.items():
+        cause = HelmCause(blank.value, concerns_unset_value=True, blank=blank)
         if placeholders := _find_placeholders(prepared, cause, FileLine(name, 1)):
             message = f"chart {prepared.tree.name}: {cause}"
             error = MissingValueError(message, file, cacheable=True, cause=cause)

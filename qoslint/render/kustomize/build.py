@@ -116,7 +116,7 @@ _QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
 _ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
 _WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
 _SYNTAX_ERROR = re.compile(r"yaml: (?:line (\d{1,9}): )?.* in File: (\S+)")
-_DUPLICATE_KEY = re.compile(r'mapping (key ".{0,300}?" already) defined')
+_DUPLICATE_KEY = re.compile(r'mapping key "(.{0,300}?)" already defined')
 _REWRITTEN_LINES = re.compile(r"line \d+: (mapping key .{0,300}? already defined) at line \d+")
 """These numbers count the lines of an object that Kustomize has already transformed."""
 _FILE_AND_DIRECTORY_ERROR = re.compile(
@@ -231,7 +231,7 @@ def _locate_invalid_input(stderr: str, sandbox: BuildSandbox) -> tuple[str, int]
     for file in named or files:
         content = read_checkout_file(sandbox.checkout, file) or ""
         if duplicate:
-            line = _find_warning_line(file, content, duplicate[1])
+            line = _find_duplicate_line(file, content, duplicate[1])
         else:
             line = _find_invalid_line(file, content)
         if line:
@@ -239,11 +239,11 @@ def _locate_invalid_input(stderr: str, sandbox: BuildSandbox) -> tuple[str, int]
     return None
 
 
-def _find_warning_line(file: str, content: str, prefix: str) -> int | None:
+def _find_duplicate_line(file: str, content: str, key: str) -> int | None:
     for document in parse_valid_documents(file, content):
         for notice in document.notices:
             # The parser also warns about overriding a merged key, which Kustomize accepts.
-            if notice.message.startswith(prefix) and "<<:" not in document.text:
+            if notice.duplicate_key == key and "<<:" not in document.text:
                 return notice.span.start.line
     return None
 

@@ -269,7 +269,7 @@ def reject_alias_bombs(checkout: Path, inputs: BuildInputs) -> None:
             continue
         for document in parse_all_documents(file, content):
             # Kustomize may accept documents that fail here for other reasons.
-            if isinstance(document, InvalidDocument) and "alias" in document.message:
+            if isinstance(document, InvalidDocument) and document.exceeds_alias_limit:
                 raise RenderError(document.message, file, document.span.start.line)
 
 

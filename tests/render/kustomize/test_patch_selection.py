@@ -218,7 +218,7 @@ def test_generated_targets_of_transformers(seed, repository, kubectl):
     real = run_kustomize(kubectl, repository.root)
     built = build_overlay(repository.root, Overlay(""), kubectl)
     assert built.text == real
-    verdicts = {item.settings[0].split()[-1]: item.selects for item in built.patches}
+    verdicts = {item.settings[0].value: item.selects for item in built.patches}
     assert verdicts == {f"{amount}Mi": f"{amount}Mi" in real for amount in range(1000, 1024)}
 
 

@@ -25,7 +25,7 @@ from qoslint.render.kustomize.patching.writes import (
     Effect,
     NamedPath,
     Write,
-    format_setting,
+    build_setting,
     get_named_field,
     is_custom_resource,
     iter_settings,
@@ -33,7 +33,7 @@ from qoslint.render.kustomize.patching.writes import (
 )
 from qoslint.render.kustomize.sourcemap.leaves import InputDocument, locate_input_field
 from qoslint.render.parsing import get_resource_id
-from qoslint.render.records import DroppedSettings
+from qoslint.render.records import DroppedSettings, PatchSetting
 
 _CONTAINER_LISTS = ("containers", "initContainers")
 _MAX_LENGTH = 80
@@ -63,14 +63,14 @@ def iter_dropped_settings(
                     culprits.setdefault(path, (number, write))
             settings |= written
 
-    lost: dict[tuple[int, NamedPath, NamedPath], list[str]] = defaultdict(list)
+    lost: dict[tuple[int, NamedPath, NamedPath], list[PatchSetting]] = defaultdict(list)
     writes = {}
     for path, (number, write) in culprits.items():
         if get_named_field(built, path) is None and _is_accidental(path, write, source, built):
             owner = _get_owner(path, write)
-            lost[number, write.path, owner].append(format_setting(path, settings[path]))
+            lost[number, write.path, owner].append(build_setting(path, settings[path]))
             writes[number, write.path] = write
-    for (number, path, owner), names in lost.items():
+    for (number, path, owner), dropped in lost.items():
         patch, write = applied[number], writes[number, path]
         _, kind, namespace, name = get_resource_id(built)
         yield (
@@ -78,7 +78,7 @@ def iter_dropped_settings(
             DroppedSettings(
                 truncate(f"{kind} {name}", _MAX_LENGTH),
                 _describe_owner(owner, built),
-                tuple(names),
+                tuple(dropped),
                 _advise(owner, write, built),
                 _locate_write(patch, write),
                 (kind, namespace, name),

@@ -17,8 +17,8 @@ from qoslint.render.kustomize.patching.markers import (
     remove_markers,
 )
 from qoslint.render.kustomize.patching.nearest import describe_target, explain_miss
-from qoslint.render.kustomize.patching.writes import format_setting, iter_settings
-from qoslint.render.records import DroppedSettings, PatchResult
+from qoslint.render.kustomize.patching.writes import build_setting, iter_settings
+from qoslint.render.records import DroppedSettings, PatchResult, PatchSetting
 from qoslint.source.document import try_load_yaml
 from qoslint.source.remote import is_mounted
 
@@ -81,7 +81,7 @@ def iter_patch_results(
             file=patch.owner.source.path if patch.owner else "",
             field=patch.field,
             target=describe_target(target),
-            settings=_describe_settings(patch),
+            settings=_list_settings(patch),
             digest=compute_digest(patch.text),
             selects=selects,
             advice=explain_miss(target, texts, read_source) if selects is False else "",
@@ -91,6 +91,6 @@ def iter_patch_results(
         )
 
 
-def _describe_settings(patch: Patch) -> tuple[str, ...]:
+def _list_settings(patch: Patch) -> tuple[PatchSetting, ...]:
     found = (item for write in patch.writes for item in iter_settings(write.value, write.path))
-    return tuple(dict.fromkeys(format_setting(*item) for item in found))
+    return tuple(dict.fromkeys(build_setting(*item) for item in found))

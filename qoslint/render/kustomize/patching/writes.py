@@ -14,6 +14,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.span import FieldPath
 from qoslint.core.text import truncate
+from qoslint.render.records import PatchSetting
 
 NamedPath: TypeAlias = tuple[str, ...]
 
@@ -73,10 +74,11 @@ def iter_settings(value: object, path: NamedPath = ()) -> Iterator[tuple[NamedPa
         yield from iter_settings(item, (*path, step))
 
 
-def format_setting(path: NamedPath, value: object) -> str:
-    """Return a setting such as `limits.memory 2Gi`."""
-    name = path[-1] if path[-1] == "priorityClassName" else ".".join(path[-2:])
-    return truncate(f"{name} {value}", _MAX_LENGTH)
+def build_setting(path: NamedPath, value: object) -> PatchSetting:
+    """Return the record of a setting, without the path to its pod or container."""
+    field = path[-1:] if path[-1] == "priorityClassName" else path[-2:]
+    room = _MAX_LENGTH - len(".".join(field)) - 1
+    return PatchSetting(field, truncate(str(value), room))
 
 
 def _is_setting(path: NamedPath) -> bool:

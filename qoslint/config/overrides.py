@@ -182,11 +182,8 @@ def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOp
     # Fetched sources are inputs, so --no-cache must not hide them.
     with suppress(UsageError):
         cache = resolve_cache_dir({**options, "no_cache": False}, root)
-    if (
-        options.get("fetch")
-        and not options.get("cache_dir")
-        and not (cache and _is_usable_cache(cache))
-    ):
+    needs_default_cache = options.get("fetch") and not options.get("cache_dir")
+    if needs_default_cache and not (cache and _is_usable_cache(cache)):
         cache = _create_temporary_cache().path  # Many containers have no usable home directory.
     if url := options.get("chart_url"):
         chart = [strip_credentials(url), *(f"--values={file}" for file in options["values"])]

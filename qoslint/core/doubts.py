@@ -38,7 +38,7 @@ class Doubt(NamedTuple):
     digest: str = ""
     """It identifies the placeholder, or the content of the unreadable values."""
     is_in_complaint: bool = False
-    """Whether the complaint is about the placeholder, or about a value that they may supply."""
+    """Whether the complaint is about the placeholder, or a value that may be unreadable."""
     may_set_amounts: bool = False
     """Whether the unreadable values may override requests, limits and priorities."""
 

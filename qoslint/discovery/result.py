@@ -174,12 +174,12 @@ class Discovery(NamedTuple):
         return files
 
     def add_notices(self, notices: Iterable[Remark]) -> Discovery:
-        """Return the result with further assumptions."""
+        """Return the result with further notices and gaps."""
         return self._replace(assumptions=(*self.assumptions, *notices))
 
     @property
     def notices(self) -> tuple[Remark, ...]:
-        """Notices about assumptions and unchecked input."""
+        """The notices about assumptions, and the gaps that were recorded along the way."""
         return (
             *_iter_placeholder_notices(self.plan.targets),
             *self.assumptions,

@@ -43,9 +43,11 @@ def drop_consequences(
     """Leave out each finding that is due to a patch, if that patch has a finding of its own."""
     uses_by_ref = group_by(dropping, lambda use: use.ref)
     causes = [(cause, use) for cause in violations for use in uses_by_ref.get(cause.ref, ())]
-    return [
-        effect for effect in violations if not any(_is_explained(effect, *pair) for pair in causes)
-    ]
+    kept = []
+    for effect in violations:
+        if not any(_is_explained(effect, cause, use) for cause, use in causes):
+            kept.append(effect)
+    return kept
 
 
 def _is_explained(effect: Violation, cause: Violation, use: PatchUse) -> bool:

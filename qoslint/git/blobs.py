@@ -89,9 +89,8 @@ class BlobReader:
         return self._sizes
 
     def _read_sizes(self, object_ids: Iterable[str]) -> None:
-        for line in (
-            self._cat_file("--batch-check", sorted(object_ids)).decode("ascii").splitlines()
-        ):
+        output = self._cat_file("--batch-check", sorted(object_ids))
+        for line in output.decode("ascii").splitlines():
             object_id, kind, *size = line.split(" ")
             if kind != "blob":
                 raise _build_missing_object_error(object_id)

@@ -45,11 +45,8 @@ def restore_filtered_files(git: Git, trees: Sequence[RevisionTree]) -> None:
             elif kind is SkipReason.GIT_CRYPT:
                 # Comparing would take the key. Like `git status`, rely on the size and the time.
                 status = (git.root / blob.path).lstat()
-                is_unedited = read_index().get(blob.path) == (
-                    blob.id,
-                    status.st_size,
-                    status.st_mtime_ns,
-                )
+                current = blob.id, status.st_size, status.st_mtime_ns
+                is_unedited = read_index().get(blob.path) == current
             if is_unedited:
                 for tree in trees:
                     tree.replace_blob(blob.path, content)

@@ -112,9 +112,8 @@ def iter_misspelled_fields(group: str, kind: str, data: object) -> Iterator[tupl
     for root, name in DEPLOYER_SPECS.get((group, kind), {}).items():
         schema = _load_schemas().get(name)
         for path in islice(_iter_unknown_fields(get_at_path(data, root), schema, ()), _MAX_GAPS):
-            suggestions = _suggest_fields(
-                tuple(key for key in path if isinstance(key, str)), schema
-            )
+            names = tuple(key for key in path if isinstance(key, str))
+            suggestions = _suggest_fields(names, schema)
             if _has_carrier(suggestions):
                 yield (*root, *path), _format_suggestions(suggestions)
 

@@ -157,12 +157,9 @@ class LocalRepository(NamedTuple):
         """Return why a path that cannot be read may exist for the deployer."""
         submodules = _LITERAL_PATH.findall(self.read(".gitmodules") or "")
         is_literal = _LITERAL_PATH.fullmatch(path) is not None
-        if (
-            not is_literal
-            or is_mounted(path)
-            or self.is_directory(path)
-            or self.may_be_unlisted(path)
-        ):
+        if not is_literal or is_mounted(path):
+            return (UNKNOWN_INPUT,)
+        if self.is_directory(path) or self.may_be_unlisted(path):
             return (UNKNOWN_INPUT,)
         # A symlink that was not followed is listed as a file.
         if any(part in submodules or self.is_file(part) for part in (path, *iter_parents(path))):

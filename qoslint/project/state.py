@@ -129,14 +129,11 @@ class ProjectState:
     def gaps(self) -> tuple[Gap, ...]:
         """The selected input that was not checked, and that `ignoreFields` does not accept."""
         selected, clusters, tree = self.selected, self.clusters, self.loader.tree
+        fetcher = self.loader.fetcher
         gaps = [
             *select_gaps(self._remarks),
             *iter_target_gaps(
-                selected,
-                self.documents,
-                tree,
-                self.loader.fetcher.mounts.errors,
-                self.loader.fetcher.install_errors,
+                selected, self.documents, tree, fetcher.mounts.errors, fetcher.install_errors
             ),
             *iter_submodule_gaps(selected, tree),
             *iter_output_gaps(selected),

@@ -60,11 +60,10 @@ def _parse_rules(text: str) -> tuple[_Rule, ...]:
     for line in _LINE.finditer(text):
         pattern, name = line[1] or line[2], None
         for word in line[3].split():
-            name = (
-                word.removeprefix("filter=")
-                if word.startswith("filter=")
-                else shorthands.get(word, name)
-            )
+            if word.startswith("filter="):
+                name = word.removeprefix("filter=")
+            elif word in shorthands:
+                name = shorthands[word]
         if name is None or len(line[0]) >= _MAX_LINE_LENGTH:
             continue
         if pattern.startswith(_MACRO_PREFIX):

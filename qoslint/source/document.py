@@ -275,11 +275,9 @@ class InvalidDocument:
         if rendered is None:
             return Cause.INVALID, source.path
         is_plain_file = rendered.inputs[:1] == (source.name,)
-        return (
-            (Cause.INVALID, source.name)
-            if is_plain_file
-            else (Cause.INVALID_OUTPUT, rendered.target)
-        )
+        if is_plain_file:
+            return Cause.INVALID, source.name
+        return Cause.INVALID_OUTPUT, rendered.target
 
 
 class SkippedDocument(NamedTuple):

@@ -57,9 +57,8 @@ class LeftoverArchives:
         chart = archive["chart"] or ""
         for file, _, dependency in iter_declared_dependencies(chart, self._read):
             version = archive["stem"].removeprefix(f"{dependency.name}-")
-            if not is_version_in_range(
-                version, dependency.locked_version or dependency.version or "*"
-            ):
+            wanted = dependency.locked_version or dependency.version or "*"
+            if not is_version_in_range(version, wanted):
                 continue
             # A directory of the repository is never replaced: if it is missing, that is a mistake.
             path = dependency.resolve_directory(chart)

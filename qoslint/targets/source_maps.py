@@ -199,10 +199,11 @@ class OverlaySourceMap:
             if original and (field := kustomize_locations.translate_chart_field(query, original)):
                 translated[query] = field
         for source, fields in group_by(translated, lambda query: query.document.source.id).items():
-            for patched in kustomize_locations.list_patched_fields(
+            patched = kustomize_locations.list_patched_fields(
                 self.checkout.directory, *self.builds[source], fields, self.renderer
-            ):
-                del translated[patched]
+            )
+            for query in patched:
+                del translated[query]
         return translated
 
     def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:

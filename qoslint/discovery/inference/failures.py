@@ -183,11 +183,8 @@ def _is_environment(target: RenderTarget, graph: DeploymentGraph) -> bool:
 
 
 def _may_be_entry_point(target: RenderTarget, fault: Fault, checkout: Checkout) -> bool:
-    if (
-        target.deployer
-        or fault is Fault.UNAVAILABLE
-        or find_directory_role(target.file, SAMPLE_ROLES)
-    ):
+    is_sample = find_directory_role(target.file, SAMPLE_ROLES) is not None
+    if target.deployer or is_sample or fault is Fault.UNAVAILABLE:
         return False
     # A chart that only stops for want of values is not installed with the ones that it was given.
     is_complete = fault is Fault.BROKEN_INPUT or isinstance(target.spec, Overlay)
@@ -245,13 +242,13 @@ def report_missing_files(
 
     A generator's input that may still be created counts as empty, so that the pods are checked.
     """
-    target, failures, gaps, waived = result.target, [], [], dict(result.waived)
+    target, failures = result.target, []
     for failure in result.failures:
-        if failure.missing_file and IGNORED_FILE in repository.find_path_doubts(
-            failure.missing_file
-        ):
+        path = failure.missing_file
+        if path and IGNORED_FILE in repository.find_path_doubts(path):
             failure = replace(failure, facts=failure.facts.add_doubts(IGNORED_FILE))
         failures.append(failure)
+    gaps, waived = [], dict(result.waived)
     for path, entry in result.output.stubbed_files:
         error = BrokenFileError(f"generator input {path} does not exist", *entry)
         error.missing_file = path

@@ -54,7 +54,7 @@ class PatchAuditor:
         self._verdicts: dict[Hashable, bool | None] = {}
 
     def run(self, selected: Iterable[TargetStatus]) -> PatchAudit:
-        """Return the faulty patches of the selected targets, with notices for unknown effects."""
+        """Return the faulty patches of the selected targets, with gaps for unknown effects."""
         unmatched, dropping, undetermined = [], [], []
         for status in selected:
             for patch in status.patches:

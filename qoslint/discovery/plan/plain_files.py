@@ -212,10 +212,8 @@ class PlainFiles:
             return ParsedFile(reason=error.reason)
         except NotTextError as error:
             # Unlike SOPS, git-crypt hides the keys too, so nothing shows that no pod is sized.
-            is_hidden = role.reason is UnreadReason.VALUES and error.reason in (
-                SkipReason.GIT_CRYPT,
-                SkipReason.LFS,
-            )
+            is_stand_in = error.reason in (SkipReason.GIT_CRYPT, SkipReason.LFS)
+            is_hidden = is_stand_in and role.reason is UnreadReason.VALUES
             return ParsedFile(reason=error.reason if is_hidden else role.reason or error.reason)
 
     def _parse_text(self, path: str, text: str, role: _Role) -> ParsedFile:

@@ -40,11 +40,8 @@ def select_change_gaps(
             gaps.append(Gap(Cause.LOST, loss.label, loss.before.file, wording=wording))
     for notice in _list_new_assumptions(base, head):
         if notice.may_hide_pods and notice in head.notices:
-            gaps.append(
-                Gap(
-                    Cause.NEW_CONDITION, notice.file or "", notice.file, notice.line, notice.message
-                )
-            )
+            subject = notice.file or ""
+            gaps.append(Gap(Cause.NEW_CONDITION, subject, notice.file, notice.line, notice.message))
     return [*gaps, *_iter_reassigned_entries(base, head)]
 
 
@@ -195,9 +192,8 @@ def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice
     """Return the assumptions that a change adds, and does not merely move to another file."""
     before = select_notices(base.discovery.assumptions)
     after = select_notices(head.discovery.assumptions)
-    added = Counter(notice.message for notice in after) - Counter(
-        notice.message for notice in before
-    )
+    added = Counter(notice.message for notice in after)
+    added -= Counter(notice.message for notice in before)
     old_places = {(notice.message, notice.file) for notice in before}
     new = []
     for notice in after:

@@ -98,14 +98,12 @@ class BaseEvidence:
         peers = [peer for peer in peers if self._has_output(peer)]
         known = {key for peer in peers for key in (*peer.missing_values, *peer.waived)}
         for key, failure in waived.items():
-            if peers and known.isdisjoint((key, self._files.translate_name(key, failure.file))):
-                history = (
-                    History.PARTLY_DELETED if self._is_partly_deleted(failure) else History.BROKEN
-                )
-                yield replace(
-                    failure,
-                    facts=failure.facts._replace(history=history, base_doubts=_get_doubts(old)),
-                )
+            old_key = self._files.translate_name(key, failure.file)
+            if not peers or key in known or old_key in known:
+                continue
+            history = History.PARTLY_DELETED if self._is_partly_deleted(failure) else History.BROKEN
+            facts = failure.facts._replace(history=history, base_doubts=_get_doubts(old))
+            yield replace(failure, facts=facts)
 
     def _find_target_history(self, failure: InvalidDocument, old: TargetStatus | None) -> History:
         if old is None:
@@ -134,18 +132,15 @@ class BaseEvidence:
         return History.BROKEN if any(map(self._files.is_edited, inputs)) else History.UNCHANGED
 
     def _find_file_history(self, file: str) -> History:
-        builds = (
-            item for item in self._head.discovery.invalid if item.reason is Cause.RENDER_FAILED
-        )
-        if any(build.file == file for build in builds):
-            return History.UNCHANGED  # One finding is enough, and the build has the history.
+        for failure in self._head.discovery.invalid:
+            if failure.reason is Cause.RENDER_FAILED and failure.file == file:
+                return History.UNCHANGED  # One finding is enough, and the build has the history.
         old_path = self._find_old_path(file)
         if self._base.read_text(old_path) is None:
             return History.ADDED
         was_invalid = ("", Route(old_path)) in self._old_failures
-        return (
-            History.BROKEN if self._files.is_edited(file) and not was_invalid else History.UNCHANGED
-        )
+        is_newly_invalid = self._files.is_edited(file) and not was_invalid
+        return History.BROKEN if is_newly_invalid else History.UNCHANGED
 
     def _is_newly_retired(self, failure: InvalidDocument) -> bool:
         """Return whether the change moves a target to an archive, where its paths need not work."""
@@ -267,6 +262,7 @@ class BaseEvidence:
     def _accepted_objects(self) -> set[tuple[str, str]]:
         """The file and name of each accepted object. A change's mistake may be in the kind."""
         workloads = [item for cluster in self._base.all_clusters for item in cluster.workloads]
+        # A document counts as rejected only if all its workloads are, in every cluster.
         rejected = {id(item.workload.object.document) for item in workloads}
         rejected -= {id(item.workload.object.document) for item in workloads if not item.rejections}
         documents = (*self._base.discovery.documents, *self._base.discovery.values)

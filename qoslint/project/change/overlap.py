@@ -26,11 +26,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import ObjectId
 from qoslint.diff.records import LostSettings, WorkloadChange
 from qoslint.discovery.result import PatchUse
-from qoslint.engine.consequences import (
-    find_container_path,
-    is_harmed_by,
-    may_explain,
-)
+from qoslint.engine.consequences import find_container_path, is_harmed_by, may_explain
 from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
@@ -49,10 +45,9 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
         # A finding about a workload can be located in another object, such as its autoscaler.
         evaluated = None if effect.group_key else effect.affected.evaluated
         for cause in causes[evaluated.workload.object.id if evaluated else effect.ref.object]:
-            is_unrelated = _is_other_subject(cause, effect) or _is_other_loss(
-                cause, effect, compared
-            )
-            if may_explain(cause, effect) and not is_unrelated:
+            if _is_other_subject(cause, effect) or _is_other_loss(cause, effect, compared):
+                continue
+            if may_explain(cause, effect):
                 return True
         return False
 
@@ -125,13 +120,11 @@ def _is_located_in_change(
         return True
     if len(change.causes) != 1:
         return False
+    place = finding.location.file, finding.location.span
     for edit in change.causes[0].edits:
         # Workloads that share a Helm value have a field each, but the same line.
         location = compared.locations[edit.ref]
-        is_same_place = (location.file, location.span) == (
-            finding.location.file,
-            finding.location.span,
-        )
+        is_same_place = (location.file, location.span) == place
         if edit.head_ref == finding.ref or is_same_place:
             return True
     return False

@@ -164,6 +164,8 @@ class Exclusions:
     def format_options(self, paths: Iterable[str]) -> str:
         """Return the options for files, and for directories, which end with a slash."""
         paths = list(dict.fromkeys(paths))
+        if len(paths) == 1:
+            return format_exclude_option(paths[0])
         unwanted = PathSet.from_paths(path.removesuffix("/") for path in paths)
 
         @cache
@@ -173,8 +175,8 @@ class Exclusions:
 
         by_root = defaultdict(list)
         for path in paths:
-            parents = takewhile(is_unwanted, iter_parents(path)) if len(paths) > 1 else ()
-            by_root[[path, *parents][-1]].append(path)
+            unwanted_parents = list(takewhile(is_unwanted, iter_parents(path)))
+            by_root[unwanted_parents[-1] if unwanted_parents else path].append(path)
         options = []
         for first, *others in by_root.values():
             path = f"{posixpath.commonpath([first, *others])}/" if others else first

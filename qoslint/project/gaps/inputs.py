@@ -57,18 +57,16 @@ def iter_target_gaps(
         # A failure that is only listed keeps its own cause.
         cause = Cause.RENDER_FAILED if gap.cause is Cause.STANDALONE else gap.cause
         failure = failures.get(((cause, gap.subject), target.route))
-        if (
-            failure and not target.blocked_by
-        ):  # Its line is traced through a parent that renders it.
+        if failure and not target.blocked_by:
+            # The failure's line is traced through any parent that renders the target.
             gap = replace(gap, file=failure.file, line=failure.span.start.line)
         directory, name = posixpath.split(target.files[-1])
         is_root = name in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES) and not target.declared_by
+        remote = failure.remote if failure else None
         if target.needs_program and not target.is_remote:
             yield replace(gap, cause=Cause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
-        elif (
-            gap.cause is Cause.FETCH_FAILED and failure and failure.remote and failure.remote.source
-        ):
-            yield _explain_download(gap, fetch_errors[failure.remote.source.id])
+        elif gap.cause is Cause.FETCH_FAILED and remote and remote.source:
+            yield _explain_download(gap, fetch_errors[remote.source.id])
         elif gap.cause is Cause.NO_RENDERER and install_errors:
             problems = {"problem": "; ".join(install_errors)}
             yield replace(
@@ -139,16 +137,17 @@ def _has_untried_source(discovery: Discovery) -> bool:
 
 def iter_submodule_gaps(selected: Discovery, tree: WorkTree) -> Iterator[Gap]:
     """Yield a gap for each uninitialized submodule that a target skips without failing."""
+    kustomizations = selected.plan.layout.kustomizations
     directories = []
     for target in selected.plan.targets:
-        match target.definition.spec if target.definition and not target.reason else None:
+        if target.reason or not target.definition:
+            continue
+        match target.definition.spec:
             case ChartSpec(directory=directory):
                 directories += [posixpath.join(directory, name) for name in ("charts", "templates")]
             case DirectorySpec(directory=directory, recurse=True):
                 directories.append(directory)
-            case Overlay(directory=directory) if (
-                directory not in selected.plan.layout.kustomizations
-            ):
+            case Overlay(directory=directory) if directory not in kustomizations:
                 directories.append(directory)  # Flux generates a kustomization with all files.
     for path in filter(PathSet.from_paths(directories).contains, list_empty_submodules(tree)):
         remedy = "Run `git submodule update --init`."

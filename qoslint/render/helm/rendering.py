@@ -80,9 +80,8 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
     # Another release may get the same values from a different file, so do not cache this path.
     layers = prepared.chart.layers
     is_in_rendered_object = any(layer.document and layer.file == error.file for layer in layers)
-    is_secret = _has_quoted_value(
-        str(error.cause or _extract_cause(text[:_ERROR_EXCERPT_LENGTH])), prepared
-    )
+    cause = error.cause or _extract_cause(text[:_ERROR_EXCERPT_LENGTH])
+    is_secret = _has_quoted_value(str(cause), prepared)
     error.cacheable = response.cacheable and not is_in_rendered_object and not is_secret
     return error
 
@@ -359,7 +358,7 @@ def _find_blank_value(
     for blank, (name, file, _, _) in first_templates.items():
         cause = HelmCause(blank.value, concerns_unset_value=True, blank=blank)
         if placeholders := _find_placeholders(prepared, cause, FileLine(name, 1)):
-            message = f"chart {prepared.tree.name}: {cause}"
+            message = _format_message(prepared, cause)
             error = MissingValueError(message, file, cacheable=True, cause=cause)
             error.placeholders = placeholders
             return error

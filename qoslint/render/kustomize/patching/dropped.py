@@ -126,7 +126,7 @@ def _is_accidental(setting: NamedPath, write: Write, source: object, built: obje
 
 
 def _get_container_name(owner: NamedPath) -> str:
-    is_container = owner[-2:-1] and owner[-2] in _CONTAINER_LISTS
+    is_container = len(owner) > 1 and owner[-2] in _CONTAINER_LISTS
     return owner[-1][1:-1] if is_container else ""
 
 

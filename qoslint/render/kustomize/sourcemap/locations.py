@@ -288,7 +288,7 @@ class _BuildSources:
         return [leaf for leaf in leaves if leaf.path[:1] != ("helmCharts",)]
 
     def _index_overrides(self) -> _Overrides | None:
-        """Index those leaves. Return None if a value could come from anywhere."""
+        """Index `override_leaves`. Return None if a value could come from anywhere."""
         if InputRole.PLUGIN_CONFIG in self.inputs.files.values():
             return None
         by_value = defaultdict(list)
@@ -403,9 +403,10 @@ class _BuildSources:
             for field in [*dropped]:
                 identity = kustomize_documents.scan_built_id(self.documents[field.document.number])
                 patch = next((item for item in removed if item.may_select({identity})), None)
-                if patch and _has_field(
-                    try_load_yaml(objects.get(identity, "")), field.data, field.path
-                ):
+                if patch is None:
+                    continue
+                unpatched = try_load_yaml(objects.get(identity, ""))
+                if _has_field(unpatched, field.data, field.path):
                     yield field, self._locate_culprit(patch.leaves, field, dropped.pop(field))
             if not dropped:
                 return

@@ -68,3 +68,10 @@ def test_rejects_alias_bomb_quickly(repository):
 
 def test_rejects_deep_nesting(repository):
     assert repository.load_error("expect: " + "[" * 10_000).startswith(".qoslint.yaml:")
+
+
+def test_invalid_kind_definition_is_reported_at_its_own_path(repository):
+    text = "kinds:\n- {groups: [a.io], kinds: [A]}\n- {groups: [b.io], kinds: [5]}\n"
+    [notice] = repository.load_text(text).notices
+    assert "kinds[1].kinds[0] must be a string" in notice.message
+    assert notice.line == 3

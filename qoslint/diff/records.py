@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import FieldPart, FieldRef, Location
-from qoslint.k8s.api.pod import FieldPath
+from qoslint.core.span import FieldPath
 from qoslint.usage.sizing import MeasuredRequest
 
 MEMORY_THRESHOLD = "evictionHard[memory.available]"

@@ -7,6 +7,7 @@ two exceptions. For an autoscaler of Deployment web:
     its own release has Deployment web-server   the name is wrong
 
 The second holds only if the release is fully rendered, and has nothing that may create workloads.
+A kustomization includes what its HelmReleases render.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
-from qoslint.source.document import Document
+from qoslint.source.document import Document, DocumentKey
 
 _PASSIVE_KINDS = frozenset(
     {"ScaledObject", "TriggerAuthentication", "ClusterTriggerAuthentication", VPA_KIND}
@@ -40,6 +41,7 @@ _PASSIVE_KINDS = frozenset(
     | {"BackendConfig", "FrontendConfig", "TargetGroupBinding", "CiliumNetworkPolicy"}
     | {"VirtualService", "DestinationRule", "ServiceEntry", "Sidecar", "EnvoyFilter"}
     | {"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication"}
+    | {"HelmRepository", "OCIRepository", "GitRepository"}
 )
 """Common custom kinds that create no workload. Any other may."""
 
@@ -116,7 +118,8 @@ class AutoscalerTarget:
         prefix, found, suffix = obj.name.partition(self.name)
         own = self.autoscaler.name
         is_overlay = self._target is not None and isinstance(self._target.spec, Overlay)
-        return is_overlay and bool(found) and own.startswith(prefix) and own.endswith(suffix)
+        is_same_build = is_overlay and obj.target == self.autoscaler.target
+        return is_same_build and bool(found) and own.startswith(prefix) and own.endswith(suffix)
 
     @cached_property
     def _namesakes(self) -> list[KubeObject]:
@@ -125,28 +128,36 @@ class AutoscalerTarget:
 
     @cached_property
     def _target(self) -> RenderTarget | None:
-        if not self.autoscaler.is_rendered:
-            return None
-        # A check of plain manifests must not load the renderers.
-        from qoslint.targets.field_sources import get_document_target
-
-        return get_document_target(self.autoscaler.document)
+        return _find_target(self.autoscaler)
 
     @cached_property
     def _release(self) -> list[KubeObject]:
         """The objects of the same chart or kustomization. A directory of files is no release."""
         if self._target is None or not isinstance(self._target.spec, ChartSpec | Overlay):
             return []
-        return self.cluster.inventory.by_target[self.autoscaler.target, self.autoscaler.route]
+        objects = []
+        for obj in self.cluster.inventory.by_target[self.autoscaler.target, self.autoscaler.route]:
+            objects += self._list_chart_objects(obj) or [obj]
+        return objects
+
+    def _list_chart_objects(self, obj: KubeObject) -> list[KubeObject]:
+        """Return what a HelmRelease installs in its own cluster, if that is fully known."""
+        if obj.kind != "HelmRelease":
+            return []
+        objects = self.cluster.inventory.by_deployer.get((obj.id.source, obj.id.document), [])
+        is_known = objects and objects[0].route == obj.route and self._is_fully_rendered(objects[0])
+        return objects if is_known else []
 
     def _is_release_complete(self) -> bool:
-        own = self.autoscaler
-        info, target = own.document.source.rendered, self._target
+        has_creator = any(map(_may_create_workloads, self._release))
+        return self._is_fully_rendered(self.autoscaler) and not has_creator
+
+    def _is_fully_rendered(self, obj: KubeObject) -> bool:
+        """Return whether all objects of the target that has `obj` are known."""
+        info, target = obj.document.source.rendered, _find_target(obj)
         if info is None or target is None or info.is_partial or has_unknown_input(target.doubts):
             return False
-        if (info.target, own.route) in self.cluster.inventory.targets_with_invalid_documents:
-            return False
-        return not any(map(_may_create_workloads, self._release))
+        return (info.target, obj.route) not in self.cluster.inventory.targets_with_invalid_documents
 
     def _has_group(self, obj: KubeObject) -> bool:
         """Only a HorizontalPodAutoscaler is known to look up even a built-in kind by its group."""
@@ -189,9 +200,21 @@ def list_foreign_workloads(documents: Iterable[Document]) -> set[str]:
     for obj in chain.from_iterable(map(iter_objects, documents)):
         place = obj.target, obj.route, obj.namespace
         declared.add((place, obj.kind, obj.name))
-        if obj.is_rendered and (obj.kind == VPA_KIND or (obj.group, obj.kind) in SCALER_KINDS):
+        if obj.is_rendered and _is_autoscaler(obj):
             needed.add((place, *parse_target_reference(obj)[1:]))
     return {name for _, _, name in needed - declared if name}
+
+
+def list_helm_releases(documents: Iterable[Document]) -> set[DocumentKey]:
+    """Return the HelmReleases that are built together with an autoscaler."""
+    objects = [obj for obj in chain.from_iterable(map(iter_objects, documents)) if obj.is_rendered]
+    builds = {obj.id.source for obj in objects if _is_autoscaler(obj)}
+    releases = (obj.id for obj in objects if obj.kind == "HelmRelease")
+    return {(item.source, item.document) for item in releases if item.source in builds}
+
+
+def _is_autoscaler(obj: KubeObject) -> bool:
+    return obj.kind == VPA_KIND or (obj.group, obj.kind) in SCALER_KINDS
 
 
 def is_named_after(target: str, workload: str) -> bool:
@@ -201,6 +224,15 @@ def is_named_after(target: str, workload: str) -> bool:
     """
     name = target.replace(" ", "/").rpartition("/")[2]
     return name in workload or workload in name
+
+
+def _find_target(obj: KubeObject) -> RenderTarget | None:
+    if not obj.is_rendered:
+        return None
+    # A check of plain manifests must not load the renderers.
+    from qoslint.targets.field_sources import get_document_target
+
+    return get_document_target(obj.document)
 
 
 def _is_controller(obj: KubeObject) -> bool:

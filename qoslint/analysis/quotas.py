@@ -179,7 +179,7 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
             with_quotas.append((evaluation, workloads, groups))
     if not with_quotas:
         return
-    counted = set(_select_running(cluster.workloads, cluster))
+    counted = set(_select_running(cluster.workloads))
     resized = cluster.cluster.vertical_scalers
     loads: dict[tuple[str, KubeObject], tuple[NamespaceScope, QuotaGroup, list[QuotaShare]]] = {}
     for evaluation, workloads, groups in with_quotas:
@@ -213,27 +213,37 @@ def _split_group(
     ):
         return
     for index in group.indexes:
-        if _has_known_namespace(scope.quotas[index], cluster):
-            yield QuotaLoad(scope.quotas[index], scope.scope.quotas[index], shares)
+        quota = scope.quotas[index]
+        if own := tuple(item for item in shares if _shares_namespace(quota, item, cluster)):
+            yield QuotaLoad(quota, scope.scope.quotas[index], own)
+
+
+def _shares_namespace(quota: KubeObject, share: QuotaShare, cluster: EvaluatedCluster) -> bool:
+    """Return whether a workload is certain to be in the namespace of a quota."""
+    obj = share.evaluated.workload.object
+    if quota.is_rendered and (obj.target, obj.route) == (quota.target, quota.route):
+        return True  # They are installed together, whatever the namespace is called.
+    return _has_known_namespace(quota, cluster) and _has_known_namespace(obj, cluster)
 
 
 def count_running_pods(namespace: EvaluatedNamespace) -> Iterator[tuple[EffectivePod, int]]:
     """Yield the pod of each workload that a quota would count, with its minimum number."""
     cluster = namespace.cluster
-    for evaluated in _select_running(namespace.workloads, cluster):
+    placed = (
+        item for item in namespace.workloads if _has_known_namespace(item.workload.object, cluster)
+    )
+    for evaluated in _select_running(placed):
         effective = evaluated.effective
         if effective is not None and effective.admitted is not False:
             replicas = count_pods(evaluated, effective.pod, cluster)
             yield effective, _build_share(evaluated, NO_RESOURCES, replicas).pods
 
 
-def _select_running(
-    workloads: Iterable[EvaluatedWorkload], cluster: EvaluatedCluster
-) -> Iterator[EvaluatedWorkload]:
+def _select_running(workloads: Iterable[EvaluatedWorkload]) -> Iterator[EvaluatedWorkload]:
     return filter_uniquely_defined(
         evaluated
         for evaluated in workloads
-        if _is_long_running(evaluated, cluster) or _is_active_job(evaluated, cluster)
+        if _is_long_running(evaluated) or _is_active_job(evaluated)
     )
 
 
@@ -248,7 +258,7 @@ def _has_known_namespace(obj: KubeObject, cluster: EvaluatedCluster) -> bool:
     return named and not cluster.cluster.list_alternative_namespaces(obj)
 
 
-def _is_long_running(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
+def _is_long_running(evaluated: EvaluatedWorkload) -> bool:
     workload = evaluated.workload
     obj, pod_spec = workload.object, workload.pod_spec
     return (
@@ -256,7 +266,6 @@ def _is_long_running(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) ->
         and _EXCLUDED_TAGS.isdisjoint(workload.tags)
         and pod_spec.get("restartPolicy", "Always") == "Always"
         and get_at_path(obj.data, ("spec", "paused")) is not True
-        and _has_known_namespace(obj, cluster)
         and (_has_known_minimum(evaluated) or not explain_unknown_rank(evaluated))
     )
 
@@ -280,7 +289,7 @@ def _build_share(evaluated: EvaluatedWorkload, usage: ResourceList, replicas: in
     return QuotaShare(evaluated, usage, minimum, evaluated.scalers)
 
 
-def _is_active_job(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
+def _is_active_job(evaluated: EvaluatedWorkload) -> bool:
     obj = evaluated.workload.object
     status = as_mapping(obj.data.get("status"))
     return (
@@ -288,7 +297,6 @@ def _is_active_job(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> b
         and _EXCLUDED_TAGS.isdisjoint(evaluated.workload.tags)
         and get_at_path(obj.data, ("spec", "suspend")) is not True
         and (not status or bool(status.get("active")))
-        and _has_known_namespace(obj, cluster)
         and not explain_unknown_rank(evaluated)
     )
 

@@ -27,7 +27,7 @@ from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.remote.references import FETCH_COMMAND, RemoteChart, format_remedy, normalize_repo_url
 from qoslint.render.records import ArgoCluster, DocumentOrigin
 from qoslint.render.target import UnresolvedTarget, has_blank_word
-from qoslint.source.document import parse_valid_documents, try_load_yaml
+from qoslint.source.document import RemoteDependency, parse_valid_documents, try_load_yaml
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url, split_mount
@@ -35,7 +35,7 @@ from qoslint.source.remote import RemoteSource, is_mounted, redact_url, split_mo
 ReadText: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to the file's text, or None if unreadable."""
 
-REMOTES_ADVICE = "map its URL to a local directory under `remotes`"
+_REMOTES_ADVICE = "map its URL to a local directory under `remotes`"
 
 MAX_TARGETS = 20_000
 _MAX_TOP_ENTRIES = 200
@@ -255,6 +255,20 @@ class SourceRoots(NamedTuple):
     notices: tuple[Notice, ...] = ()
     """Notices about assumptions."""
     find_fetched: Callable[[RemoteSource | None], str | None] = lambda _: None
+    lookalikes: tuple[str, ...] = ()
+    """The normalized URLs that are not assumed to be here, although their paths exist here."""
+
+    def build_dependency(self, url: str, source: RemoteSource | None) -> RemoteDependency:
+        """Describe a repository that has no local root."""
+        key, remedy = normalize_repo_url(url), ""
+        if key in self.lookalikes:
+            remedy = f'configure `remotes: {{"{redact_url(url)}": .}}` if that is this repository'
+        return RemoteDependency(key, source=source, local_remedy=remedy)
+
+    def format_remedy(self, url: str, source: RemoteSource | None) -> str:
+        """Explain how to supply a repository. A fetched copy of this one would hide all changes."""
+        local_remedy = self.build_dependency(url, source).local_remedy
+        return local_remedy or format_remedy(source, _REMOTES_ADVICE)
 
     def find_root(self, url: str, source: RemoteSource | None = None) -> str | None:
         """Return the local root of a repository: "" for this repository, None without a copy.
@@ -287,20 +301,23 @@ def resolve_source_roots(
     """Map source URLs to local directories, using the config and the Git remotes.
 
     A source whose URL is not in Git, such as Flux's bootstrap source, is assumed to be this
-    repository if most of its referenced paths exist here. If no referenced URL is known to be this
-    repository, the same applies to the only URL that qualifies. If there are Git remotes, as in a
-    fork, that URL must share its name with one. So must a mirror on another host.
+    repository if most of its referenced paths exist here. The same applies to the only other URL
+    that qualifies. If there are Git remotes, as in a fork or after a move to another owner, that
+    URL must share its name with one. So must a mirror on another host.
     """
     known = _index_known_roots(repository)
     sources = _group_references(references)
-    has_local_source = any(known.get(key) == "" for key in sources)
     unknown = {key: source for key, source in sources.items() if key not in known}
 
-    assumed = _assume_roots(unknown, repository, has_local_source=has_local_source)
+    assumed = _assume_roots(unknown, repository)
     notices = [_report_assumed_root(unknown[key].url, root) for key, root in assumed.items()]
-    if not assumed and not has_local_source:
-        notices += _suggest_remotes(unknown.values(), repository)
-    return SourceRoots(known | assumed, tuple(notices), repository.find_fetched)
+    # A renamed repository, or a copy of a template, still refers to the old URL.
+    lookalikes = []
+    for key, source in unknown.items():
+        if key not in assumed and _guess_root(source.url, source.paths, repository) == "":
+            lookalikes.append(key)
+            notices.append(_suggest_remote(redact_url(source.url)))
+    return SourceRoots(known | assumed, tuple(notices), repository.find_fetched, tuple(lookalikes))
 
 
 def _index_known_roots(repository: LocalRepository) -> dict[str, str]:
@@ -323,7 +340,7 @@ def _group_references(references: Iterable[ReferencedPath]) -> dict[str, _Refere
 
 
 def _assume_roots(
-    sources: Mapping[str, _ReferencedSource], repository: LocalRepository, *, has_local_source: bool
+    sources: Mapping[str, _ReferencedSource], repository: LocalRepository
 ) -> dict[str, str]:
     """Return the directory of each source that is taken to be here, by normalized URL."""
     # The directory that a local clone was made from says nothing about the repository's name.
@@ -349,7 +366,7 @@ def _assume_roots(
             assumed[key] = root
 
     has_one_other = len(plausible) == len(assumed) + 1
-    return plausible if has_one_other and not has_local_source else assumed
+    return plausible if has_one_other else assumed
 
 
 def _report_assumed_root(url: str, root: str) -> Notice:
@@ -362,18 +379,12 @@ def _report_assumed_root(url: str, root: str) -> Notice:
     )
 
 
-def _suggest_remotes(
-    sources: Iterable[_ReferencedSource], repository: LocalRepository
-) -> Iterator[Notice]:
-    # A renamed repository, or a copy of a template, still refers to the old URL.
-    for source in sources:
-        if _guess_root(source.url, source.paths, repository) == "":
-            url = redact_url(source.url)
-            yield Notice(
-                f"'{url}' is not a Git remote, but its paths exist here. If it is this "
-                f'repository, add `remotes: {{"{url}": .}}` to the configuration.',
-                kind=NoticeKind.HINT,
-            )
+def _suggest_remote(url: str) -> Notice:
+    return Notice(
+        f"'{url}' is not a Git remote, but its paths exist here. If it is this "
+        f'repository, add `remotes: {{"{url}": .}}` to the configuration.',
+        kind=NoticeKind.HINT,
+    )
 
 
 def _guess_root(source: str, paths: set[str], repository: LocalRepository) -> str | None:

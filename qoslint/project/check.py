@@ -50,6 +50,7 @@ from qoslint.engine.suppression.filtering import (
     build_suppressed_findings,
 )
 from qoslint.project.error_facts import ErrorFacts
+from qoslint.project.exclusion_advice import suggest_error_exclusion
 from qoslint.project.selection.types import Selection, TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.project.undeployed_values import suggest_exclusion
@@ -101,7 +102,7 @@ def check_state(state: ProjectState) -> CheckResult:
     hints = suggest_exclusion(result.report.findings, state.discovery.plan.targets)
     report = replace(
         result.report,
-        notices=(*hints, *result.report.notices),
+        notices=(*suggest_error_exclusion(chain(*groups), state), *hints, *result.report.notices),
         checked=tuple(summarize_clusters(state.clusters, state.selected.plan.targets)),
         has_config=state.config.file is not None,
     )

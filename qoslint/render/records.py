@@ -218,6 +218,15 @@ class PatchResult(NamedTuple):
     is_shared: bool
     """Whether it is in a component or a file of transformers, whose users supply the objects."""
     dropped: tuple[DroppedSettings, ...]
+    has_name: bool
+    """Whether its `target` names an object, and does not only select by kind or label."""
+    selected: tuple[tuple[str, str], ...]
+    """The kind and name of each object that it selects, if any target in the build has no name."""
+
+    @property
+    def setting_names(self) -> frozenset[str]:
+        """The settings without their values, such as `limits.memory`."""
+        return frozenset(setting.field for setting in self.settings)
 
     def at_stage(self, stage: int) -> PatchResult:
         """Attribute the patch to an entry of the deployer's `patch_fields`."""

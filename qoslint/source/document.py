@@ -111,6 +111,8 @@ class RenderInfo(NamedTuple):
     """The name of the Helm release, if nothing states it."""
     is_partial: bool = False
     """Whether a remote dependency was left out."""
+    has_placeholder_values: bool = False
+    """Whether a chart got a placeholder for a value that is supplied at deploy time."""
     fleet_reason: str = ""
     """A clause that says why the same objects may go to clusters that are not in Git, or ""."""
     unsubstituted: str = ""
@@ -219,6 +221,8 @@ class RemoteDependency(NamedTuple):
     """The title of the Flux source that would have the URL, if that source is not in Git."""
     alternative: str = ""
     """A clause that says how to supply the input without fetching, if `remotes` cannot."""
+    local_remedy: str = ""
+    """If the URL may be a former one of this repository, a clause that says how to state that."""
 
 
 @dataclass(frozen=True, slots=True)

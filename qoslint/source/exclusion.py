@@ -13,10 +13,14 @@ _MAX_WILDCARDS = 3
 """Each wildcard multiplies the worst-case matching time, and patterns may be untrusted."""
 
 
+def format_exclude_pattern(path: str) -> str:
+    """Return the gitignore pattern that matches only this path."""
+    return re.sub(r"[][*?\\]", r"\\\g<0>", f"/{path}")
+
+
 def format_exclude_option(path: str) -> str:
     """Return the `--exclude` option that matches only this path, from any directory."""
-    pattern = re.sub(r"[][*?\\]", r"\\\g<0>", f"/{path}")
-    return f"--exclude {shlex.quote(pattern)}"
+    return f"--exclude {shlex.quote(format_exclude_pattern(path))}"
 
 
 def rebase_pattern(pattern: str, directory: str) -> str:

@@ -59,6 +59,15 @@ def find_directory_role(file: str, roles: tuple[Role, ...]) -> PathRole | None:
     return PathRole(role, _load_table()[role]["reason"], file[: match.end()])
 
 
+def find_ambiguous_role(directory: str) -> PathRole | None:
+    """Return the role that a directory such as `test` has, unless it is an environment."""
+    name = directory.rpartition("/")[2].lstrip("._")
+    for role, entry in _load_table().items():
+        if name in entry.get("ambiguous", ()):
+            return PathRole(role, entry["reason"], directory)
+    return None
+
+
 def find_example_name(file: str) -> PathRole | None:
     """Return the role of a file such as `values-example.yaml`, or None for any other name."""
     entry = _load_table()["example"]

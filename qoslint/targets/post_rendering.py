@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from qoslint.core.doubts import DoubtKind
 from qoslint.core.findings import Location
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.scratch import ScratchDirectory
@@ -118,6 +119,8 @@ def _describe_render(
         is_standalone_chart=target.is_standalone_chart,
         assumed_release=target.assumed_release,
         is_partial=bool(output.omitted),
+        has_placeholder_values=bool(output.missing_values)
+        or any(doubt.kind is DoubtKind.PLACEHOLDER for doubt in target.doubts),
         fleet_reason=target.fleet_reason,
         unsubstituted="".join(item.text for item in output.texts) if has_post_build else "",
     )

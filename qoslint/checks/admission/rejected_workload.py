@@ -41,6 +41,8 @@ def _find_written_amount(workload: WorkloadView, path: FieldPath) -> FieldPath:
 def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:
     if path in (("apiVersion",), ("kind",)):
         return suggest_served_type(workload.evaluated.workload.object)
+    if path[-3:-2] == ("env",):
+        return "Put the value in quotes, or use `quote` in a template."
     if path[-1:] == ("image",):
         return _suggest_container(workload.evaluated.workload.object, path[:-1])
     if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in COMPUTE_RESOURCES:

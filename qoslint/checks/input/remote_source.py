@@ -20,7 +20,9 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     if remote is None or document.reason not in (Cause.REMOTE, Cause.FETCH_FAILED):
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
-    if document.is_broken:  # The server has answered, so another try would not help.
+    if remote.local_remedy:
+        advice = f"Its paths exist here, so {remote.local_remedy}."
+    elif document.is_broken:  # The server has answered, so another try would not help.
         advice = MISSING_VERSION_HELP
     elif document.reason is Cause.FETCH_FAILED:
         advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."

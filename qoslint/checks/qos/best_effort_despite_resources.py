@@ -6,11 +6,15 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
 from qoslint.cluster.admission.wording import describe_best_effort
-from qoslint.plugin import OBJECT, FieldPart, PodView, Problem, QOSClass, Severity, join_with_and
+from qoslint.plugin import OBJECT, FieldPart, Problem, QOSClass, Severity, join_with_and
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_pod(pod: PodView) -> Iterator[Problem]:
+def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
     """Report the first resource of a BestEffort pod that does not affect the QoS class."""
+    pod = workload.pod
+    if workload.evaluated.scaled:  # Its VerticalPodAutoscaler adds requests, as QOS806 notes.
+        return
     if pod.qos is not QOSClass.BEST_EFFORT:
         return
     resources = list(find_non_qos_resources(pod.evaluation))

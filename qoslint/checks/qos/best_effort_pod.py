@@ -6,14 +6,18 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
 from qoslint.cluster.admission.wording import describe_best_effort
-from qoslint.plugin import OBJECT, ContainerView, FieldPart, PodView, Problem, QOSClass, Severity
+from qoslint.plugin import OBJECT, ContainerView, FieldPart, Problem, QOSClass, Severity
+from qoslint.plugin.workloads import AdmittedWorkload
 
 
-def check_pod(pod: PodView) -> Iterator[Problem]:
+def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
     """Report a BestEffort pod, as a note if the pod is node-critical.
 
     QOS104 covers pods that request resources other than CPU and memory.
     """
+    pod = workload.pod
+    if workload.evaluated.scaled:  # Its VerticalPodAutoscaler adds requests, as QOS806 notes.
+        return
     if pod.qos is not QOSClass.BEST_EFFORT or any(find_non_qos_resources(pod.evaluation)):
         return
     others: list[ContainerView] = []

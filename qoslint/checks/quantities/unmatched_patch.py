@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import PatchUse
-from qoslint.plugin import Problem
+from qoslint.plugin import Problem, Severity
 
 
 def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
@@ -15,4 +15,6 @@ def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
     settings = join_truncated(map(str, use.settings)) if use.settings else "its settings"
     message = f"This patch selects no object ({target}), so it does not apply {settings}."
     advice = f"{use.patch.advice} Review the settings first, and delete an obsolete patch."
-    yield Problem(use.ref, message, help=advice, group_key=str(use.location))
+    # A patch for a kind or a label may be there for objects that come later.
+    severity = None if use.patch.has_name else Severity.NOTE
+    yield Problem(use.ref, message, severity=severity, help=advice, group_key=str(use.location))

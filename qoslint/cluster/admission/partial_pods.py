@@ -148,9 +148,10 @@ def check_declared_fields(workload: Workload, scope: NamespaceScope) -> Iterator
                 RejectionReason.REQUEST_ABOVE_LIMIT,
                 condition=condition,
             )
-    for path in unknown.priority_classes if unknown and scope.scope.complete else ():
+    for path in unknown.priority_classes if unknown else ():
         name = as_str(get_at_path(workload.data, path))
-        if name and not has_placeholder(name) and name not in list_priority_class_names(scope):
+        is_decided = scope.scope.decides_priority_class(name) and not has_placeholder(name)
+        if name and is_decided and name not in list_priority_class_names(scope):
             message = f"no PriorityClass with name {name} was found"
             yield WorkloadRejection(
                 AdmissionStage.PRIORITY, message, path, RejectionReason.NO_PRIORITY_CLASS

@@ -34,8 +34,9 @@ from qoslint.cluster.assembly.expectations import (
 )
 from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.api_types import describe_unserved_type, locate_unserved_type
+from qoslint.cluster.manifests.image_triggers import fill_triggered_images
 from qoslint.cluster.manifests.kinds import ModelGap
-from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.objects import KubeObject, iter_authored_containers
 from qoslint.cluster.manifests.placeholders import (
     drop_placeholder_fields,
     find_placeholders,
@@ -52,7 +53,7 @@ from qoslint.cluster.manifests.workloads import (
 )
 from qoslint.cluster.mutation.webhooks import NO_INJECTION, InjectionPlan
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
-from qoslint.core.fields import as_str
+from qoslint.core.fields import as_list, as_mapping, as_str
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.chain import admit_pod, validate_workload
 from qoslint.k8s.api.admission_outcome import (
@@ -61,7 +62,7 @@ from qoslint.k8s.api.admission_outcome import (
     AdmissionStage,
     RejectionReason,
 )
-from qoslint.k8s.api.decoding import DecodeError
+from qoslint.k8s.api.decoding import DecodeError, decode_string
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import Container, Pod
 from qoslint.k8s.api.workloads import (
@@ -111,6 +112,8 @@ def _decode_authored_pod(
     if UNSERVED_TYPE in workload.tags:
         message, path = describe_unserved_type(obj), locate_unserved_type(obj)
         return None, (AdmissionRejection(AdmissionStage.DECODE, message, path),)
+    if env_rejection := _find_env_rejection(workload):
+        return None, (env_rejection,)
     decoded, all_rejections = _decode_and_validate(
         _ManifestKey(id(obj.data), obj.data), features, is_exported=EXPORTED in workload.tags
     )
@@ -136,6 +139,24 @@ def _decode_authored_pod(
     if template is None:
         return _decode_embedded_pod(workload)
     return template.spec, ()
+
+
+def _find_env_rejection(workload: Workload) -> AdmissionRejection | None:
+    """Return the rejection of the first `env` value that is a number or a Boolean."""
+    if workload.is_custom:  # Its own schema decides.
+        return None
+    rendered = workload.object.document.source.rendered
+    has_placeholders = rendered is not None and rendered.has_placeholder_values
+    for path, container in iter_authored_containers(workload.pod_spec):
+        for index, variable in enumerate(map(as_mapping, as_list(container.get("env")))):
+            value = variable.get("value")
+            # What a chart computes from a placeholder is 0 or false.
+            if isinstance(value, int | float) and (value or not has_placeholders):
+                try:
+                    decode_string(variable, "value", (*workload.spec_path, *path, "env", index))
+                except DecodeError as error:
+                    return AdmissionRejection(AdmissionStage.DECODE, error.message, error.path)
+    return None
 
 
 @lru_cache(maxsize=_MAX_CACHED_WORKLOADS)
@@ -379,7 +400,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
         if pod is None:
             reported = tuple(_collect_object_rejections(workload, rejections))
             return EvaluatedWorkload(workload, cluster.name, namespace, reported)
-        pod = _replace_placeholder_names(pod)
+        pod = fill_triggered_images(_replace_placeholder_names(pod), workload)
         if pod.stored:
             injection = NO_INJECTION  # An exported Pod already has its sidecars.
         effective = build_effective_pod(

@@ -21,7 +21,7 @@ from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan
-from qoslint.source.document import Document, Route, Source
+from qoslint.source.document import Document, DocumentKey, Route, Source
 from qoslint.source.worktree import STDIN
 
 
@@ -176,6 +176,15 @@ class Inventory:
         """All parsed objects by their target and its route."""
         return group_by(chain(*self.by_kind.values()), lambda obj: (obj.target, obj.route))
 
+    @cached_property
+    def by_deployer(self) -> Mapping[DocumentKey, list[KubeObject]]:
+        """The rendered objects by the document that declares their target."""
+        objects: dict[DocumentKey, list[KubeObject]] = {}
+        for obj in chain(*self.by_kind.values()):
+            if (rendered := obj.document.source.rendered) and rendered.declared_by:
+                objects.setdefault(rendered.declared_by, []).append(obj)
+        return objects
+
     def iter_opaque_config_maps(self) -> Iterator[KubeObject]:
         """Yield the ConfigMaps that no operator model reads, except examples."""
         for obj in self.by_kind.get(("", "ConfigMap"), ()):
@@ -240,7 +249,7 @@ def _iter_marked_objects(
         marks["is_example"] = True
     is_default = rendered and rendered.is_standalone_chart and not rendered.variant
     stages = plan.detected_variants.get(source.path, ())
-    if is_default and stages and all(map(ENVIRONMENT_WORD.search, stages)):
+    if is_default and any(map(ENVIRONMENT_WORD.search, stages)):
         marks["is_production_default"] = True
     if not rendered and source.path != STDIN and graph.is_unreached(source.route):
         marks["is_unused"] = True

@@ -35,6 +35,18 @@ DEFAULT_TOLERANCE = 0.1
 """The default of the controller manager's `--horizontal-pod-autoscaler-tolerance` (v1.34)."""
 
 _POLICIES_PATH: FieldPath = ("spec", "resourcePolicy", "containerPolicies")
+_LOWER_CASE_KINDS = {
+    kind.lower(): kind
+    for kind in (
+        "Deployment",
+        "DeploymentConfig",
+        "ReplicaSet",
+        "ReplicationController",
+        "Rollout",
+        "StatefulSet",
+    )
+}
+"""The common kinds with a `scale` subresource."""
 _UPDATING_MODES = frozenset({"Initial", "Recreate", "Auto", "InPlace", VPA_IN_PLACE})
 _ALL_CONTAINERS = "*"
 
@@ -246,6 +258,10 @@ def parse_target_reference(obj: KubeObject) -> tuple[FieldPath, str, str]:
     path = "spec", "scaleTargetRef" if fields else "targetRef"
     target = as_mapping(get_at_path(obj.data, path))
     kind = as_str(target.get("kind")) or (fields.default_kind if fields else "")
+    # client-go's discovery mapper registers each kind in lower case too. But to update pods, a
+    # VerticalPodAutoscaler compares the kind with that of their owner.
+    if kind in _LOWER_CASE_KINDS and (fields or not parse_vertical_autoscaler(obj).updates_pods):
+        kind = _LOWER_CASE_KINDS[kind]
     return path, kind, as_str(target.get("name"))
 
 

@@ -61,7 +61,7 @@ class KubeObject:
     is_example: bool = False
     """Whether it is in a directory such as `examples`, and nothing deploys it."""
     is_production_default: bool = False
-    """Whether it comes from the defaults of a chart whose environments are all stages, like dev."""
+    """Whether it comes from the defaults of a chart that has values for a stage, such as dev."""
     is_leftover_copy: bool = False
     """Whether a root that nothing deploys builds it, from a file that GitOps deploys otherwise."""
 

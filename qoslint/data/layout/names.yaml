@@ -4,6 +4,7 @@
 - role: example
   reason: its path suggests an example
   directories: [demos, doc, docs, example, examples, sample, samples, skeleton]
+  ambiguous: [demo, hack, tutorials]
   words: [example, examples, sample, samples]
 
 - role: retired
@@ -15,10 +16,10 @@
   reason: its path suggests a template
   directories: [template, templates]
 
-# `test` alone is omitted, because it often names an environment.
 - role: test
   reason: its path suggests a test fixture
-  directories: [testdata, tests, fixtures, __fixtures__, test-fixtures, test/e2e, .chainsaw-test, .kyverno-test]
+  directories: [testdata, tests, fixtures, __fixtures__, test-fixtures, .chainsaw-test, .kyverno-test]
+  ambiguous: [e2e, test]
   except: [templates/tests]
 
 - role: installed

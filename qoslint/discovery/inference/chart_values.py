@@ -305,7 +305,7 @@ def _is_base(
     names = {result.target.variant for result in variants}
     # If an environment lacks a value too, the pipeline sets that value for every install.
     deploy_time = {key for result in variants for key in result.missing_values}
-    if all(map(ENVIRONMENT_WORD.search, names)):
+    if any(map(ENVIRONMENT_WORD.search, names)):
         # The pipeline often sets the tag of production, even if dev and staging state a tag.
         deploy_time.update(filter(_IMAGE_TAG_KEY.search, default.missing_values))
     if default.errors or not deploy_time.issuperset(default.missing_values):

@@ -28,7 +28,7 @@ from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
-from qoslint.source.path_roles import SAMPLE_ROLES, PathRole, find_directory_role
+from qoslint.source.path_roles import SAMPLE_ROLES, PathRole
 from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
 
 _UNUSED_REASON = "it deploys only its own directory, and no cluster refers to it"
@@ -59,12 +59,11 @@ def select_entry_points(
 
 def _find_samples(entries: Entries, variants: VariantIndex) -> dict[Route, str]:
     """Return the reason to doubt each sample, or nothing if all entry points are samples."""
-    files = {entry: variants.to_project_path(entry.file) for entry in entries}
-    roles = {entry: find_directory_role(file, SAMPLE_ROLES) for entry, file in files.items()}
-    others = [files[entry] for entry, role in roles.items() if role is None]
+    roles = {entry: variants.find_sample_role(entry.file, SAMPLE_ROLES) for entry in entries}
+    others = [entry.file for entry, role in roles.items() if role is None]
     samples = {}
     for entry, role in roles.items():
-        if role and others and not _is_like_siblings(files[entry], role, entries[entry], others):
+        if role and others and not _is_like_siblings(entry.file, role, entries[entry], others):
             samples[entry] = role.reason
     return samples
 

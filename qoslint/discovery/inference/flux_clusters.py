@@ -48,7 +48,7 @@ def find_flux_clusters(entries: Entries, variants: VariantIndex) -> FluxClusters
     """Return the clusters that the active entry points suggest."""
     components = find_components(entries, variants)
     others = {entry: targets for entry, targets in entries.items() if entry not in components}
-    bootstrapped, assumed = _find_flux_directories(others)
+    bootstrapped, assumed = _find_flux_directories(others, variants)
     stated = _find_stated_directories(entries)
 
     clusters = {}
@@ -121,7 +121,7 @@ def find_synced_directory(targets: Iterable[Target]) -> str | None:
     return min(directories, default=None)
 
 
-def _find_flux_directories(entries: Entries) -> tuple[set[str], set[str]]:
+def _find_flux_directories(entries: Entries, variants: VariantIndex) -> tuple[set[str], set[str]]:
     """Return the directories that a bootstrap syncs, and the directories assumed to be synced."""
     bootstrapped = set()
     unsynced = []
@@ -132,14 +132,32 @@ def _find_flux_directories(entries: Entries) -> tuple[set[str], set[str]]:
         else:
             bootstrapped.add(directory)
 
-    candidates = set()
+    candidates, applications = set(), set()
     for entry in unsynced:
         directory = posixpath.dirname(entry.file).removesuffix("/flux-system")
-        is_in_cluster = find_enclosing(entry.file, bootstrapped) is not None
-        if not is_in_cluster and _may_be_flux_cluster(directory, entries[entry]):
+        if find_enclosing(entry.file, bootstrapped) is not None:
+            continue
+        if _may_be_flux_cluster(directory, entries[entry]):
             candidates.add(directory)
+        elif any(target.deployer == "Kustomization" for target in entries[entry]):
+            applications.add(directory)
     outermost = {item for item in candidates if find_enclosing(item, candidates) is None}
-    assumed = _merge_layers(outermost, entries)
+
+    tops = {}
+    for directory in outermost | applications:
+        if match := CLUSTER_DIRECTORY.match(directory):
+            if directory in outermost:
+                tops[directory] = match[0]
+        elif find_enclosing(directory, outermost) is None:
+            top = variants.find_directory(directory)
+            # An environment with a bootstrap in it has a directory for each cluster.
+            if (
+                top
+                and top != directory
+                and not any(is_under_any([top], item) for item in bootstrapped)
+            ):
+                tops[directory] = top
+    assumed = _merge_layers(outermost, tops, entries)
 
     # If any cluster is certain, an assumed cluster must be the sibling of a certain cluster.
     certain = bootstrapped | {item for item in assumed if "clusters" in item.split("/")}
@@ -160,12 +178,12 @@ def _may_be_flux_cluster(directory: str, targets: Iterable[Target]) -> bool:
     )
 
 
-def _merge_layers(directories: set[str], entries: Entries) -> set[str]:
-    """Merge the subdirectories of `clusters/NAME`, unless two declare the same object.
+def _merge_layers(directories: set[str], tops: Mapping[str, str], entries: Entries) -> set[str]:
+    """Merge each layer into its directory in `tops`, unless two declare the same object.
 
-    `clusters/prod/{apps,infra}` is one cluster, but `clusters/prod/{eu,us}` are two.
+    `clusters/prod/{apps,infra}` is one cluster, and so is `deploy/prod/{cart,search}`. But
+    `clusters/prod/{eu,us}` are two.
     """
-    tops = {item: match[0] for item in directories if (match := CLUSTER_DIRECTORY.match(item))}
     declared_in: dict[tuple[str, str], set[str]] = defaultdict(set)
     for entry, targets in entries.items():
         if layer := find_enclosing(entry.file, tops):

@@ -41,7 +41,7 @@ from qoslint.render.options import RenderOptions
 from qoslint.render.records import ArgoCluster, Overlay
 from qoslint.render.target import DirectorySpec, RenderTarget
 from qoslint.source.document import Route
-from qoslint.source.path_roles import UNUSED_ROLES, find_directory_role
+from qoslint.source.path_roles import UNUSED_ROLES
 from qoslint.source.paths import PathSet, find_enclosing, iter_parents
 
 _ARGO_KINDS = frozenset({"Application", "ApplicationSet"})
@@ -94,8 +94,8 @@ class DeploymentGraph(NamedTuple):
 
     def is_example(self, route: Route) -> bool:
         """Return whether a route is undeployed, and starts in a directory such as `examples`."""
-        file = self.variants.to_project_path(route.file)
-        return bool(find_directory_role(file, UNUSED_ROLES)) and not self.is_deployed(route)
+        role = self.variants.find_sample_role(route.file, UNUSED_ROLES)
+        return role is not None and not self.is_deployed(route)
 
     def list_left_out(self) -> list[LeftOut]:
         """Return the entry points that a guess takes for unused, except configured files."""

@@ -8,7 +8,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from qoslint.core.findings import Notice, NoticeKind
-from qoslint.core.text import format_count, join_with_and
+from qoslint.core.text import format_count, join_truncated, join_with_and
 
 
 class LeftOutKind(StrEnum):
@@ -64,3 +64,11 @@ def report_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
     for (path, kind, reason), count in sorted(places.items()):
         message = _MESSAGES[kind].format(count=format_count(count, kind), reason=reason)
         yield Notice(message, path, kind=NoticeKind.ASSUMPTION)
+
+
+def name_left_out(items: Sequence[LeftOut]) -> Notice:
+    """Return the notice for a change, whose author must learn which edits were not checked."""
+    files = sorted({item.file for item in items if item.kind is not LeftOutKind.DEFAULTS})
+    verb = "seems" if len(files) == 1 else "seem"
+    message = f"Left out {join_truncated(files)}, which {verb} unused or for tests."
+    return Notice(message, kind=NoticeKind.HINT)

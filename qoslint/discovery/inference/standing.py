@@ -11,7 +11,7 @@ from qoslint.core.verdicts import Standing
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
-from qoslint.source.path_roles import UNUSED_ROLES, find_directory_role
+from qoslint.source.path_roles import UNUSED_ROLES
 from qoslint.source.paths import find_enclosing
 
 
@@ -52,10 +52,8 @@ class Standings:
 
     def _is_in_sample(self, file: str) -> bool:
         """Look for a sample or retired directory below the innermost PATH that has the file."""
-        in_project = self.graph.variants.to_project_path(file)
-        path = find_enclosing(file, self.named)
-        below_path = file.removeprefix(f"{path}/") if path else file
-        return find_directory_role(min(in_project, below_path, key=len), UNUSED_ROLES) is not None
+        path = find_enclosing(file, self.named) or ""
+        return self.graph.variants.find_sample_role(file, UNUSED_ROLES, path) is not None
 
     @cached_property
     def _named_directories(self) -> frozenset[str]:

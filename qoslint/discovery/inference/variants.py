@@ -17,9 +17,12 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property, lru_cache
 from itertools import pairwise
+from types import MappingProxyType
 
 from qoslint.render.kustomize.references import Kustomizations, index_includers, walk_paths
 from qoslint.source.document import Route
+from qoslint.source.path_roles import PathRole, Role, find_directory_role
+from qoslint.source.paths import find_enclosing, iter_parents
 
 ENVIRONMENT_WORD = re.compile(
     r"(?<![^/._-])(?:dev|develop|development|integration|test|testing|qa|uat|sandbox"
@@ -30,7 +33,9 @@ SHARED_NAMES = frozenset({"all", "base", "bases", "_base", "common", "components
 DEFAULT_VARIANT = "default"
 """The name that stands for no variant."""
 
-_VARIANT_PARENTS = frozenset({"clusters", "environments", "envs", "overlays"})
+VARIANT_PARENTS = frozenset({"clusters", "environments", "envs", "overlays"})
+"""Directories in which each subdirectory is an environment."""
+
 _WORD = re.compile(r"[^._-]+")
 _SYNONYMS = {
     "develop": "dev",
@@ -57,8 +62,17 @@ def is_production(variant: str) -> bool:
 class VariantIndex:
     """The variants of the files in a project."""
 
-    def __init__(self, files: Iterable[str] = (), directory: str = ".") -> None:
-        """Store all `files`. The path of the project's own `directory` names no variant."""
+    def __init__(
+        self,
+        files: Iterable[str] = (),
+        directory: str = ".",
+        examples: Mapping[str, PathRole] = MappingProxyType({}),
+    ) -> None:
+        """Store all `files`. The path of the project's own `directory` names no variant.
+
+        `examples` has the directories such as `demo` that are no environments; see `fixtures`.
+        """
+        self._examples = examples
         self._files = tuple(files)
         self._prefix = f"{directory}/"
         self._variants: dict[str, str] = {}
@@ -89,6 +103,30 @@ class VariantIndex:
                 if words and words not in map(list_words, others):
                     yield directory
 
+    def find_directory(self, directory: str) -> str | None:
+        """Return the directory, or its parent at any depth, that is named after its variant."""
+        file = posixpath.join(directory, "kustomization.yaml")
+        variant = self.find(Route(file))
+        for parent in iter_parents(file):
+            name = posixpath.basename(parent)
+            if variant and variant in (name, *ENVIRONMENT_WORD.findall(name)):
+                return parent
+        return None
+
+    def find_sample_role(
+        self, file: str, roles: tuple[Role, ...], below: str = ""
+    ) -> PathRole | None:
+        """Return the directory of a file that has one of the roles, or holds examples.
+
+        Only directories inside the project, and inside `below`, count.
+        """
+        relative = min(self.to_project_path(file), file.removeprefix(f"{below}/"), key=len)
+        prefix = file.removesuffix(relative)
+        if role := find_directory_role(relative, roles):
+            return role._replace(path=prefix + role.path)
+        directory = find_enclosing(file, self._examples)
+        return self._examples[directory] if directory and directory.startswith(prefix) else None
+
     def to_project_path(self, file: str) -> str:
         """Return the path of a file relative to the project's directory."""
         return file.removeprefix(self._prefix)
@@ -97,7 +135,7 @@ class VariantIndex:
         names = file.split("/")
         directories = names[:-1]
         for parent, name in pairwise(directories):
-            if parent in _VARIANT_PARENTS and name not in SHARED_NAMES | _VARIANT_PARENTS:
+            if parent in VARIANT_PARENTS and name not in SHARED_NAMES | VARIANT_PARENTS:
                 return name
         for name in (*reversed(directories), names[-1].partition(".")[0]):
             if ENVIRONMENT_WORD.fullmatch(name):

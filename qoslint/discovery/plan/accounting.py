@@ -68,6 +68,8 @@ _UNCLAIMED_REASONS = (
 """The reasons for which a file is neither checked nor reported."""
 _PATCH_OPERATION = re.compile(r"""[-\[][ {"]*+(?:op|path)"?:""")
 _TEMPLATE_OR_MANIFEST = re.compile(r"^(?:[ \t]*+(?:\{[{%]|%\{|<%)|metadata:)", re.MULTILINE)
+_RESOURCE_LIST = re.compile(r"^(?:resources|bases|helmCharts):", re.MULTILINE)
+_DOCUMENTATION_SUFFIXES = (".md", ".rst", ".adoc", ".html", ".txt")
 _VALUES_KEY = re.compile(r"[\w.-]+")
 _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
 
@@ -115,16 +117,33 @@ class FileAccounts:
         gaps |= dict.fromkeys(files.keys() & self.batch.pairings, Cause.UNPAIRED)
         return FileGaps(gaps, left_out)
 
-    def find_excluded_inputs(self, files: Iterable[str]) -> Iterator[LeftOut]:
-        """Yield the test files that may affect pods, among the default-excluded `files`."""
+    def find_excluded_inputs(
+        self, files: Iterable[str], fixtures: Mapping[str, PathRole]
+    ) -> Iterator[LeftOut]:
+        """Yield the test files that may affect pods, among the default-excluded `files`.
+
+        The directories in `fixtures` are a weaker guess, so each of their files is named.
+        """
         used, data = self._split_inputs()
         used.update(data, self._iter_listed_inputs())
-        roles = {file: find_directory_role(file, EXCLUDED_ROLES) for file in files}
-        # Installed packages are nobody's workloads, and can be very many.
-        tests = {file: role for file, role in roles.items() if role and role.role == "test"}
+        tests, ambiguous = {}, {}
+        for file in sorted(set(files) - used):
+            if role := find_directory_role(file, EXCLUDED_ROLES):
+                # Installed packages are nobody's workloads, and can be very many.
+                if role.role == "test":
+                    tests[file] = role
+            elif directory := find_enclosing(file, fixtures):
+                ambiguous[file] = fixtures[directory]
+
         is_relevant = partial(may_affect_pods, kind_filter=self.kind_filter)
-        for file in self.tree.search_texts("excluded", sorted(tests.keys() - used), is_relevant):
+        for file in self.tree.search_texts("excluded", tests, is_relevant):
             yield LeftOut(LeftOutKind.FILE, file, tests[file].reason, tests[file].path)
+
+        def may_create_pods(text: str) -> bool:
+            return is_relevant(text) or has_setting(text) or bool(_RESOURCE_LIST.search(text))
+
+        for file in self.tree.search_texts("fixture", ambiguous, may_create_pods):
+            yield LeftOut(LeftOutKind.FILE, file, ambiguous[file].reason)
 
     def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
         """Return the values files and kustomizations in which a duplicate hides a setting."""
@@ -197,7 +216,7 @@ class FileAccounts:
         """Return the path's role if the file seems to be an example or a third party's."""
         role = find_example_name(file) or find_directory_role(file, THIRD_PARTY_ROLES)
         if role is None and self.batch.graph.is_example(Route(file)):
-            return find_directory_role(file, UNUSED_ROLES)
+            return self.batch.graph.variants.find_sample_role(file, UNUSED_ROLES)
         return role
 
     def _is_ignored(self, file: str, parsed: ParsedFile) -> bool:
@@ -213,7 +232,13 @@ class FileAccounts:
 
 def is_yaml_template(file: str) -> bool:
     """Return whether a file is named like a template for YAML, such as `values.yaml.j2`."""
-    return file.endswith(_YAML_TEMPLATE_SUFFIXES)
+    return file.endswith(_YAML_TEMPLATE_SUFFIXES) and not is_documentation_template(file)
+
+
+def is_documentation_template(file: str) -> bool:
+    """Return whether a template is for prose, which may quote YAML, as `README.md.gotmpl` is."""
+    output = posixpath.splitext(file)[0].lower()
+    return output.endswith(_DOCUMENTATION_SUFFIXES) or posixpath.basename(output) == "readme"
 
 
 def _is_unclaimed(file: str, files: Mapping[str, ParsedFile]) -> bool:

@@ -32,6 +32,7 @@ from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
 from qoslint.core.verdicts import Facts, Fault, Standing
 from qoslint.discovery.inference.failures import find_file_standing, set_facts
+from qoslint.discovery.inference.fixtures import SampleDirectories, find_sample_directories
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.other_tools import CheckedInput, ToolFile, find_tool_files
 from qoslint.discovery.inference.standing import Standings
@@ -46,6 +47,8 @@ from qoslint.discovery.plan.accounting import (
     FileAccounts,
     FileGaps,
     format_shadowing_advice,
+    is_documentation_template,
+    is_yaml_template,
     may_be_values,
 )
 from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
@@ -68,7 +71,7 @@ from qoslint.render.parsing import (
 from qoslint.render.target import RenderResult
 from qoslint.source.document import Route
 from qoslint.source.encoding import read_text
-from qoslint.source.exclusion import build_exclude_filter
+from qoslint.source.exclusion import build_exclude_filter, format_exclude_pattern
 from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
 from qoslint.source.path_roles import iter_default_exclusions
 from qoslint.source.paths import PathSet
@@ -120,11 +123,13 @@ class Scanner:
         list_ignored = cache(partial(_list_ignored_files, tree))
         is_ignored = recorder.observe("leftover", lambda file: file in list_ignored())
         self._tree = tree = RecordingTree(tree.with_mounts(options.mounts.open), recorder)
-        entries = _list_entries(tree, paths, options)
+        entries, self._samples = _list_entries(tree, paths, options)
         self._layout = layout = read_layout(tree, _iter_layout_files(tree, paths, entries))
         self._entries = entries = _include_templates(entries, tree, layout, kind_filter, named)
         self._plain = plain = PlainFiles(tree, layout, kind_filter, options.wanted)
-        self._variants = VariantIndex((item.path for item in entries), options.project_directory)
+        self._variants = VariantIndex(
+            (item.path for item in entries), options.project_directory, self._samples.examples
+        )
         self._files: Discovery | None = None
         """The status and the loaded documents of the files, unless they are out of date."""
 
@@ -252,7 +257,9 @@ class Scanner:
         included.pop(STDIN, None)
         accounts = FileAccounts(self._tree, self._layout, batch, self._filter, list_template_data)
         unchecked, left_out = accounts.find_gaps(included)
-        excluded = accounts.find_excluded_inputs(self._iter_default_excluded())
+        excluded = accounts.find_excluded_inputs(
+            self._iter_default_excluded(), self._samples.fixtures
+        )
         return FileGaps(unchecked, [*left_out, *excluded])
 
     def _iter_default_excluded(self) -> Iterator[str]:
@@ -260,7 +267,10 @@ class Scanner:
         is_excluded_by_user = build_exclude_filter(self._options.exclude, ())
         for item in self._entries:
             is_excluded = isinstance(item, SkippedFile) and item.reason is SkipReason.EXCLUDED
-            if not (is_excluded and item.path.endswith(MANIFEST_SUFFIXES)):
+            if not (
+                is_excluded
+                and (item.path.endswith(MANIFEST_SUFFIXES) or is_yaml_template(item.path))
+            ):
                 continue
             if not is_excluded_by_user(item.path):
                 yield item.path
@@ -315,11 +325,28 @@ def _open_store(
     return shared.plans[key]
 
 
-def _list_entries(tree: WorkTree, paths: Sequence[str], options: RenderOptions) -> list[_Entry]:
-    is_excluded = build_exclude_filter((*iter_default_exclusions(), *options.exclude), paths)
+def _list_entries(
+    tree: RecordingTree, paths: Sequence[str], options: RenderOptions
+) -> tuple[list[_Entry], SampleDirectories]:
+    """Return the files, with the excluded ones marked, and the directories that hold samples."""
+    found = list(tree.walk(paths))
+    patterns = (*iter_default_exclusions(), *options.exclude)
+    entries = _mark_excluded(found, build_exclude_filter(patterns, paths))
+    manifests = [
+        item.path for item in entries if isinstance(item, ManifestFile) and item.path != STDIN
+    ]
+    samples = find_sample_directories(manifests, tree, options)
+    if samples.fixtures:
+        # The user's patterns come last, so that they can negate these.
+        fixtures = [format_exclude_pattern(f"{directory}/") for directory in samples.fixtures]
+        entries = _mark_excluded(found, build_exclude_filter((*fixtures, *patterns), paths))
+    return entries, samples
+
+
+def _mark_excluded(entries: Iterable[_Entry], is_excluded: Callable[[str], bool]) -> list[_Entry]:
     return [
         SkippedFile(item.path, SkipReason.EXCLUDED) if is_excluded(item.path) else item
-        for item in tree.walk(paths)
+        for item in entries
     ]
 
 
@@ -336,8 +363,9 @@ def _include_templates(
     def is_candidate(path: str) -> bool:
         output, suffix = posixpath.splitext(path)
         # If `web.yaml` is committed beside `web.yaml.in`, that is what gets applied.
-        is_template = path in named or (suffix in TEMPLATE_SUFFIXES and output not in paths)
-        return is_template and not classify_by_path(path, layout)
+        is_template = suffix in TEMPLATE_SUFFIXES and output not in paths
+        is_wanted = path in named or (is_template and not is_documentation_template(path))
+        return is_wanted and not classify_by_path(path, layout)
 
     others = (
         item.path

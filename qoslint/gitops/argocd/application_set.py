@@ -49,16 +49,14 @@ from qoslint.gitops.go_templates import gather
 from qoslint.gitops.known_fields import check_fields
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.gitops.repository import (
-    REMOTES_ADVICE,
     LimitError,
     ReferencedPath,
     report_revision_mismatch,
 )
-from qoslint.remote.references import format_remedy, normalize_repo_url
 from qoslint.render.errors import TemplateError
 from qoslint.render.helm.values import merge_maps
 from qoslint.render.secrets import iter_scalars
-from qoslint.source.document import RemoteDependency, load_yaml
+from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
 
@@ -200,9 +198,9 @@ class Expander:
         except LimitError as error:
             message = str(error)
         except RemoteRepositoryError as error:
-            remedy = format_remedy(error.source, REMOTES_ADVICE)
+            remedy = argo.sources.format_remedy(error.url, error.source)
             message = f"the git generator reads another repository, {error.url}; {remedy}"
-            remote = RemoteDependency(normalize_repo_url(error.url), source=error.source)
+            remote = argo.sources.build_dependency(error.url, error.source)
         else:
             mismatches = [
                 add_destination(item, obj)

@@ -69,7 +69,7 @@ def resolve_argocd_targets(
     def resolve_set(obj: ObjectHandle, known: tuple[ObjectHandle, ...]) -> Iterator[object]:
         return expander.resolve(obj.load(), context._replace(clusters=list_clusters(known)))
 
-    roots_key = compute_digest(sources.roots, uses_default)
+    roots_key = compute_digest(sources.roots, sources.lookalikes, uses_default)
     jobs: list[Job] = [
         (("argocd", obj.key, roots_key), partial(_resolve_application, obj, context))
         for obj in applications

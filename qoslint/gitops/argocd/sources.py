@@ -65,7 +65,6 @@ from qoslint.gitops.objects import (
     collect_layers,
 )
 from qoslint.gitops.repository import (
-    REMOTES_ADVICE,
     LimitError,
     LocalRepository,
     find_patch_origins,
@@ -78,7 +77,6 @@ from qoslint.remote.references import (
     build_argocd_source,
     build_file_source,
     format_remedy,
-    normalize_repo_url,
 )
 from qoslint.render.helm.resource_settings import iter_nulls
 from qoslint.render.records import (
@@ -380,9 +378,9 @@ class _ValueFileResolver:
             if root is None:
                 self._source.reject(
                     f"file '{name}' is in another repository, {redact_url(url)}; "
-                    f"{format_remedy(remote, REMOTES_ADVICE)}",
+                    f"{self._context.sources.format_remedy(url, remote)}",
                     *field_path,
-                    remote=RemoteDependency(normalize_repo_url(url), source=remote),
+                    remote=self._context.sources.build_dependency(url, remote),
                 )
             return self._join_within_root(
                 root, f"/{self._source.expand_variables(relative_path)}", root, name, field_path
@@ -767,9 +765,9 @@ def _locate_repository(source: ApplicationSource, context: ArgoContext) -> str:
             source.reject(message, "repoURL")
         source.reject(
             f"the source is another repository, {redact_url(url)}; "
-            f"{format_remedy(remote, REMOTES_ADVICE)}",
+            f"{context.sources.format_remedy(url, remote)}",
             "repoURL",
-            remote=RemoteDependency(normalize_repo_url(url), source=remote),
+            remote=context.sources.build_dependency(url, remote),
         )
     return root
 

@@ -19,8 +19,7 @@ from qoslint.gitops.flux.references import (
 )
 from qoslint.gitops.globs import get_literal_prefix, has_wildcard
 from qoslint.gitops.objects import PIPE_ADVICE, GitOpsObject, ProximityIndex
-from qoslint.gitops.repository import REMOTES_ADVICE, LocalRepository, ReferencedPath
-from qoslint.remote.references import format_remedy, normalize_repo_url
+from qoslint.gitops.repository import LocalRepository, ReferencedPath
 from qoslint.source.document import RemoteDependency
 from qoslint.source.paths import secure_join
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -67,10 +66,10 @@ def _resolve_source_root(
         title = source_ref.title if url == source_ref.title else f"{source_ref.title} ({url})"
         undefined = "" if find_source(source_ref, owner, context.objects) else title
         owner.reject(
-            f"{title} is not this repository; {format_remedy(remote, REMOTES_ADVICE)}",
+            f"{title} is not this repository; {context.sources.format_remedy(url, remote)}",
             *field_path,
-            remote=RemoteDependency(
-                normalize_repo_url(url), source=remote, undefined_source=undefined
+            remote=context.sources.build_dependency(url, remote)._replace(
+                undefined_source=undefined
             ),
         )
     return root

@@ -184,7 +184,18 @@ def _build_additions(
         repository.is_file(posixpath.join(directory, name)) for name in KUSTOMIZATION_FILE_NAMES
     ):
         fields["resources"] = context.list_resources((directory, rules))
+    elif _is_empty_kustomization(directory, context):
+        # Flux adds the same field, because Kustomize refuses a kustomization without any.
+        fields["buildMetadata"] = ["originAnnotations"]
     return {key: value for key, value in fields.items() if value or key == "resources"}
+
+
+def _is_empty_kustomization(directory: str, context: FluxContext) -> bool:
+    _, document = context.kustomizations.load(directory)
+    if document is None:
+        return False
+    fields = as_mapping(document.data)
+    return not any(value for key, value in fields.items() if key not in ("apiVersion", "kind"))
 
 
 def list_resources(directory: str, rules: IgnoreRules, context: FluxContext) -> list[str]:

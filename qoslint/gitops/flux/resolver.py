@@ -88,7 +88,7 @@ def resolve_flux_targets(
     yield from sources.notices
 
     context = context._replace(sources=sources)
-    shared_key = compute_digest(generators_key, providers, sources.roots)
+    shared_key = compute_digest(generators_key, providers, sources.roots, sources.lookalikes)
     resolutions = rows.resolve(
         [
             (("flux", obj.key, shared_key), partial(_resolve_object, obj, providers, context))

@@ -160,7 +160,9 @@ def _run_mutating_plugins(
             apply_limit_range_defaults(draft, scope.limit_ranges, order), scope
         ):
             outcome = admit_priority(
-                defaulted, scope.priority_classes_by_name, complete=scope.complete
+                defaulted,
+                scope.priority_classes_by_name,
+                complete=scope.decides_priority_class(defaulted.pod.priority_class_name),
             )
             if not outcome.rejections:
                 outcome = admit_runtime_class(

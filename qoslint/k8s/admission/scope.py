@@ -36,7 +36,12 @@ from qoslint.k8s.api.admission_outcome import AdmissionStage, RejectionReason
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import FieldPath
-from qoslint.k8s.api.priority import PriorityClass, decode_priority_class, validate_priority_class
+from qoslint.k8s.api.priority import (
+    SYSTEM_PREFIX,
+    PriorityClass,
+    decode_priority_class,
+    validate_priority_class,
+)
 from qoslint.k8s.api.validation.field import MAX_ERRORS, FieldError
 
 _T = TypeVar("_T")
@@ -57,6 +62,13 @@ class AdmissionScope:
     runtime_classes: tuple[RuntimeClass, ...] = ()
     quotas: tuple[ResourceQuota, ...] = ()
     complete: bool = True
+
+    def decides_priority_class(self, name: str) -> bool:
+        """Return whether a PriorityClass of this name cannot exist unless the scope has it.
+
+        Nobody can create a class with the prefix `system-` (`ValidatePriorityClass`).
+        """
+        return self.complete or name.startswith(SYSTEM_PREFIX)
 
     @cached_property
     def quota_groups(self) -> tuple[QuotaGroup, ...]:

@@ -16,6 +16,7 @@ from qoslint.diff.records import Comparison, LostSettings, RevisionRef, Revision
 from qoslint.diff.references import BrokenReference, ReferenceReader, find_broken_references
 from qoslint.diff.upgrades import Upgrade
 from qoslint.discovery.result import PatchUse
+from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.subjects import ChangeInput
 from qoslint.project.api import Paths, list_paths
 from qoslint.project.change.files import ChangedFiles
@@ -102,10 +103,29 @@ class ComparedRevisions:
         """Find the patch at the base by its `target` or, after an edit of that, by its text."""
         patch = use.patch
         origin = self.files.find_origin(patch.file) if patch.file else ""
-        kept = {(item.target, item.digest) for item in _iter_siblings(self.head, use, patch.file)}
-        for old in _iter_siblings(self.base, use, origin):
+        kept = {
+            (item.target, item.digest) for _, item in _iter_siblings(self.head, use, patch.file)
+        }
+        for target, old in _iter_siblings(self.base, use, origin):
             is_retargeted = old.digest == patch.digest and (old.target, old.digest) not in kept
-            if old.selects and (old.target == patch.target or is_retargeted):
+            is_same = old.target == patch.target or is_retargeted
+            if (
+                old.selects
+                and is_same
+                and (old.has_name or self._has_unpatched_object(target, old))
+            ):
+                return True
+        return False
+
+    def _has_unpatched_object(self, target: TargetStatus, old: PatchResult) -> bool:
+        """Return whether an object of a base patch remains, and no other patch has taken over."""
+        for identity in old.selected:
+            kind, name = identity
+            namesakes = self.head.inventory.by_name.get(name, ())
+            if not any(obj.kind == kind and obj.target.name == target.name for obj in namesakes):
+                continue
+            before = _find_suppliers(self.base, target, identity, old)
+            if _find_suppliers(self.head, target, identity, old) <= before:
                 return True
         return False
 
@@ -157,11 +177,27 @@ class ComparedRevisions:
         return is_excluded and self.head.read_text(file) == self.base.read_text(file)
 
 
-def _iter_siblings(state: ProjectState, use: PatchUse, file: str) -> Iterator[PatchResult]:
+def _iter_siblings(
+    state: ProjectState, use: PatchUse, file: str
+) -> Iterator[tuple[TargetStatus, PatchResult]]:
     """Yield the patches of the kustomization `file` or, for "", of the same deployer."""
     for target in state.discovery.plan.targets:
         if file or target.name == use.target.name:
-            yield from (item for item in target.patches if item.file == file)
+            yield from ((target, item) for item in target.patches if item.file == file)
+
+
+def _find_suppliers(
+    state: ProjectState, target: TargetStatus, identity: tuple[str, str], old: PatchResult
+) -> set[str]:
+    """Return the digests of a build's patches that set a field of `old` in an object."""
+    digests = set()
+    for status in state.discovery.plan.targets:
+        if (status.name, status.route) == (target.name, target.route):
+            for patch in status.patches:
+                has_field = not old.setting_names or old.setting_names & patch.setting_names
+                if identity in patch.selected and has_field:
+                    digests.add(patch.digest)
+    return digests
 
 
 def _read_references(state: ProjectState) -> ReferenceReader:

@@ -13,6 +13,7 @@ from qoslint.core.gaps import Cause, Gap
 from qoslint.core.span import FILE_START
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
 from qoslint.diff.records import Comparison
+from qoslint.discovery.inference.left_out import name_left_out, report_left_out
 from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
@@ -181,8 +182,12 @@ def select_change_notices(
     A hint about the configuration is left to the full run, unless the change causes the hint.
     """
     new = _list_new_assumptions(base, head)
+    left_out = head.selected.left_out
+    summaries = [item for item in report_left_out(left_out) if item.kind is NoticeKind.HINT]
     for notice in notices:
-        if notice in new and not notice.may_hide_pods:  # The others are gaps.
+        if notice in summaries:
+            yield name_left_out(left_out)
+        elif notice in new and not notice.may_hide_pods:  # The others are gaps.
             yield replace(notice, kind=NoticeKind.HINT)
         elif notice.kind is not NoticeKind.HINT or notice not in base.discovery.assumptions:
             yield notice

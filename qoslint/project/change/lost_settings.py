@@ -22,6 +22,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import get_line_span, split_lines, walk_fields
 from qoslint.diff.records import CauseKind, FieldChange, LostSettings, WorkloadChange
+from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.change.files import ChangedFiles
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document, LocationQuery
@@ -79,8 +80,15 @@ def _iter_candidates(changes: Iterable[WorkloadChange]) -> Iterator[_Candidate]:
             continue  # A rejection has its own finding.
         for cause in change.causes:
             for edit in cause.edits if cause.kind is CauseKind.TEMPLATE else ():
-                if edit.base_ref and edit.head_ref and edit.setting:
+                if edit.base_ref and edit.head_ref and edit.setting and not _is_raised(edit):
                     yield _Candidate(before, after, edit, edit.base_ref, edit.head_ref)
+
+
+def _is_raised(edit: FieldChange) -> bool:
+    try:
+        return parse_quantity(edit.after or "").exceeds(parse_quantity(edit.before or ""))
+    except QuantityError:  # The setting is absent, or is a class.
+        return False
 
 
 def _find_line(

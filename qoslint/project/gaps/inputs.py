@@ -72,6 +72,14 @@ def iter_target_gaps(
             yield replace(
                 gap, wording="installing a renderer failed: {problem}", arguments=problems
             )
+        elif (
+            gap.cause is Cause.REMOTE and failure and failure.remote and failure.remote.local_remedy
+        ):
+            yield replace(
+                gap,
+                wording="its URL may be a former one of this repository",
+                remedy="If so, map the URL to `.` under `remotes`.",
+            )
         elif gap.cause is Cause.REMOTE and not has_untried_source:
             yield replace(gap, remedy=SEE_FINDINGS)
         elif (

@@ -16,7 +16,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from qoslint.analysis.autoscaler_targets import is_named_after, list_foreign_workloads
+from qoslint.analysis.autoscaler_targets import (
+    is_named_after,
+    list_foreign_workloads,
+    list_helm_releases,
+)
 from qoslint.core.progress import stage
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
@@ -29,6 +33,7 @@ from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Footprint
 from qoslint.render.parsing import get_kind
 from qoslint.render.summary import ANY_LINK
+from qoslint.source.document import DocumentKey
 from qoslint.source.paths import PathSet
 
 
@@ -87,6 +92,8 @@ class _Demand:
     """Whether an operator builds pods in the namespaces of the selection."""
     foreign_workloads: set[str]
     """The names that the selected autoscalers do not find in their own releases."""
+    scaled_releases: set[DocumentKey]
+    """The HelmReleases that may have those workloads."""
 
     def is_context(self, part: Part) -> bool:
         """Return whether a skipped part may change the results for the selected objects."""
@@ -98,6 +105,8 @@ class _Demand:
         if self.footprint.is_cluster_wide:
             return True
         if part.target and any(is_named_after(part.target.name, i) for i in self.foreign_workloads):
+            return True
+        if part.target and part.target.declared_by in self.scaled_releases:
             return True
         if self.has_priority_class and self.request.reads(Extent.PRIORITIES, [summary]):
             return True
@@ -143,6 +152,7 @@ def _build_demand(selector: Selector, request: Request, discovery: Discovery) ->
     )
     jobs = discovery.documents if has_priority_class else selected.documents
     is_cluster_wide = reader.extent >= Extent.CLUSTER or reader.reads(Extent.PRIORITIES, jobs)
+    foreign_workloads = list_foreign_workloads(selected.documents)
     return _Demand(
         request,
         reader,
@@ -156,5 +166,6 @@ def _build_demand(selector: Selector, request: Request, discovery: Discovery) ->
         collect_context_paths(request.config),
         has_priority_class,
         reader.has_operator_pods(frozenset(namespaces)),
-        list_foreign_workloads(selected.documents),
+        foreign_workloads,
+        list_helm_releases(discovery.documents) if foreign_workloads else set(),
     )

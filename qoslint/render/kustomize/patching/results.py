@@ -73,6 +73,8 @@ def iter_patch_results(
             built = try_load_yaml(remove_markers(text))
             for number, item in iter_dropped_settings(read_source(index), built, applied):
                 dropped[number].append(item)
+    has_selector = any(not get_str(patches[number].target, "name") for number in verdicts)
+    selected = _index_selected_objects(texts) if has_selector else {}
     for number, patch in enumerate(patches):
         if number not in verdicts and number not in dropped:
             continue
@@ -88,7 +90,22 @@ def iter_patch_results(
             is_shared=get_str(patch.owner and patch.owner.data, "kind")
             not in ("", "Kustomization"),
             dropped=tuple(dropped[number]),
+            has_name=bool(get_str(target, "name")),
+            selected=tuple(selected.get(number, ())),
         )
+
+
+def _index_selected_objects(texts: Sequence[str]) -> Mapping[int, list[tuple[str, str]]]:
+    """Return the kinds and names of the marked objects, by the number of the patch."""
+    selected = defaultdict(list)
+    for text in texts:
+        if numbers := list(find_markers(text)):
+            built = try_load_yaml(remove_markers(text))
+            for number in numbers:
+                selected[number].append(
+                    (get_str(built, "kind"), get_str(built, "metadata", "name"))
+                )
+    return selected
 
 
 def _list_settings(patch: Patch) -> tuple[PatchSetting, ...]:

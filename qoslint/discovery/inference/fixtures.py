@@ -1,0 +1,122 @@
+"""The directories whose name can mean an environment, or else fixtures or examples.
+
+    test/golden/web.yaml       a fixture, which is counted, but read only if a target uses it
+    hack/registry.yaml         an example, which is checked leniently
+    deploy/test/web.yaml       an environment, if deploy/prod is beside it
+    overlays/demo/web.yaml     an environment, because of `overlays`
+
+If the project has no workloads elsewhere, all of these are ordinary directories.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from qoslint.discovery.inference.variants import (
+    ENVIRONMENT_WORD,
+    VARIANT_PARENTS,
+    is_production,
+    split_variant,
+)
+from qoslint.gitops.objects import find_deploying_kinds
+from qoslint.render.options import RenderOptions
+from qoslint.source.path_roles import PathRole, find_ambiguous_role
+from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
+from qoslint.source.recorder import RecordingTree
+from qoslint.source.text_fields import find_kinds
+
+_WORKLOAD_KINDS = frozenset(
+    {
+        "CronJob",
+        "DaemonSet",
+        "Deployment",
+        "DeploymentConfig",
+        "Job",
+        "Pod",
+        "Rollout",
+        "StatefulSet",
+    }
+)
+_TEST_WORDS = frozenset({"test", "integration"})
+"""The environment words that name test suites just as often."""
+
+
+class SampleDirectories(NamedTuple):
+    """The ambiguous directories that are taken for samples, by path."""
+
+    fixtures: Mapping[str, PathRole]
+    examples: Mapping[str, PathRole]
+
+
+def find_sample_directories(
+    files: Sequence[str], tree: RecordingTree, options: RenderOptions
+) -> SampleDirectories:
+    """Classify the directories of `files`, which are the manifests that nothing else excludes."""
+    candidates = {
+        role.path: role
+        for role in _iter_candidates(files, options.project_directory)
+        if not _is_configured(role.path, options)
+    }
+    others = (file for file in files if find_enclosing(file, candidates) is None)
+    if not candidates or not any(
+        tree.search_texts("workload", [file], _has_workload) for file in others
+    ):
+        return SampleDirectories({}, {})
+
+    # An entry point must be read, so that `entry_points` can decide whether someone applies it.
+    top_files = [file for file in files if _find_entry_directory(file) in candidates]
+    deployers = tree.search_texts("sample deployer", top_files, find_deploying_kinds)
+    entry_directories = set(map(_find_entry_directory, deployers))
+    fixtures, examples = {}, {}
+    for directory, role in candidates.items():
+        if role.role == "test" and directory not in entry_directories:
+            fixtures[directory] = role
+        else:
+            examples[directory] = role
+    return SampleDirectories(fixtures, examples)
+
+
+def _iter_candidates(files: Iterable[str], project: str) -> Iterator[PathRole]:
+    """Yield the directories below `project` that have an ambiguous name and are no environment."""
+    prefix = "" if project == "." else f"{project}/"
+    directories = {parent for file in files for parent in iter_parents(file)}
+    environment_parents = set()
+    for parent, name in map(posixpath.split, directories):
+        if name == "base" or _is_stage(name):
+            environment_parents.add(parent)
+
+    for directory in sorted(directories):
+        role = find_ambiguous_role(directory)
+        if role is None or not directory.startswith(prefix):
+            continue
+        ancestors = directory.removeprefix(prefix).split("/")[:-1]
+        is_in_environment = any(name in VARIANT_PARENTS or _is_stage(name) for name in ancestors)
+        is_beside_environment = posixpath.dirname(directory) in environment_parents
+        # Helm renders everything under `templates`.
+        if not (is_in_environment or is_beside_environment or "templates" in ancestors):
+            yield role
+
+
+def _is_stage(name: str) -> bool:
+    """Return whether a name is that of an environment: `dev` or `prod-eu`, but not `dev-tools`."""
+    words = split_variant(name)
+    if is_production(name) or "staging" in words:
+        return True
+    return ENVIRONMENT_WORD.fullmatch(name) is not None and words.isdisjoint(_TEST_WORDS)
+
+
+def _is_configured(directory: str, options: RenderOptions) -> bool:
+    """Return whether the configuration names a chart in the directory, or a path around it."""
+    paths = set(options.cluster_paths) - {options.project_directory}
+    has_chart = any(is_under_any([directory], chart) for chart in options.charts)
+    return has_chart or is_under_any(paths, directory)
+
+
+def _has_workload(text: str) -> bool:
+    return bool(find_kinds(text) & _WORKLOAD_KINDS or find_deploying_kinds(text))
+
+
+def _find_entry_directory(file: str) -> str:
+    return posixpath.dirname(file).removesuffix("/flux-system")

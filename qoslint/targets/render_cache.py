@@ -224,9 +224,9 @@ def _decode_error(data: CachedJson) -> RenderError:
     message, file, line, remote, facts = data
     cause, fault, doubts, missing_file = decode_record(facts)
     if remote:
-        url, is_chart, source, undefined_source, alternative = remote
+        url, is_chart, source, *advice = remote
         source = source and RemoteSource(*source)
-        remote = RemoteDependency(url, is_chart, source, undefined_source, alternative)
+        remote = RemoteDependency(url, is_chart, source, *advice)
     return RenderError(
         message,
         file,

@@ -48,7 +48,6 @@ from qoslint.discovery.plan.accounting import (
     FileGaps,
     format_shadowing_advice,
     is_documentation_template,
-    is_yaml_template,
     may_be_values,
 )
 from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
@@ -266,11 +265,7 @@ class Scanner:
         """Yield the manifests that are excluded, although the user did not ask for that."""
         is_excluded_by_user = build_exclude_filter(self._options.exclude, ())
         for item in self._entries:
-            is_excluded = isinstance(item, SkippedFile) and item.reason is SkipReason.EXCLUDED
-            if not (
-                is_excluded
-                and (item.path.endswith(MANIFEST_SUFFIXES) or is_yaml_template(item.path))
-            ):
+            if not (_is_excluded(item) and _may_be_manifest(item.path)):
                 continue
             if not is_excluded_by_user(item.path):
                 yield item.path
@@ -333,7 +328,7 @@ def _list_entries(
     patterns = (*iter_default_exclusions(), *options.exclude)
     entries = _mark_excluded(found, build_exclude_filter(patterns, paths))
     manifests = [
-        item.path for item in entries if isinstance(item, ManifestFile) and item.path != STDIN
+        item.path for item in entries if _may_be_manifest(item.path) and not _is_excluded(item)
     ]
     samples = find_sample_directories(manifests, tree, options)
     if samples.fixtures:
@@ -341,6 +336,15 @@ def _list_entries(
         fixtures = [format_exclude_pattern(f"{directory}/") for directory in samples.fixtures]
         entries = _mark_excluded(found, build_exclude_filter((*fixtures, *patterns), paths))
     return entries, samples
+
+
+def _is_excluded(item: _Entry) -> bool:
+    return isinstance(item, SkippedFile) and item.reason is SkipReason.EXCLUDED
+
+
+def _may_be_manifest(path: str) -> bool:
+    is_template = path.endswith(TEMPLATE_SUFFIXES) and not is_documentation_template(path)
+    return is_template or path.endswith(MANIFEST_SUFFIXES)
 
 
 def _mark_excluded(entries: Iterable[_Entry], is_excluded: Callable[[str], bool]) -> list[_Entry]:

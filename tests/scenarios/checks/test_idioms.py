@@ -96,7 +96,7 @@ def test_autoscaler_beside_a_release(repository, name, warnings):
         "apps/release.yaml": dump(make_release()),
         "apps/sizer.yaml": dump(autoscaler(name=name)),
     }
-    repository.write(files | chart(dump(deployment("api"))))
+    repository.write(files | chart(dump(deployment("api")))).commit()
     assert list_warnings(repository) == list_warnings(repository, "apps/sizer.yaml") == warnings
 
 
@@ -123,7 +123,9 @@ def test_quota_without_a_namespace_counts_its_own_chart(repository, file, is_cou
 )
 def test_workload_leaves_the_patch_of_its_label(history, name, size, expected):
     def label(name, size):
-        return dump(deployment(name, image=name) | {"metadata": {"name": name, "labels": {"size": size}}})
+        return dump(
+            deployment(name, image=name) | {"metadata": {"name": name, "labels": {"size": size}}}
+        )
 
     patches = []
     for tier, memory in {"small": "512Mi", "medium": "1Gi", "large": "2Gi"}.items():

@@ -35,7 +35,7 @@ def test_fixture_is_counted_and_named(repository, directory):
 
 @pytest.mark.parametrize("directory", ["hack", "tutorials", "demo"])
 def test_error_in_example_is_a_warning_unless_a_path_enters_it(repository, directory):
-    repository.write({**GOOD, f"{directory}/one/bad.yaml": BAD})
+    repository.write({**GOOD, f"{directory}/one/bad.yaml.template": BAD})
     assert list_rules(repository, severity=Severity.WARNING) == ["QOS213"]
     assert list_rules(repository, directory) == ["QOS213"]
 

@@ -183,7 +183,7 @@ def test_values_file_resolves_through_ref_source(argo, application):
     assert target.name == "Application argocd/web, source 1"
     assert [layer.file for layer in target.spec.layers] == ["envs/prod.yaml"]
     elsewhere = text.replace("git@github.com:acme/deploy.git", "https://github.com/acme/values")
-    (unresolved,) = argo({**CHART, "envs/prod.yaml": "a: 2\n", "app.yaml": elsewhere})
+    _hint, unresolved = argo({**CHART, "envs/prod.yaml": "a: 2\n", "app.yaml": elsewhere})
     assert unresolved.remote
     assert unresolved.line == 12
     (target,) = argo(

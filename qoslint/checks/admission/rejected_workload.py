@@ -42,7 +42,7 @@ def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:
     if path in (("apiVersion",), ("kind",)):
         return suggest_served_type(workload.evaluated.workload.object)
     if path[-3:-2] == ("env",):
-        return "Put the value in quotes, or use `quote` in a template."
+        return "An `env` value is always a string. In a Helm template, pass it through `quote`."
     if path[-1:] == ("image",):
         return _suggest_container(workload.evaluated.workload.object, path[:-1])
     if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in COMPUTE_RESOURCES:

@@ -195,7 +195,7 @@ def _is_empty_kustomization(directory: str, context: FluxContext) -> bool:
     if document is None:
         return False
     fields = as_mapping(document.data)
-    return not any(value for key, value in fields.items() if key not in ("apiVersion", "kind"))
+    return all(value is None for key, value in fields.items() if key not in ("apiVersion", "kind"))
 
 
 def list_resources(directory: str, rules: IgnoreRules, context: FluxContext) -> list[str]:

@@ -118,7 +118,7 @@ def test_quota_without_a_namespace_counts_its_own_chart(repository, file, is_cou
         ("web", "large", []),
         ("web", "small", ["QOS011"]),
         ("web", "lagre", ["QOS010"]),
-        ("other", "none", []),
+        ("renamed", "none", ["QOS011"]),
     ],
 )
 def test_workload_leaves_the_patch_of_its_label(history, name, size, expected):

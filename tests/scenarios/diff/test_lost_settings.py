@@ -132,7 +132,7 @@ def test_names_the_setting_and_both_amounts(check, before, after, place, amount)
 def test_a_dead_patch_does_not_hide_a_moved_container(check):
     after = {
         "base/web.yaml": pod(proxy="64Mi", web="256Mi"),
-        "prod/kustomization.yaml": OVERLAY + "- {target: {kind: Job}, path: job.yaml}\n",
+        "prod/kustomization.yaml": OVERLAY + "- {target: {name: job}, path: job.yaml}\n",
         "prod/job.yaml": "- {op: add, path: /spec/template/spec/priorityClassName, value: low}",
     }
     assert sorted(item[0] for item in check(KUSTOMIZE, after)) == ["QOS011", "QOS712"]

@@ -537,10 +537,10 @@ def test_artifact_built_from_a_subdirectory(repository, source):
     [
         ("http://gitea.local/deploy.git", True),
         ("http://gitea.local/other.git", False),
-        ("https://git.example/upstream/deploy", False),
+        ("https://git.example/upstream/deploy", True),
     ],
 )
-def test_mirror_on_another_host(history, url, is_mirror):
+def test_mirror_or_former_url(history, url, is_mirror):
     history.git("remote", "add", "origin", URL)
     files = {**FLEET, "argo/c.yaml": app("c", "a", "name: lab").replace(URL, url)}
     assert list_pods(history.repository.write(files))["lab"] == ("a" if is_mirror else "")

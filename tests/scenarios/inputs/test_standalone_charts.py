@@ -173,9 +173,9 @@ def write_unsized_variants(repository, directory, names):
 
 
 def test_values_that_cause_most_warnings_come_with_their_exclusion(repository, history):
-    write_unsized_variants(repository, "e2e/values", ["tls", "ha", "ldap"])
+    write_unsized_variants(repository, "smoke/values", ["tls", "ha", "ldap"])
     [option] = re.findall("3 of 3 warnings .* `(.*)`", history.run("check").stdout)
-    assert option == "--exclude /e2e/values/"
+    assert option == "--exclude /smoke/values/"
     assert "No findings" in history.run("check", *option.split()).stdout
 
 
@@ -542,7 +542,7 @@ def test_missing_value_is_not_blamed_on_the_template_alone(repository):
 
 
 def test_values_of_a_test_suite_are_no_environment(repository):
-    repository.write({**chart(), "test/v1/cases/upgrade/values.yaml": LIMIT % "2Gi"})
+    repository.write({**chart(), "suite/v1/cases/upgrade/values.yaml": LIMIT % "2Gi"})
     assert list_pods(repository) == {"default web 1Gi"}
     assert [gap.cause for gap in repository.check().coverage.gaps] == [Cause.UNPAIRED]
 

@@ -131,9 +131,11 @@ def test_complete_cluster_rejects_mistyped_priority_class(check_case, repository
 
 
 def test_incomplete_cluster_leaves_priority_unknown(check_case, repository):
-    pod = check_case(MISTYPED, complete="false")
+    pod = check_case(
+        MISTYPED.replace("system-cluster-criticalx", "systemx-cluster-critical"), complete="false"
+    )
     assert (pod["admitted"], pod["qosClass"], pod["priority"]) == (None, "Burstable", None)
-    assert pod["unknowns"] == ["PriorityClass system-cluster-criticalx"]
+    assert pod["unknowns"] == ["PriorityClass systemx-cluster-critical"]
     assert get_oom_scores(pod) == {"app": 997}
     (finding,) = repository.check().findings
     assert str(finding.severity) == "warning"

@@ -224,8 +224,8 @@ class PatchResult(NamedTuple):
     """The kind and name of each object that it selects, if any target in the build has no name."""
 
     @property
-    def setting_names(self) -> frozenset[str]:
-        """The settings without their values, such as `limits.memory`."""
+    def setting_fields(self) -> frozenset[tuple[str, ...]]:
+        """The fields of its settings."""
         return frozenset(setting.field for setting in self.settings)
 
     def at_stage(self, stage: int) -> PatchResult:

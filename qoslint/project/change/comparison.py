@@ -194,7 +194,7 @@ def _find_suppliers(
     for status in state.discovery.plan.targets:
         if (status.name, status.route) == (target.name, target.route):
             for patch in status.patches:
-                has_field = not old.setting_names or old.setting_names & patch.setting_names
+                has_field = not old.setting_fields or old.setting_fields & patch.setting_fields
                 if identity in patch.selected and has_field:
                     digests.add(patch.digest)
     return digests

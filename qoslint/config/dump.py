@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from qoslint.cluster.assembly.spec import ClusterSpec
-from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.config.loader import Config
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.fields import as_mapping
@@ -19,6 +18,7 @@ from qoslint.render.helm.strvals import typed_val
 from qoslint.render.options import ChartEnvironment
 from qoslint.render.records import HelmParameter
 from qoslint.render.target import CommandSpec, RenderTarget
+from qoslint.source.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.source.worktree import MANIFEST_SUFFIXES
 
 _DEFAULT = "default"

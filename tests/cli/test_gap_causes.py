@@ -109,7 +109,7 @@ CASES = {
     Cause.UNKNOWN_ADMISSION: Case(
         {"a.yaml": ABOVE_LIMIT.replace("3Gi", "1Gi") + "  priorityClassName: a"}
     ),
-    Cause.RUN_TEMPLATE: Case(EXCLUDABLE["each run completes"]),
+    Cause.RUN_TEMPLATE: Case(EXCLUDABLE["each run sets"]),
     Cause.OTHER_TOOL: Case(EXCLUDABLE["Terraform"]),
     Cause.ASSUMED_EMPTY: Case({**OVERLAY, BUILD: GENERATOR % "files: [a.txt]"}),
     Cause.TEMPLATE: Case(EXCLUDABLE["a template"]),
@@ -124,7 +124,7 @@ CASES = {
     Cause.KUSTOMIZATION: Case(COMPONENT),
     Cause.ONLY_DATA: Case(EXCLUDABLE["only as data"]),
     Cause.PATCH: Case(COMPONENT, change={"c/patch.yaml": WEB}),
-    Cause.NO_TARGET: Case(EXCLUDABLE["no target reads"]),
+    Cause.NO_TARGET: Case(EXCLUDABLE["no chart or kustomization uses"]),
     Cause.CHART_TEMPLATE: Case(EXCLUDABLE["template of a chart"]),
     Cause.UNPAIRED: Case(EXCLUDABLE["is unclear"]),
     Cause.STANDALONE: Case(EXCLUDABLE["on its own"]),

@@ -97,7 +97,7 @@ EXCLUDABLE = {
         "c/patch.yaml": POD % ("web", "512Mi"),
     },
     "template of a chart": {**CHART, "charts/web/Chart.yaml": "name: web\ntype: library"},
-    "no target reads": {"agent.yaml": "resources:\n  limits: {cpu: 1}"},
+    "no chart or kustomization uses": {"agent.yaml": "resources:\n  limits: {cpu: 1}"},
     "only as data": {
         "app/kustomization.yaml": "configMapGenerator: [{name: a, files: [web.yaml]}]",
         "app/web.yaml": WEB,
@@ -111,7 +111,7 @@ EXCLUDABLE = {
     "without `---`": {"a.yaml": WEB + POD % ("api", "1Gi")},
     "Talos": {"talos/a.yaml": "cluster:\n  apiServer:\n    resources: {requests: {cpu: 1}}"},
     "Terraform": {"a.tf": TERRAFORM, "infra/b.tf": TERRAFORM, "infra/c.tf": TERRAFORM},
-    "each run completes": {"a.yaml": TASK},
+    "each run sets": {"a.yaml": TASK},
 }
 
 
@@ -145,7 +145,7 @@ CONFIGURABLE = {
         "a/kustomization.yaml": "resources: [a.yaml]",
         "a/a.yaml": SUBSCRIPTION,
     },
-    "each run completes": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": TASK},
+    "each run sets": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": TASK},
     "QoS class unknown": {
         "ns.yaml": "apiVersion: v1\nkind: Namespace\n"
         "metadata: {name: shop, labels: {istio-injection: enabled}}",
@@ -183,7 +183,7 @@ def test_printed_pairing_checks_values_that_name_no_environment(repository, qosl
 def test_one_option_removes_a_directory_but_nothing_that_is_checked(read_remedy, qoslint):
     files = {f"config/jobs/{name}/test.yaml": PROW_JOB for name in "abcdefgh"}
     files |= {"config/web.yaml": WEB, "config/extra.yaml": PROW_JOB}
-    options = shlex.split(read_remedy(files, "no target reads"))
+    options = shlex.split(read_remedy(files, "no chart or kustomization uses"))
     assert options == ["--exclude", "/config/extra.yaml", "--exclude", "/config/jobs/"]
     assert_complete(qoslint, *options)
     assert "2 pods" in qoslint("check", *options).stdout
@@ -191,7 +191,7 @@ def test_one_option_removes_a_directory_but_nothing_that_is_checked(read_remedy,
 
 def test_options_that_are_too_long_are_printed_with_verbose(repository, qoslint):
     repository.write({"web.yaml": WEB} | {f"job-{n}.yaml": PROW_JOB for n in range(20)})
-    assert "Add -v to see the remedy" in qoslint("check").stdout
+    assert "`qoslint check -v` names all 20" in qoslint("check").stdout
     [options] = re.findall("`(--exclude .*)`", qoslint("check", "-v").stdout)
     assert_complete(qoslint, *shlex.split(options))
 
@@ -244,7 +244,7 @@ def test_printed_remote_confirms_the_assumed_repository(repository, qoslint):
 
 def test_context_settles_the_assumed_limit_range(repository, qoslint, tmp_path_factory):
     repository.write({"web.yaml": workload()}).commit()
-    assert "add one with --context" in qoslint("check").stdout
+    assert "Pass one with --context" in qoslint("check").stdout
     platform = tmp_path_factory.mktemp("platform") / "limits.yaml"
     platform.write_text(LIMIT_RANGE)
     after = qoslint("check", "-v", "--context", str(platform)).stdout
@@ -408,7 +408,7 @@ def test_fix_is_not_offered_for_a_field_that_a_template_misplaces(repository, qo
     repository.write({**CHART, "charts/web/templates/pod.yaml": template})
     output = qoslint("check").stdout
     assert "QOS710" in output
-    assert "--fix" not in output
+    assert "Add --fix" not in output
 
 
 def test_undeployed_syntax_error_is_listed_at_its_line(repository, qoslint):

@@ -16,10 +16,10 @@ from qoslint.cli.options import (
     usage_option,
 )
 from qoslint.cli.output import Output, print_text, write_output
-from qoslint.config.annotated_yaml import format_flow_value
 from qoslint.project.api import Project
 from qoslint.reports.pods.document import PodsDocument
 from qoslint.reports.pods.text import render_pods, render_pods_csv
+from qoslint.source.annotated_yaml import format_flow_value
 
 
 @click.command("pods", cls=GroupedCommand)

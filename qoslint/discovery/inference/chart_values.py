@@ -20,7 +20,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
-from qoslint.config.annotated_yaml import format_flow_value
 from qoslint.core.doubts import Doubt, DoubtKind
 from qoslint.core.fields import Fields
 from qoslint.core.serialization import compute_digest
@@ -31,6 +30,7 @@ from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WO
 from qoslint.render.options import RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.recorder import Recorder
 from qoslint.targets.checkout import Checkout

@@ -11,7 +11,6 @@ from collections.abc import Mapping
 from operator import itemgetter
 from typing import Annotated, Final, Literal, TypedDict, cast
 
-from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import escape_hidden
 from qoslint.core.findings import (
     ClusterSummary,
@@ -29,6 +28,7 @@ from qoslint.core.findings import (
 from qoslint.core.style import Style
 from qoslint.output.documents import Choices, QosClassJson
 from qoslint.output.formats.findings import prepare_findings
+from qoslint.source.annotated_yaml import iter_block_lines
 
 SCHEMA_VERSION: Final = 1
 """Incremented on incompatible changes."""

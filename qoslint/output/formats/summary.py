@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.assembly.assignment import STANDALONE
-from qoslint.config.annotated_yaml import iter_block_lines
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import (
     ClusterSummary,
@@ -31,6 +30,7 @@ from qoslint.output.formats.gaps import (
     omit_summarized_findings,
     summarize_groups,
 )
+from qoslint.source.annotated_yaml import iter_block_lines
 
 SEVERITY_ROLES: Mapping[Severity, Role] = {
     Severity.ERROR: "error",

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.config.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.config.file import parse_config_text
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs
@@ -22,6 +21,7 @@ from qoslint.project.load import load_request
 from qoslint.project.request import Request
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
+from qoslint.source.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.source.document import Route
 from qoslint.targets.shared_renders import SharedRenders
 

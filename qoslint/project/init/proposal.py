@@ -19,12 +19,12 @@ from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.standalone import lacks_namespace
 from qoslint.cluster.mutation.policies import POLICY_KINDS
-from qoslint.config.annotated_yaml import is_yaml_safe
 from qoslint.core.gaps import Cause
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.targets import TargetStatus
 from qoslint.project.state import ProjectState
+from qoslint.source.annotated_yaml import is_yaml_safe
 from qoslint.source.document import Route
 from qoslint.source.paths import find_enclosing, iter_parents
 

@@ -11,7 +11,6 @@ from functools import cached_property
 
 from qoslint.cluster.manifests.autoscalers import VPA_GROUP, VPA_KIND, parse_metrics
 from qoslint.config.amounts import parse_amount
-from qoslint.config.annotated_yaml import format_flow_value
 from qoslint.config.snapshot import Snapshot, describe_incomplete
 from qoslint.core.errors import SnapshotError, UsageError
 from qoslint.core.fields import get_str
@@ -20,6 +19,7 @@ from qoslint.core.progress import stage
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.features import KubernetesVersion
+from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.usage.snapshot.kubectl import UNREADABLE, Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus

@@ -13,6 +13,8 @@ from functools import lru_cache
 from types import MappingProxyType
 from typing import NamedTuple
 
+from qoslint.k8s.api.other_gates import OTHER_GATES
+
 
 class GateStage(NamedTuple):
     """The maturity and default of a feature gate, starting with minor version `since`."""
@@ -109,129 +111,6 @@ GATE_DEPENDENCIES: dict[str, tuple[str, ...]] = {
     "PodLevelResourcesFixKubeletQOSClass": ("PodLevelResources",),
     "WindowsGracefulNodeShutdown": ("GracefulNodeShutdown",),
 }
-
-# Gates that change no result here, but that a component validates. The first column has one
-# character per supported version: - unknown, + settable, T or F locked to true or false.
-# 1.31 to 1.34 were measured with kubelet binaries. 1.35 and 1.36 follow client-go and Gardener's
-# extract of `versioned_feature_list.yaml` (gardener/gardener at b312835d). 1.37 follows the
-# release notes of v1.37.0-rc.0, and lacks most new gates.
-_OTHER_GATES_TABLE = """\
-+++++++ APIResponseCompression APIServerIdentity APIServingWithRoutine AllowDNSOnlyNodeCSR
-+++++++ AllowInsecureKubeletCertificateSigningRequests CPUManagerPolicyAlphaOptions
-+++++++ CPUManagerPolicyBetaOptions CSIVolumeHealth CloudControllerManagerWebhook ClusterTrustBundle
-+++++++ ClusterTrustBundleProjection ConcurrentWatchObjectDecode ContainerCheckpoint
-+++++++ ContextualLogging CoordinatedLeaderElection CrossNamespaceVolumeDataSource EventedPLEG
-+++++++ HPAScaleToZero InformerResourceVersion KMSv1 LoggingAlphaOptions LoggingBetaOptions
-+++++++ MatchLabelKeysInPodTopologySpread MaxUnavailableStatefulSet MutatingAdmissionPolicy
-+++++++ OpenAPIEnums PodDeletionCost PodReadyToStartContainersCondition PortForwardWebsockets
-+++++++ ReloadKubeletServerCertificateFile ResourceHealthStatus RotateKubeletServerCertificate
-+++++++ RuntimeClassInImageCriApi SELinuxMount SELinuxMountReadWriteOncePod StorageNamespaceIndex
-+++++++ StorageVersionAPI StorageVersionHash StorageVersionMigrator
-+++++++ TopologyManagerPolicyAlphaOptions TopologyManagerPolicyBetaOptions
-+++++++ TopologyManagerPolicyOptions TranslateStreamCloseWebsocketRequests
-+++++++ UnauthenticatedHTTP2DOSMitigation UnknownVersionInteroperabilityProxy
-+++++++ WatchCacheInitializationPostStartHook WatchList WatchListClient WindowsHostNetwork
-+++++-- InTreePluginPortworxUnregister
-+++++FF SeparateCacheWatchRPC
-+++++TT DisableNodeKubeProxyVersion ImageVolume KubeletPodResourcesDynamicResources
-+++++TT KubeletPodResourcesGet NodeLogQuery ProcMountType UserNamespacesSupport
-+++++TT VolumeAttributesClass
-++++--- UserNamespacesPodSecurityStandards
-++++TTT DisableAllocatorDualWrite DynamicResourceAllocation ExecProbeTimeout JobManagedBy
-++++TTT SupplementalGroupsPolicy
-+++TTT- APIServerTracing ConsistentListFromCache OrderedNamespaceDeletion
-+++TTT- ResilientWatchCacheInitialization
-+++TTTT AnonymousAuthConfigurableEndpoints AuthorizeNodeWithSelectors AuthorizeWithSelectors
-+++TTTT JobPodReplacementPolicy KubeletCgroupDriverFromCRI KubeletTracing MultiCIDRServiceAllocator
-+++TTTT RecoverVolumeExpansionFailure RelaxedEnvironmentVariableValidation SchedulerQueueingHints
-+++TTTT SeparateTaintEvictionController StructuredAuthenticationConfiguration WinDSR WinOverlay
-++----- VolumeCapacityPriority
-++FFF-- WatchFromStorageWithoutResourceVersion
-++TTT-- CSIMigrationPortworx HonorPVReclaimPolicy ServiceTrafficDistribution TopologyAwareHints
-++TTTT- AnyVolumeDataSource
-++TTTTT CPUManagerPolicyOptions CRDValidationRatcheting JobBackoffLimitPerIndex JobSuccessPolicy
-++TTTTT MatchLabelKeysInPodAffinity NFTablesProxyMode NodeInclusionPolicyInPodTopologySpread
-++TTTTT RecursiveReadOnlyMounts ServiceAccountTokenNodeBinding
-+------ DRAControlPlaneController
-+FFF--- AllowServiceLBStatusOnNonLB
-+TTT--- ComponentSLIs CronJobsScheduledAnnotation LoadBalancerIPMode PodIndexLabel
-+TTT--- SizeMemoryBackedVolumes StatefulSetAutoDeletePVC StrictCostEnforcementForVAP
-+TTT--- StrictCostEnforcementForWebhooks
-+TTTT-- MemoryManager StructuredAuthorizationConfiguration
-+TTTTT- RetryGenerateName
-+TTTTTT CustomResourceFieldSelectors ServiceAccountTokenJTI ServiceAccountTokenNodeBindingValidation
-+TTTTTT ServiceAccountTokenPodNodeInfo
--++++++ AllowUnsafeMalformedObjectDeletion CBORServingAndStorage ClientsAllowCBOR ClientsPreferCBOR
--++++++ ComponentFlagz ComponentStatusz DRAResourceClaimDeviceStatus
--++++++ KubeletRegistrationGetOnExistsOnly PodLogsQuerySplitStreams RemoteRequestHeaderUID
--++++++ SchedulerAsyncPreemption ServiceAccountNodeAudienceRestriction WindowsCPUAndMemoryAffinity
--++++-- InPlacePodVerticalScalingAllocatedStatus
--++++TT DRAAdminAccess ExternalServiceAccountTokenSigner KubeletFineGrainedAuthz SELinuxChangePolicy
--+++TTT SystemdWatchdog
--++TTT- RelaxedDNSSearchValidation
--++TTTT PodLifecycleSleepActionAllowZero
--+TTTT- BtreeWatchCache
---+++++ AllowParsingUserUIDFromCertAuth ContainerStopSignals DRADeviceTaints DRAPartitionableDevices
---+++++ DeclarativeValidationTakeover DeploymentReplicaSetTerminatingReplicas
---+++++ HPAConfigurableTolerance KubeletEnsureSecretPulledImages
---+++++ KubeletServiceAccountTokenForCredentialProviders ListFromCacheSnapshot
---+++++ PodTopologyLabelsAdmission SchedulerPopFromBackoffQ StorageCapacityScoring
---+++++ StrictIPCIDRValidation
---++++T DRAPrioritizedList
---+++FF GitRepoVolumeDriver
---+++TT DeclarativeValidation InOrderInformers MutableCSINodeAllocatableCount
---++TTT AggregatedDiscoveryRemoveBetaType PodObservedGenerationTracking
---++TTT PreferSameTrafficDistribution
---+---- LegacySidecarContainers
---+TTT- StreamingCollectionEncodingToJSON StreamingCollectionEncodingToProtobuf
----++++ ClearingNominatedNodeNameAfterBinding DRAConsumableCapacity DRADeviceBindingConditions
----++++ DRASchedulerFilterTimeout DetectCacheInconsistency EnvFiles
----++++ KubeletPodResourcesListUseActivePods MatchLabelKeysInPodTopologySpreadSelectorMerge
----++++ NominatedNodeNameForExpectation PodCertificateRequest RelaxedServiceNameValidation
----++++ SchedulerAsyncAPICalls SizeBasedListCostEstimate StatefulSetSemanticRevisionComparison
----++++ StructuredAuthenticationConfigurationEgressSelector TokenRequestServiceAccountUIDValidation
----+++- PreventStaticPodAPIReferences
----+++T HostnameOverride
-----+++ AuthorizePodWebsocketUpgradeCreatePermission CRDObservedGenerationTracking
-----+++ ChangeContainerStatusOnKubeletRestart CloudControllerManagerWatchBasedRoutesReconciliation
-----+++ ConstrainedImpersonation DRADeviceTaintRules GenericWorkload InOrderInformersBatchProcess
-----+++ MutablePVNodeAffinity MutableSchedulingDirectivesForSuspendedJobs OpportunisticBatching
-----+++ RestartAllContainersOnContainerExits StructuredAuthenticationConfigurationJWKSMetrics
-----+++ UserNamespacesHostNetworkSupport VolumeLimitScaling
-----++- GangScheduling
-----+TT CSIServiceAccountTokenSecrets
------++ AllowServiceExternalIPs AtomicFIFO CRIListStreaming ClientsAllowCARotation
------++ ClientsAllowTLSCacheGC ControllerManagerReleaseLeaderElectionLockOnExit
------++ DRAListTypeAttributes DRAResourceClaimGranularStatusAuthorization DRAResourcePoolStatus
------++ DRAWorkloadResourceClaims DeclarativeValidationBeta ExtendWebSocketsToKubelet
------++ ImageVolumeWithDigest ManifestBasedAdmissionControlConfig NativeHistograms
------++ PersistentVolumeClaimUnusedSinceTime PodsAPI ReloadKubeletClientCAFile
------++ ResourceHealthStatusMessage ServiceCIDRStatusFieldWiping ShardedListAndWatch
------++ StaleControllerConsistencyDaemonSet StaleControllerConsistencyJob
------++ StaleControllerConsistencyReplicaSet StaleControllerConsistencyStatefulSet
------++ TopologyAwareWorkloadScheduling UnlockWhileProcessingFIFO WorkloadWithJob
------+T PLEGOnDemandRelist
-------+ EvictionRequestAPI InPlacePodVerticalScalingMemoryBackedVolumes
-------+ InPlacePodVerticalScalingSchedulerPreemption
----T--- ProbeHostPodSecurityStandards
-T------ CloudDualStackNodeIPs HPAContainerMetrics KMSv2 KMSv2KDF LegacyServiceAccountTokenCleanUp
-T------ MinDomainsInPodTopologySpread NewVolumeManagerReconstruction NodeOutOfServiceVolumeDetach
-T------ PodHostIPs ServerSideApply ServerSideFieldValidation StableLoadBalancerNodeSet
-T------ ValidatingAdmissionPolicy ZeroLimitedNominalConcurrencyShares
-TT----- APIListChunking AdmissionWebhookMatchConditions AggregatedDiscoveryEndpoint AppArmor
-TT----- AppArmorFields CPUManager DisableCloudProviders DisableKubeletCloudCredentialProviders
-TT----- EfficientWatchResumption JobPodFailurePolicy KubeProxyDrainingTerminatingNodes
-TT----- PDBUnhealthyPodEvictionPolicy PersistentVolumeLastPhaseTransitionTime RemainingItemCount
-TT----- WatchBookmark
-TTT---- DevicePluginCDIDevices ElasticIndexedJob PodDisruptionConditions StatefulSetStartOrdinal
-TTTTTTT LogarithmicScaleDown PodSchedulingReadiness
-"""
-_OTHER_GATES = {
-    name: states
-    for states, *names in map(str.split, _OTHER_GATES_TABLE.splitlines())
-    for name in names
-}
-
 
 _VERSION = re.compile(r"v?(\d{1,4})\.(\d{1,4})(?:[.+-].*)?")
 # These switch all gates of one maturity, except gates that are set explicitly.
@@ -378,7 +257,7 @@ def validate_feature_gates(base: Features, overrides: Mapping[str, bool]) -> Ite
 
 def list_gate_names(version: KubernetesVersion) -> tuple[str, ...]:
     """Return the sorted names of all feature gates that a version accepts."""
-    gates = (*FEATURE_GATES, *_OTHER_GATES)
+    gates = (*FEATURE_GATES, *OTHER_GATES)
     known = {gate for gate in gates if _find_settable_stage(version, gate)}
     return tuple(sorted(known | _GATE_GROUPS.keys()))
 
@@ -396,9 +275,12 @@ def _find_settable_stage(version: KubernetesVersion, gate: str) -> GateStage | N
 
 
 def _find_stage(version: KubernetesVersion, gate: str) -> GateStage | None:
-    if gate in _OTHER_GATES:
-        state = _OTHER_GATES[gate][SUPPORTED_VERSIONS.index(version)]
-        return None if state == "-" else GateStage(0, "", state == "T", locked=state != "+")
+    if history := OTHER_GATES.get(gate):
+        is_removed = history.removed is not None and version.minor >= history.removed
+        if version.minor < history.added or is_removed:
+            return None
+        is_locked = history.locked is not None and version.minor >= history.locked
+        return GateStage(history.added, "", is_locked and history.locked_to, is_locked)
     reached = [stage for stage in FEATURE_GATES.get(gate, ()) if stage.since <= version.minor]
     return reached[-1] if reached else None
 
@@ -409,7 +291,7 @@ def _validate_override(version: KubernetesVersion, gate: str, value: bool) -> st
     stage = _find_settable_stage(version, gate)
     if stage is None:
         # The tables may lack the gates that an unverified version added.
-        is_listed = gate in FEATURE_GATES or gate in _OTHER_GATES
+        is_listed = gate in FEATURE_GATES or gate in OTHER_GATES
         may_be_new = version > VERIFIED_VERSIONS[-1] and not is_listed
         return None if may_be_new else f"unrecognized feature gate: {gate}"
     if stage.locked and value != stage.default:

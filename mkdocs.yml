@@ -53,6 +53,7 @@ nav:
       - reference/cli.md
       - reference/configuration.md
       - reference/findings.md
+      - reference/verdicts.md
       - reference/selection.md
       - reference/gate.md
       - reference/snapshots.md

@@ -258,7 +258,11 @@ def _copy_repository_address() -> Iterator[tuple[Path, str]]:
 def draw_check_output() -> str:
     """Return an SVG picture of the output of `qoslint check`, for the README."""
     arguments = ["check", "examples/shop/charts/mail"]
-    output = CliRunner().invoke(cli, [*arguments, "--color=always"], color=True).output
+    output = (
+        CliRunner()
+        .invoke(cli, [*arguments, "--color=always"], color=True, env={"COLUMNS": "100"})
+        .output
+    )
     console = Console(record=True, width=100, file=io.StringIO())
     console.print(Text.from_ansi(f"$ qoslint {' '.join(arguments)}\n{output.rstrip()}"))
     svg = console.export_svg(title="", theme=MONOKAI, unique_id="check")

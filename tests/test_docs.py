@@ -82,6 +82,7 @@ def test_excerpt_is_in_the_example(path, block):
 
 @pytest.mark.slow
 @for_each_block("console")
+@pytest.mark.golden
 def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
     shutil.copytree(ROOT / "examples", tmp_path / "examples", ignore=lambda *_: ["plugin"])
     monkeypatch.chdir(tmp_path)
@@ -112,3 +113,5 @@ def test_ci_runs_every_default_session():
     sessions = re.findall(r"@nox.session\ndef (\w+)", (ROOT / "noxfile.py").read_text("utf-8"))
     named = re.findall(r"nox -s ([a-z ]+)", (ROOT / ".ci/run").read_text("utf-8"))
     assert set(" ".join(named).split()) >= set(sessions) > {"slow"}
+    jobs = load_yaml((ROOT / ".github/workflows/ci.yml").read_text("utf-8"))["jobs"]
+    assert sorted(jobs["session"]["strategy"]["matrix"]["session"]) == sorted(sessions)

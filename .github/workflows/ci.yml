@@ -10,25 +10,49 @@ concurrency:
   group: ci-${{ github.ref }} # When called, github.workflow would name the group of the caller.
   cancel-in-progress: true
 jobs:
-  check:
-    name: Check with Python ${{ matrix.python }}
+  session:
+    name: nox -s ${{ matrix.session }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
     permissions:
       contents: read # to check it out
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.13"]
+        session: [lint, types, layers, frontend, workflows, newest, lowest, slow]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: ${{ matrix.python }}
-      - name: Run all checks
-        run: .ci/run
+          python-version: "3.13"
+      - name: Install qoslint
+        run: python -m pip install --upgrade pip && python -m pip install --editable '.[embedded]' --group ci
+      - name: Install the programs of the slow tier
+        if: matrix.session == 'slow'
+        run: .ci/install-packages
+      - name: Run the session
+        env:
+          SESSION: ${{ matrix.session }}
+        run: nox -s "$SESSION"
+  macos:
+    name: Fast tests on macOS
+    runs-on: macos-latest
+    timeout-minutes: 30
+    permissions:
+      contents: read # to check it out
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: "3.13"
+      - name: Install qoslint
+        run: python -m pip install --upgrade pip && python -m pip install --editable '.[embedded]' --group test
+      - name: Run the tests
+        run: python -m pytest -q
   action:
     name: Use the action
     runs-on: ${{ matrix.system }}
@@ -67,21 +91,3 @@ jobs:
           paths: examples
           fail-on: never
           sarif: "false"
-  workflows:
-    name: Audit the workflows
-    runs-on: ubuntu-latest
-    timeout-minutes: 10
-    permissions:
-      contents: read # to check it out
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          persist-credentials: false
-      - uses: zizmorcore/zizmor-action@6fc4b006235f201fdab3722e17240ab420d580e5 # v0.6.1
-        with:
-          inputs: >-
-            action.yml .github docs/workflows/annotations.yml docs/workflows/code-scanning.yml
-            docs/workflows/per-cluster.yml docs/workflows/several-directories.yml docs/workflows/snapshot.yml
-          persona: pedantic
-          advanced-security: false
-          online-audits: false

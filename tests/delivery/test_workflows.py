@@ -41,13 +41,6 @@ def test_zizmor_pedantic_audit_passes():
     run_tool("zizmor", "--offline", "--persona=pedantic", "action.yml", ".github", *WORKFLOWS)
 
 
-def test_ci_audits_every_example_workflow():
-    text = (ROOT / ".github/workflows/ci.yml").read_text("utf-8")
-    audited = re.search(r"inputs: >-\n(.*?)\n +persona", text, re.DOTALL)[1].split()
-    examples = [path for path in WORKFLOWS if path.startswith("docs/")]
-    assert audited == ["action.yml", ".github", *examples]
-
-
 @pytest.mark.parametrize(
     ("schema", "files"),
     [

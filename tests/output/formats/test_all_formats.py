@@ -1,6 +1,6 @@
 """Golden files and properties common to all formats.
 
-After an intended change, run `QOSLINT_UPDATE_GOLDENS=1 pytest tests/output` and review the diff.
+After an intended change, run `QOSLINT_UPDATE_GOLDENS=1 pytest -m golden` and review the diff.
 """
 
 import json
@@ -91,6 +91,7 @@ GOLDEN_CASES = {
 
 
 @pytest.mark.parametrize("golden", GOLDEN_CASES)
+@pytest.mark.golden
 def test_output_matches_golden_file(golden, report, texts):
     name, style = GOLDEN_CASES[golden]
     printed = render_report(name, report, texts, style)

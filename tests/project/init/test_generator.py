@@ -1,6 +1,6 @@
 """Golden tests of the config that `qoslint init` generates.
 
-To update: run `QOSLINT_UPDATE_GOLDENS=1 pytest tests/project/init` and review the diff.
+To update: run `QOSLINT_UPDATE_GOLDENS=1 pytest -m golden` and review the diff.
 """
 
 import os
@@ -258,6 +258,7 @@ def collect_findings(root, text=""):
 
 
 @pytest.mark.slow
+@pytest.mark.golden
 def test_generated_config_matches_golden_and_loses_no_finding(sample_repository):
     name, root = sample_repository
     proposed = generate_config(make_config(root))

@@ -1,6 +1,6 @@
 """Workload explanations, compared with golden files and with `qoslint facts`.
 
-After an intended change, run `QOSLINT_UPDATE_GOLDENS=1 pytest tests/output` and review the diff.
+After an intended change, run `QOSLINT_UPDATE_GOLDENS=1 pytest -m golden` and review the diff.
 """
 
 from __future__ import annotations
@@ -76,6 +76,7 @@ def explain_manifest(repository, text, name="p", *, version="1.36", complete="tr
     ],
 )  # fmt: skip
 @pytest.mark.slow
+@pytest.mark.golden
 def test_explanation_matches_golden_file(shop, golden, name, what_if, style):
     document = build_explanation(shop, name, *what_if)
     assert list(validate_json(document, "explain")) == []

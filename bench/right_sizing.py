@@ -59,7 +59,9 @@ def generate_snapshot(cluster: EvaluatedCluster, share: Callable[[], float]) -> 
     usage = {}
     for evaluated in cluster.workloads:
         owner = build_pod_owner(evaluated)
-        for container in evaluated.effective.pod.containers if evaluated.effective else ():
+        if not evaluated.effective:
+            continue
+        for container in evaluated.effective.pod.containers:
             entry: dict[str, object] = {"days": 14, "oomKills": 0}
             for sized in SIZED_RESOURCES:
                 request = get_amounts(container.resources, sized).request

@@ -124,7 +124,9 @@ def bench_fleet(root: Path, options: argparse.Namespace) -> Iterator[Row]:
 
 
 def bench_corpus(root: Path, options: argparse.Namespace) -> Iterator[Row]:
-    for source in sorted(options.corpus.iterdir()) if options.corpus else ():
+    if not options.corpus:
+        return
+    for source in sorted(options.corpus.iterdir()):
         copy = shutil.copytree(source, root / source.name, symlinks=True)
         cold = measure_check(copy)
         yield f"{source.name}, warm", measure_check(copy), "cold", cold

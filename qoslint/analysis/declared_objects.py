@@ -246,11 +246,12 @@ def _find_quantities(value: object, path: FieldPath) -> Iterator[AuthoredQuantit
     is_resources = bool(path) and str(path[-1]).lower().endswith("resources")
     # Under another key, these words may as well be about rate limits.
     is_pair = all(CPU in block or MEMORY in block for block in blocks.values())
-    for name, block in blocks.items() if is_resources or is_pair else ():
-        for resource, amount in block.items():
-            # Most charts omit empty values.
-            if not isinstance(amount, dict | list) and amount not in (None, ""):
-                yield AuthoredQuantity((*path, name, resource), str(resource), amount)
+    if is_resources or is_pair:
+        for name, block in blocks.items():
+            for resource, amount in block.items():
+                # Most charts omit empty values.
+                if not isinstance(amount, dict | list) and amount not in (None, ""):
+                    yield AuthoredQuantity((*path, name, resource), str(resource), amount)
     for key, child in iter_children(value):
         if isinstance(child, dict | list):
             yield from _find_quantities(child, (*path, key))

@@ -129,7 +129,9 @@ def find_unschedulable(cluster: EvaluatedCluster) -> Iterator[UnschedulableWorkl
     expectation are skipped.
     """
     nodes = tuple(_iter_node_loads(cluster)) if cluster.kubelets else ()
-    for evaluation, workloads in cluster.evaluations if nodes else ():
+    if not nodes:
+        return
+    for evaluation, workloads in cluster.evaluations:
         pod = evaluation.effective.pod
         if pod.node_name or pod.static or pod.mirror:
             continue
@@ -168,12 +170,10 @@ def _iter_node_loads(cluster: EvaluatedCluster) -> Iterator[_NodeLoad]:
     certain = {
         daemon for daemon in daemon_sets if daemon.admitted and not explain_unknown_rank(daemon)
     }
-    daemons = [
-        NodePod(evaluated, evaluation)
-        for evaluation, workloads in (cluster.evaluations if certain else ())
-        for evaluated in workloads
-        if evaluated in certain
-    ]
+    daemons: list[NodePod] = []
+    if certain:
+        for evaluation, workloads in cluster.evaluations:
+            daemons += (NodePod(item, evaluation) for item in workloads if item in certain)
     daemons.sort(
         key=lambda daemon: (
             -(daemon.evaluation.effective.pod.priority or 0),

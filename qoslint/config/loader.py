@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import chain
 from pathlib import Path as FilePath
 from types import MappingProxyType
 from typing import NamedTuple
@@ -107,7 +108,8 @@ class Config(NamedTuple):
     def local_context(self) -> list[str]:
         """The files and directories of the project that any cluster has as `context`."""
         external = {entry.name for entry in self.external_context}
-        return [path for spec in self.clusters for path in spec.context if path not in external]
+        paths = chain.from_iterable(spec.context for spec in self.clusters)
+        return [path for path in paths if path not in external]
 
     def with_fetch(self, fetch: FetchOptions) -> Config:
         """Return the config with other fetch options."""
@@ -185,11 +187,11 @@ def _build_render_options(
     charts: ConfiguredCharts,
 ) -> RenderOptions:
     path_clusters = clusters if _has_only_path_clusters(clusters) else ()
-    destinations = [
-        (normalize_destination(spec.destination or spec.name), spec)
-        for spec in clusters
-        if (spec.declared and spec.destination) or not spec.paths
-    ]
+    destinations = []
+    for spec in clusters:
+        # A cluster without paths gets its targets from GitOps, where its name is the destination.
+        if not spec.paths or (spec.declared and spec.destination):
+            destinations.append((normalize_destination(spec.destination or spec.name), spec))
     return RenderOptions(
         renderer=file.data.get("renderer", "auto"),
         helm_version=file.data.get("helmVersion", ""),
@@ -351,7 +353,8 @@ def report_approximations(clusters: Sequence[ClusterSpec]) -> Iterator[Notice]:
     """Yield a notice for each version and node profile that is not modeled exactly."""
     yield from _report_approximate_nodes(clusters)
     versions = {KubernetesVersion.parse(spec.kubernetes) for spec in clusters}
-    versions.update(node.version for spec in clusters for node in spec.nodes)
+    for spec in clusters:
+        versions.update(node.version for node in spec.nodes)
     for version in sorted(versions - {*VERIFIED_VERSIONS}):
         yield _describe_unverified_version(version)
 

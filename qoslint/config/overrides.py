@@ -256,11 +256,11 @@ def _parse_chart_argument(url: str) -> RemoteChart:
 
 def find_charts(inputs: ProjectInputs) -> list[str]:
     """Return the requested paths that are chart directories; the root is ""."""
-    return [
-        "" if path == "." else path
-        for path in inputs.paths
-        if is_regular_file(inputs.root, posixpath.join(path, "Chart.yaml"))
-    ]
+    charts = []
+    for path in inputs.paths:
+        if is_regular_file(inputs.root, posixpath.join(path, "Chart.yaml")):
+            charts.append("" if path == "." else path)
+    return charts
 
 
 def _override_file(

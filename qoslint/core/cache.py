@@ -137,7 +137,9 @@ def mark_used(path: Path) -> None:
 
 def iter_entries(directory: Path, pattern: str) -> Iterator[CacheEntry]:
     """Yield the files and directories whose name matches a regular expression."""
-    for path in directory.iterdir() if directory.is_dir() else ():
+    if not directory.is_dir():
+        return
+    for path in directory.iterdir():
         if re.fullmatch(pattern, path.name):
             with contextlib.suppress(FileNotFoundError):  # Another run removed it.
                 status = path.lstat()

@@ -85,8 +85,9 @@ def _iter_node_properties(kubelet: Kubelet) -> Iterator[tuple[str, PropertyValue
     yield "version", str(node.version)
     for name, quantity in node.capacity.items():
         yield f"capacity.{name}", quantity.canonical()
-    for name, quantity in allocatable.allocatable.items() if allocatable else ():
-        yield f"allocatable.{name}", quantity.canonical()
+    if allocatable:
+        for name, quantity in allocatable.allocatable.items():
+            yield f"allocatable.{name}", quantity.canonical()
     for threshold in kubelet.resources.thresholds or ():
         configured = find_configured_threshold(threshold, kubelet)
         if configured.signal is threshold.signal:  # skip derived copies

@@ -112,7 +112,9 @@ class RepositoryLayout:
         contents = {}
         for path in sorted(self.kustomization_files):
             parsed = read_kustomization(self.tree, path)
-            for document in parsed.documents if parsed else ():
+            if not parsed:
+                continue
+            for document in parsed.documents:
                 contents[posixpath.dirname(path)] = as_mapping(normalize_fields(document.data))
         return patches.find_patched_objects(contents, partial(read_text, self.tree))
 

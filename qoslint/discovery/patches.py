@@ -58,7 +58,9 @@ def _iter_patched_objects(
         targets = by_directory[directory].union(
             *(by_directory[component] for component in iter_components(directory, kustomizations))
         )
-        for file in iter_included_files(directory, kustomizations) if targets else ():
+        if not targets:
+            continue
+        for file in iter_included_files(directory, kustomizations):
             for kind, name in targets:
                 yield PatchedObject(file, kind, name)
 

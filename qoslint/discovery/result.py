@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from itertools import chain
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
@@ -166,8 +167,10 @@ class Discovery(NamedTuple):
     @property
     def guessed_routes(self) -> dict[Route, str]:
         """For each standalone chart that another tool may give other values, that tool's file."""
-        files = {route: file for file, gap in self.tools.items() for route in gap.guessed}
-        for target in self.plan.targets if self.unevaluated_deployers else ():
+        files: dict[Route, str] = {}
+        for tool_file, tool in self.tools.items():
+            files.update(dict.fromkeys(tool.guessed, tool_file))
+        for target in self.plan.targets:
             file = self.unevaluated_deployers.get(target.route.file)
             if file and target.definition and target.definition.is_standalone_chart:
                 files.setdefault(target.route, file)
@@ -192,17 +195,15 @@ class Discovery(NamedTuple):
         """The libraries and command inputs that are unchecked, but not listed on their own."""
         command_inputs = self.plan.command_inputs
         handled = {*self.skipped.get(SkipReason.EXCLUDED, ()), *self.read}
+        unhandled = (file for file in self.files if file not in handled)
         return tuple(
-            file
-            for file in self.files
-            if file not in handled and (file.endswith(".libsonnet") or file in command_inputs)
+            file for file in unhandled if file.endswith(".libsonnet") or file in command_inputs
         )
 
     @property
     def files(self) -> Sequence[str]:
         """All files, read or not."""
-        others = (*self.skipped.values(), *self.not_understood.values())
-        return [*self.read, *(path for paths in others for path in paths)]
+        return list(chain(self.read, *self.skipped.values(), *self.not_understood.values()))
 
 
 def build_discovery(
@@ -220,9 +221,12 @@ def build_discovery(
 
 def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
     """Add the targets of a batch, and their output, to the discovery of the plain files."""
-    rendered = [parsed_file for result in batch.results for parsed_file in result.parsed_files]
+    rendered: list[ParsedFile] = []
+    failures: list[InvalidDocument] = []
+    for result in batch.results:
+        rendered += result.parsed_files
+        failures += result.failures
     discovery = _add_documents(files, rendered)
-    failures = [failure for result in batch.results for failure in result.failures]
     plan = replace(
         files.plan,
         targets=batch.statuses,
@@ -318,13 +322,13 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         name=target.name,
         route=target.route,
         files=target.files,
-        inputs=failure.inputs if failure else list_values_files(target.layers),
+        inputs=failure.inputs if failure else list_values_files(target.release.layers),
         declared_by=target.declared_by,
         reason=reason,
         failure=target.message,
         is_skipped=failure is None,
-        layers=target.layers,
-        parameters=target.parameters,
+        layers=target.release.layers,
+        parameters=target.release.parameters,
         found_paths=target.found_paths,
         unread_paths=(*directories, *(item.path for item in target.missing_paths)),
         is_remote=target.remote is not None,

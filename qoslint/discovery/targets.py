@@ -156,7 +156,9 @@ class Plan:
                     users[layer.file].append(target)
         pending = list(providers)
         count, seen = len(pending), set(map(id, pending))
-        for provider in pending if users else ():
+        if not users:
+            return pending[count:]
+        for provider in pending:
             definition = provider.definition
             if definition is None:
                 continue

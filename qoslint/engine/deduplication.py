@@ -99,7 +99,9 @@ def trace_listed(groups: ViolationGroups, locate: RefLocator) -> ViolationGroups
         if severity is Severity.NOTE and len(members) > 1:
             continue
         entries = list(dict.fromkeys(map(_identify_entry, members)))[:LISTED_MISSING_REQUESTS]
-        listed += (item for group in members if _identify_entry(group) in entries for item in group)
+        for group in members:
+            if _identify_entry(group) in entries:
+                listed += group
     traced = trace_violations(listed, locate)
     if not traced:
         return groups

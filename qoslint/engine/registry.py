@@ -103,17 +103,16 @@ def select_rules(settings: RuleSettings, packs: Iterable[RulePack]) -> tuple[Rul
     for code in (page.code for page in pages):
         if code.startswith(settings.strict) and code.startswith(settings.ignore):
             raise UsageError(f"{code} is in rules.strict and cannot be ignored")
-    return tuple(
-        Rule(
-            page,
-            _find_configured_severity(page, settings),
-            _resolve_rule_options(page, settings),
-            _is_selected(page.code, "pedantic", settings),
-        )
-        for page in pages
-        if _is_selected(page.code, page.preset, settings)
-        and not page.code.startswith(settings.ignore)
-    )
+    rules = []
+    for page in pages:
+        is_ignored = page.code.startswith(settings.ignore)
+        if is_ignored or not _is_selected(page.code, page.preset, settings):
+            continue
+        severity = _find_configured_severity(page, settings)
+        options = _resolve_rule_options(page, settings)
+        reports_pedantic = _is_selected(page.code, "pedantic", settings)
+        rules.append(Rule(page, severity, options, reports_pedantic))
+    return tuple(rules)
 
 
 def filter_runnable(rules: Iterable[Rule], inputs: Collection[Input]) -> tuple[Rule, ...]:

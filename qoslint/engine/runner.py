@@ -228,7 +228,11 @@ def _adapt_to_operators(
     pending: Iterable[_PendingViolation], workloads: Iterable[Workload]
 ) -> Iterator[_PendingViolation]:
     """Limit the problems of custom resources to what is known about their fields."""
-    guessed = {w.object.id for w in workloads if w.unknown_pods and UNKNOWN_KIND in w.tags}
+    # In an unknown kind, a field named `resources` only probably sizes a container.
+    guessed = set()
+    for workload in workloads:
+        if workload.unknown_pods and UNKNOWN_KIND in workload.tags:
+            guessed.add(workload.object.id)
     seen = set()
     for rule, problem, affected, origin in pending:
         if problem.ref.object in guessed:
@@ -291,7 +295,7 @@ def _state_assumptions(rule: Rule, problem: Problem, affected: AffectedObject) -
 def _bind_problem(problem: Problem, affected: AffectedObject) -> Problem:
     """Resolve `HERE` in all references of a problem."""
     if problem.ref.object != HERE and not (problem.related or problem.edits):
-        return problem
+        return problem  # It has nothing to resolve, so it need not be copied.
     return replace(
         problem,
         ref=_rebase_ref(problem.ref, affected),

@@ -143,13 +143,13 @@ def collect_objects(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each object of any kind, for the clusters in which it is not context."""
     context = {item.cluster.name: item.cluster.context_paths for item in run.whole_clusters}
     for obj in chain(*run.inventory.by_kind.values()):
-        affected = tuple(
-            AffectedObject(_label_object(obj), cluster)
-            for cluster in sorted(run.router.find_names(obj.route))
-            if cluster not in context or not obj.is_under(context[cluster])
-        )
+        affected = []
+        for cluster in sorted(run.router.find_names(obj.route)):
+            is_only_context = cluster in context and obj.is_under(context[cluster])
+            if not is_only_context:
+                affected.append(AffectedObject(_label_object(obj), cluster))
         if affected and run.is_selected(obj.id):
-            yield CheckSubject(ObjectView(obj), affected)
+            yield CheckSubject(ObjectView(obj), tuple(affected))
 
 
 def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:

@@ -30,12 +30,15 @@ from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.render.parsing import UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.render.target import (
+    ApplicationPart,
     DirectorySpec,
     InlineSpec,
     MissingPath,
     PostRenderer,
     RenderTarget,
+    Substitution,
     TargetSpec,
+    UnresolvedRelease,
     UnresolvedTarget,
 )
 from qoslint.source.document import ApplyMethod, Document, RemoteDependency, Source
@@ -50,7 +53,7 @@ _OMITTED_DOCUMENT = Document(Source("", "", ""), 0, 0, None)
 register_constant("Document", _OMITTED_DOCUMENT)
 register_types(RenderTarget, UnresolvedTarget, Notice, NoticeKind, FileLine, RemoteDependency)
 register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer, UnreadReason)
-register_types(ApplyMethod, MissingPath)
+register_types(ApplicationPart, ApplyMethod, MissingPath, Substitution, UnresolvedRelease)
 
 
 class DeployerRows:
@@ -110,7 +113,7 @@ def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
     return outline._replace(
         spec=spec,
         post_renderers=full.post_renderers,
-        variables=full.variables,
+        substitution=full.substitution,
         version_field=full.version_field,
         patch_fields=full.patch_fields,
         digest="",
@@ -121,8 +124,7 @@ def _restore_unresolved(outline: UnresolvedTarget, full: UnresolvedTarget) -> Un
     return outline._replace(
         message=full.message,
         remote=full.remote,
-        layers=full.layers,
-        parameters=full.parameters,
+        release=full.release,
         field=full.field,
         digest="",
     )
@@ -136,24 +138,27 @@ def _build_outline_key(outline: RenderTarget | UnresolvedTarget) -> object:
 def _to_outline(item: object) -> object:
     if isinstance(item, RenderTarget):
         spec, data = _outline_spec(item.spec)
-        digest = compute_digest(spec, data, item.post_renderers, item.variables)
+        digest = compute_digest(spec, data, item.post_renderers, item.substitution.variables)
         post_renderers: tuple[PostRenderer, ...] = ({},) * len(item.post_renderers)
         return item._replace(
             spec=spec,
             post_renderers=post_renderers,
-            variables=None,
+            substitution=item.substitution._replace(variables=None),
             version_field=None,
             patch_fields=(),
             digest=digest,
         )
     if isinstance(item, UnresolvedTarget):
-        layers = tuple(map(_outline_layer, item.layers))
-        values = [layer.text for layer in layers], item.parameters, item.unread_after
+        layers = tuple(map(_outline_layer, item.release.layers))
+        values = (
+            [layer.text for layer in layers],
+            item.release.parameters,
+            item.release.unread_after,
+        )
         return item._replace(
             message="",
             remote=item.remote and RemoteDependency(""),
-            layers=layers,
-            parameters=(),
+            release=item.release._replace(layers=layers, parameters=()),
             field=None,
             digest=compute_digest(item.message, item.remote, values),
         )

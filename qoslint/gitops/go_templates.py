@@ -366,8 +366,12 @@ def _split_actions(template: str, dialect: Dialect) -> Iterator[str | list[re.Ma
 def _check_functions(template: str, dialect: Dialect) -> None:
     """Raise TemplateError for a function that the controller lacks, even in a dead branch."""
     known = {*dialect.function_names, *_GO_WORDS.split()}
-    for part in _split_actions(template, dialect) if dialect.function_names else ():
-        for token in () if isinstance(part, str) else part:
+    if not dialect.function_names:
+        return
+    for part in _split_actions(template, dialect):
+        if isinstance(part, str):
+            continue
+        for token in part:
             name = token["root"] or ""
             if name.isidentifier() and name not in known:
                 message = f'a Go template failed: function "{name[:100]}" not defined'

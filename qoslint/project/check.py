@@ -162,16 +162,16 @@ def _build_check_input(
     unread_values: Iterable[UnreadValue],
 ) -> CheckInput:
     config, selector = state.config, state.selector
-    selected = frozenset(
-        key
-        for key, item in state.documents.items()
-        if selector.has_document(item) and item.source.id not in config.snapshots
-    )
+    selected = set()
+    for key, document in state.documents.items():
+        is_live = document.source.id in config.snapshots  # It is context, and has no line to edit.
+        if selector.has_document(document) and not is_live:
+            selected.add(key)
     return CheckInput(
         config=config,
         inventory=state.inventory,
         router=selector.router,
-        selected=selected,
+        selected=frozenset(selected),
         clusters=state.clusters,
         whole_clusters=[
             item for item in state.all_clusters if selector.has_cluster(item.cluster.name)
@@ -255,17 +255,13 @@ def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:
     if state.selection.change is None:
         return scanned
     # A target that the change does not affect may also need a suppression.
-    unchecked = {
-        file
-        for item in state.discovery.plan.targets
-        if not state.selector.has_target(item)
-        for file in item.inputs
-    }
-    unchecked.update(
-        item.source.path
-        for item in state.discovery.documents
-        if item.source.rendered is None and not state.selector.has_document(item)
-    )
+    unchecked: set[str] = set()
+    for target in state.discovery.plan.targets:
+        if not state.selector.has_target(target):
+            unchecked.update(target.inputs)
+    for document in state.discovery.documents:
+        if document.source.rendered is None and not state.selector.has_document(document):
+            unchecked.add(document.source.path)
     return scanned._replace(checked_files=scanned.checked_files - unchecked, is_complete=False)
 
 
@@ -273,12 +269,13 @@ def _assign_invalid(state: ProjectState) -> Iterator[tuple[InvalidDocument, list
     """Yield each invalid document to report, with the names of its selected clusters."""
     router = state.selector.router
     for item in (*state.selected.invalid, *state.broken_context):
-        if item.is_finding:
-            route = get_route(item)
-            names = [] if router.is_standalone(route) else sorted(router.find_names(route))
-            selected = list(filter(state.selector.has_cluster, names))
-            if selected or not names:
-                yield item, selected
+        if not item.is_finding:
+            continue
+        route = get_route(item)
+        names = [] if router.is_standalone(route) else sorted(router.find_names(route))
+        selected = list(filter(state.selector.has_cluster, names))
+        if selected or not names:  # A failure in no cluster cannot be filtered by cluster.
+            yield item, selected
 
 
 def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], list[Remark]]:
@@ -289,11 +286,9 @@ def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], 
     from qoslint.usage.readers.loader import load_usage
 
     usage = load_usage(config.usage, state.all_clusters, config.snapshots)
-    requests = [
-        request
-        for cluster in state.clusters
-        for request in iter_measured_requests(cluster, usage.for_cluster(cluster), config.headroom)
-    ]
+    requests: list[MeasuredRequest] = []
+    for cluster in state.clusters:
+        requests += iter_measured_requests(cluster, usage.for_cluster(cluster), config.headroom)
     is_explained = bool(select_gaps(usage.notices))
     has_matches = any(measurements.usages for measurements in usage.by_cluster.values())
     if has_matches or not config.usage or is_explained:
@@ -334,6 +329,7 @@ def _is_selected(state: ProjectState, violation: Violation) -> bool:
 def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
     """Convert the violations of a rule run into a report."""
     documents = state.documents
+    # After a crash, a baseline entry may lack its finding only because of the crash.
     codes = () if rule_run.failed_checks else tuple(rule.page.code for rule in rule_run.rules)
     stale = find_stale_entries(rule_run.baseline_match.missing, codes, rule_run.scanned)
     findings = add_line_keys(

@@ -223,9 +223,11 @@ def parse_source(
         if len(readable) < len(parsed):
             return ParsedFile(readable, invalid, unparsed, SkipReason.SOPS)
         parsed = readable
-    if invalid and (parsed or unparsed or _MANIFEST_HINT.search(text)):
+    has_objects = bool(parsed or unparsed)
+    # A syntax error matters only in a manifest, and not in the files of other tools.
+    if invalid and (has_objects or _MANIFEST_HINT.search(text)):
         return ParsedFile(parsed, invalid, unparsed, invalid[0].reason or Cause.INVALID)
-    if parsed or unparsed:
+    if has_objects:
         reason = next(filter(None, map(_find_separator_mistake, items)), None)
         return ParsedFile(parsed, unparsed=unparsed, reason=reason)
     return ParsedFile(reason=UnreadReason.NO_KIND)
@@ -292,19 +294,16 @@ def has_relevant_objects(parsed_file: ParsedFile, kinds: Container[str]) -> bool
 
     An object needs an `apiVersion`, because Helm values can have a `kind` too.
     """
-    if parsed_file.reason is SkipReason.SOPS or any(
-        item.kind in kinds for item in parsed_file.invalid
-    ):
+    if parsed_file.reason is SkipReason.SOPS:
+        return True  # Even the kind may be encrypted.
+    if any(item.kind in kinds for item in parsed_file.invalid):
         return True
-    return any(
-        isinstance(document.data, dict)
-        and isinstance(document.data.get("apiVersion"), str)
-        and (
-            get_kind(document.data) in kinds
-            or get_kind(document.data).endswith(_WRAPPER_KIND_SUFFIXES)
-        )
-        for document in parsed_file.documents
-    )
+    for document in parsed_file.documents:
+        kind = get_kind(document.data)
+        has_api_version = isinstance(get_field(document.data, "apiVersion"), str)
+        if has_api_version and (kind in kinds or kind.endswith(_WRAPPER_KIND_SUFFIXES)):
+            return True
+    return False
 
 
 def _is_object(data: object) -> bool:

@@ -93,6 +93,25 @@ PostRenderer: TypeAlias = Mapping[str, object]
 """A kustomization, without `resources`, to apply to rendered output."""
 
 
+class Substitution(NamedTuple):
+    """How Flux substitutes `postBuild` variables in the output of a target."""
+
+    variables: Mapping[str, str | None] | None = None
+    """The value of each variable, which is None if encrypted; or None to disable substitution."""
+    is_complete: bool = True
+    """Whether all variables are known. If not, the others are left as written."""
+    uses_defaults: bool = False
+    """Whether defaults apply although it is incomplete, because what is missing is optional."""
+
+
+class ApplicationPart(NamedTuple):
+    """The place of a target in an Argo CD Application that has several sources."""
+
+    title: str = ""
+    source_number: int = 0
+    """It starts at 1, and is 0 for any other target."""
+
+
 class RenderTarget(NamedTuple):
     """A chart, kustomization or directory to render.
 
@@ -111,12 +130,7 @@ class RenderTarget(NamedTuple):
     """The name of the environment, if the chart has environments."""
     post_renderers: tuple[PostRenderer, ...] = ()
     """The kustomizations to apply to the output, in order."""
-    variables: Mapping[str, str | None] | None = None
-    """Flux `postBuild` variables (None if encrypted), or None to disable substitution."""
-    all_variables_known: bool = True
-    """Whether `variables` is complete. If not, other variables are left as written."""
-    use_variable_defaults: bool = False
-    """Whether defaults apply although `variables` is incomplete: the missing ones are optional."""
+    substitution: Substitution = Substitution()
     has_values_from: bool = False
     """Whether values come from ConfigMaps or Secrets."""
     doubts: Doubts = ()
@@ -136,9 +150,7 @@ class RenderTarget(NamedTuple):
     """The field that selects the version of a remote source."""
     patch_fields: tuple[LocationQuery, ...] = ()
     """The mapping with the deployer's `patches`: one for a build, or one for each post renderer."""
-    application: str = ""
-    """The title of the Argo CD Application, if the target is one of its several sources."""
-    source_number: int = 0
+    application: ApplicationPart = ApplicationPart()
     declared_by: DocumentKey | None = None
     """The GitOps object that deploys the target."""
     is_chart_copy: bool = False
@@ -187,7 +199,8 @@ class RenderTarget(NamedTuple):
     def output_doubts(self) -> Doubts:
         """Why the rendered objects may not be deployed as they are."""
         is_root_chart = self.file == posixpath.join(self.directory, "Chart.yaml")
-        if self.doubts or self.variant or not (is_root_chart and isinstance(self.spec, ChartSpec)):
+        has_only_defaults = is_root_chart and isinstance(self.spec, ChartSpec) and not self.variant
+        if self.doubts or not has_only_defaults:
             return self.doubts
         reason = f"{self.name} is rendered only with its default values"
         return (Doubt(DoubtKind.GUESSED_OPTIONS, reason, "list its environments under `charts`"),)
@@ -212,6 +225,17 @@ class MissingPath(NamedTuple):
     """The path of `UnresolvedTarget.field`, for a rendered object."""
 
 
+class UnresolvedRelease(NamedTuple):
+    """What the repository says about a Helm release whose chart is not available."""
+
+    chart: str = ""
+    """The name of the chart, if it is known."""
+    layers: tuple[ValuesLayer, ...] = ()
+    parameters: tuple[HelmParameter, ...] = ()
+    unread_after: int | None = None
+    """As `ChartSpec.unread_after`."""
+
+
 class UnresolvedTarget(NamedTuple):
     """A deployment that cannot be turned into a target. `message` has no final period."""
 
@@ -221,13 +245,7 @@ class UnresolvedTarget(NamedTuple):
     message: str
     remote: RemoteDependency | None = None
     """The dependency that the repository lacks; None for any other problem."""
-    layers: tuple[ValuesLayer, ...] = ()
-    """The locally available values of a remote chart."""
-    chart: str = ""
-    """The name of the chart, if it is a Helm release and that is known."""
-    parameters: tuple[HelmParameter, ...] = ()
-    unread_after: int | None = None
-    """As `ChartSpec.unread_after`."""
+    release: UnresolvedRelease = UnresolvedRelease()
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
     deployer: str = ""

@@ -119,8 +119,9 @@ class RenderContext(NamedTuple):
 
     def explain_fetch_failures(self, result: RenderResult) -> RenderResult:
         """Return the result with the download error in each failure that lacks a remote source."""
-        sources = (item.remote.source for item in result.failures if item.remote)
-        if not any(source and source.id in self.fetch_errors for source in sources):
+        remotes = (failure.remote for failure in result.failures if failure.remote)
+        source_ids = {remote.source.id for remote in remotes if remote.source}
+        if source_ids.isdisjoint(self.fetch_errors):
             return result
         if result.errors:
             return result._replace(failures=self.fail(result.target, *result.errors).failures)
@@ -168,7 +169,7 @@ class RenderContext(NamedTuple):
             target = target._replace(missing_paths=())
         elif remote:
             reason, facts = self._classify_remote(target, remote)
-            if target.layers:
+            if target.release.layers:
                 message += ". Only the quantities and PriorityClass names in its values are checked"
         else:
             reason = Cause.NEEDS_PROGRAM if target.needs_program else target.failure_kind
@@ -227,22 +228,9 @@ class RenderContext(NamedTuple):
             invalid = self._build_invalid_document(
                 target, message, key_line or location, reason, tuple(sorted(files))
             )
-            advice = ""
-            if LOAD_RESTRICTION in error.doubts:
-                advice = RESTRICTION_HELP
-            elif LOOKUP in error.doubts:  # The named key may be right, such as a Secret's name.
-                advice = _LOOKUP_HELP
-            elif key_advice:
-                advice = key_advice
-            elif source_id and error.cause:
-                advice = "Adapt your values to this version of the chart, or use another version."
-            elif error.cause and error.cause.is_invalid_output:
-                advice = (
-                    f"{INVALID_OUTPUT_HELP} A line number in the message refers to that output."
-                )
             yield replace(
                 invalid,
-                help=advice,
+                help=_choose_advice(error, key_advice),
                 remote=remote,
                 depends_on_values=error.cause is not None,
                 missing_file=error.missing_file,
@@ -328,6 +316,21 @@ class RenderContext(NamedTuple):
         )
 
 
+def _choose_advice(error: RenderError, key_advice: str) -> str:
+    """Return the most specific advice about an error, or "" for the general advice of the rule."""
+    if LOAD_RESTRICTION in error.doubts:
+        return RESTRICTION_HELP
+    if LOOKUP in error.doubts:  # The named key may be right, such as a Secret's name.
+        return _LOOKUP_HELP
+    if key_advice or error.cause is None:
+        return key_advice
+    if is_mounted(error.file):
+        return "Adapt your values to this version of the chart, or use another version."
+    if error.cause.is_invalid_output:
+        return f"{INVALID_OUTPUT_HELP} A line number in the message refers to that output."
+    return ""
+
+
 def _iter_doubts(target: RenderTarget, error: RenderError) -> Iterator[Doubt]:
     """Yield the doubts of an error, and those of its target that bear on the error."""
     for doubt in error.doubts:
@@ -360,23 +363,21 @@ def _has_final_invalid_value(target: RenderTarget, cause: HelmCause) -> bool:
 def _is_independent_of_placeholders(target: RenderTarget, error: RenderError) -> bool:
     """Return whether the target has placeholders, but would get `error` with any values."""
     if error.remote or error.cause:
-        return False
+        return False  # Values can choose a source, or avoid the failing action.
     if error.file in (target.file, target.declared_at.file):
-        return False
+        return False  # The placeholders are in this file.
     spec = target.spec
     if isinstance(spec, ChartSpec):
         is_template = any(item.file == error.file and "${" in item.text for item in spec.layers)
-        return (
-            bool(target.fleet_reason or spec.has_placeholders or spec.unread_after is not None)
-            and not is_template
-        )
+        has_hidden_values = spec.has_placeholders or spec.unread_after is not None
+        return bool(target.fleet_reason or has_hidden_values) and not is_template
     is_literal = isinstance(spec, Overlay) and not has_placeholder_word(str(spec.additions))
     return bool(target.fleet_reason) and is_literal
 
 
 def _find_values_error(target: UnresolvedTarget) -> RenderError | None:
     """Return the syntax error in a local values file of a remote chart, or None."""
-    files = [item for item in target.layers if item.is_file]
+    files = [item for item in target.release.layers if item.is_file]
     try:
         merge_layers([item for item in files if not item.file.endswith(".gotmpl")])
     except RenderError as error:

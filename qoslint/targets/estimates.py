@@ -97,7 +97,7 @@ def _iter_estimates(
 ) -> Iterator[TargetSummary]:
     spec = target.spec
     kustomizations = list(target.post_renderers)
-    texts = [json.dumps([target.post_renderers, target.variables], default=dict)]
+    texts = [json.dumps([target.post_renderers, target.substitution.variables], default=dict)]
     if isinstance(spec, Overlay):
         inputs = checkout.find_inputs(spec)
         kustomizations += (as_mapping(item.data) for item in inputs.kustomizations.values())
@@ -117,7 +117,7 @@ def _iter_estimates(
         if _PATCH_OPERATION.search(text) and _PATCH_PATH.search(text):
             raise _UnknownOutputError
         yield estimate_summary(text.replace("~1", "/"), keywords)  # A JSON pointer escapes `/`.
-    if target.variables is not None and any("${" in text for text in texts):
+    if target.substitution.variables is not None and any("${" in text for text in texts):
         yield TargetSummary(keywords=_assemble_keywords(keywords, texts))
 
 

@@ -123,7 +123,9 @@ class FieldSources:
         readers = defaultdict(set)
         sources = {item.source.id: item.source for item in self._documents.values()}
         for source in sources.values():
-            for file in source.rendered.inputs if source.rendered else ():
+            if not source.rendered:
+                continue
+            for file in source.rendered.inputs:
                 readers[file].add(source.id)
         return readers
 
@@ -372,7 +374,7 @@ def get_document_target(document: Document | InvalidDocument) -> RenderTarget | 
 
 def _find_source_path(application: object, target: RenderTarget) -> FieldPath:
     if get_field(application, "spec", "sources"):
-        return "spec", "sources", max(0, target.source_number - 1)
+        return "spec", "sources", max(0, target.application.source_number - 1)
     return "spec", "source"
 
 

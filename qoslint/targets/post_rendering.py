@@ -99,7 +99,7 @@ def _describe_render(
     target: RenderTarget, output: RenderOutput, context: RenderContext
 ) -> RenderInfo:
     link_targets = filter(None, map(context.tree.resolve, output.inputs))
-    has_encrypted_variables = None in (target.variables or {}).values()
+    has_encrypted_variables = None in (target.substitution.variables or {}).values()
     has_post_build = target.deployer == "Kustomization"
     return RenderInfo(
         target=target.name,
@@ -111,7 +111,7 @@ def _describe_render(
         in_chart_collection=_is_in_chart_collection(target, context),
         destination=target.destination,
         apply_method=target.apply_method,
-        has_unknown_variables=has_encrypted_variables or not target.all_variables_known,
+        has_unknown_variables=has_encrypted_variables or not target.substitution.is_complete,
         doubts=target.output_doubts,
         declared_by=target.declared_by,
         declared_at=target.declared_at,
@@ -165,15 +165,15 @@ def _is_in_chart_collection(target: RenderTarget, context: RenderContext) -> boo
 
 def _name_unset_variables(parsed: ParsedFile, original: str, target: RenderTarget) -> ParsedFile:
     """Explain parse errors that substitution caused, as in `image: app:${TAG}` without TAG."""
-    if not parsed.invalid or target.variables is None:
+    if not parsed.invalid or target.substitution.variables is None:
         return parsed
     texts = dict(enumerate(item.text for item in documents.split_build_output(original)))
     invalid = []
     for item in parsed.invalid:
         names = dict.fromkeys(_VARIABLE.findall(texts.get(item.number, "")))
-        unset = [name for name in names if name not in target.variables]
+        unset = [name for name in names if name not in target.substitution.variables]
         message = f"{item.message} after Flux variable substitution" if names else item.message
-        if unset and target.all_variables_known:
+        if unset and target.substitution.is_complete:
             message += f"; {target.name} does not set {join_truncated(unset)}"
         invalid.append(replace(item, message=message))
     return parsed._replace(invalid=tuple(invalid))
@@ -181,7 +181,7 @@ def _name_unset_variables(parsed: ParsedFile, original: str, target: RenderTarge
 
 def _substitute_in_stream(text: str, target: RenderTarget) -> str:
     """Substitute variables object by object, because each can opt out."""
-    if target.variables is None or "$" not in text:
+    if target.substitution.variables is None or "$" not in text:
         return text
     parts = []
     for document in documents.split_build_output(text):
@@ -189,9 +189,9 @@ def _substitute_in_stream(text: str, target: RenderTarget) -> str:
         if not _is_exempt(part):
             part = substitute_variables(
                 part,
-                target.variables,
-                all_known=target.all_variables_known,
-                use_defaults=target.use_variable_defaults,
+                target.substitution.variables,
+                all_known=target.substitution.is_complete,
+                use_defaults=target.substitution.uses_defaults,
             )
         parts.append(part)
     return documents.DOCUMENT_SEPARATOR.join(parts)

@@ -104,13 +104,15 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
     # Fields that a post renderer sets are reported at the target's line.
     post_renderers = [target.id, target.post_renderers] if target.post_renderers else []
     renderer = context.renderers.kustomize_fingerprint if target.post_renderers else ""
-    variables = None if target.variables is None else dict(target.variables)
+    variables = (
+        None if target.substitution.variables is None else dict(target.substitution.variables)
+    )
     key_parts = [
         hash_own_code(),
         _hash_kind_filter(context.kind_filter),
         spec_parts,
         [post_renderers, renderer],
-        [variables, target.all_variables_known, target.use_variable_defaults],
+        [variables, target.substitution.is_complete, target.substitution.uses_defaults],
     ]
     return hashlib.sha256(json.dumps(key_parts, default=_encode_key_part).encode()).hexdigest()
 
@@ -329,7 +331,9 @@ def _iter_data_objects(value: object) -> Iterator[Fields]:
         if _is_data_object(value):
             yield value
         value = list(value.values())
-    for item in value if isinstance(value, list) else ():
+    if not isinstance(value, list):
+        return
+    for item in value:
         yield from _iter_data_objects(item)
 
 

@@ -121,7 +121,9 @@ class RenderRunner:
             if not self._load_entry(key.id):
                 continue
             for _, text in self._entries[key.id].texts:
-                if target.variables is None or "$" not in text:  # Otherwise the text changes.
+                if (
+                    target.substitution.variables is None or "$" not in text
+                ):  # Otherwise the text changes.
                     texts.append(text)
         preload_texts(texts)
 

@@ -61,11 +61,13 @@ class ProjectWorkloads:
         self, snapshot: Snapshot, users: Sequence[Cluster]
     ) -> tuple[tuple[MeasuredUsage, ...], list[Notice]]:
         """Return the usage that applies to the clusters that have a snapshot, and any notice."""
-        unnamed = [cluster for cluster in users if cluster.is_snapshot_unnamed]
+        unnamed = [cluster for cluster in users if cluster.snapshot.is_unnamed]
         if not unnamed:
             return snapshot.usages, []
         kept, problem = self.drop_ambiguous(snapshot.usages)
-        if unnamed[0].is_one_of_several and (snapshot.objects or "nodes" in snapshot.file.data):
+        if unnamed[0].snapshot.has_other_clusters and (
+            snapshot.objects or "nodes" in snapshot.file.data
+        ):
             names = join_truncated(cluster.name for cluster in unnamed)
             alone = f"Ignored the policies and nodes, which may not be those of {names}"
             problem = f"{problem}, and the policies and nodes" if problem else alone
@@ -79,7 +81,7 @@ def report_unused_snapshots(
     snapshots: Iterable[Snapshot], project: Sequence[EvaluatedCluster]
 ) -> Iterator[Notice]:
     """Yield a notice for each snapshot that no cluster has."""
-    used = {item.cluster.snapshot for item in project}
+    used = {item.cluster.snapshot.file for item in project}
     names = sorted(item.cluster.name for item in project)
     for snapshot in snapshots:
         if snapshot.file.name in used:

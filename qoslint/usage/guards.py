@@ -194,7 +194,7 @@ class Guards:
             return rendered.fleet_reason
         # A target that failed may hide another workload that the measurement matches.
         rivals = self.cluster.iter_unrendered_elsewhere()
-        if self.cluster.is_snapshot_unnamed and (rival := next(rivals, None)):
+        if self.cluster.snapshot.is_unnamed and (rival := next(rivals, None)):
             return f"the snapshot names no cluster, and may be of {rival}, which did not render"
         return ""
 
@@ -253,7 +253,9 @@ class Guards:
         for container in self._iter_containers():
             mounted.update(get_str(item, "name") for item in as_list(container.get("volumeMounts")))
         total = 0
-        for volume in self.evaluated.effective.pod.volumes if self.evaluated.effective else ():
+        if not self.evaluated.effective:
+            return total
+        for volume in self.evaluated.effective.pod.volumes:
             if volume.medium == "Memory" and volume.name in mounted:
                 size = volume.size_limit.value() if volume.size_limit else 0
                 total += size if size > 0 else self.usage.peak

@@ -38,7 +38,9 @@ def draw_sizes(rng, resource, count, start=0):
 
 def draw_resources(rng, style):
     resources = {"requests": {}, "limits": {}}
-    for name in SIZES if style != "empty" else ():
+    if style == "empty":
+        return resources
+    for name in SIZES:
         sizes = draw_sizes(rng, name, 1, 1) * 2 if style == "equal" else draw_sizes(rng, name, 2)
         for block, size in zip(
             resources, sizes[::-1] if style == "swapped" else sizes, strict=True

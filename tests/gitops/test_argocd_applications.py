@@ -665,7 +665,7 @@ def test_defaults_of_a_remote_chart_may_override_earlier_files(
 )
 def test_remote_source_is_a_chart_only_if_its_fields_say_so(argo, application, source, name):
     (unresolved,) = argo({"app.yaml": application(source).replace("deploy", "other")})
-    assert unresolved.chart == name
+    assert unresolved.release.chart == name
 
 
 def test_source_with_a_chart_is_not_built_with_kustomize(argo, application):
@@ -707,4 +707,4 @@ def test_file_parameter_of_a_fetched_chart_is_kept_without_a_line(argo, applicat
 
 def test_inline_values_are_kept_if_the_chart_is_missing(argo, application):
     (unresolved,) = argo({"a.yaml": application("path: gone\nhelm: {valuesObject: {a: 1}}")})
-    assert merge_layers(unresolved.layers) == {"a": 1}
+    assert merge_layers(unresolved.release.layers) == {"a": 1}

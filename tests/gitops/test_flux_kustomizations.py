@@ -45,7 +45,7 @@ def test_spec_fields_are_added_to_kustomization(flux, kustomization):
     (target,) = flux({**files, "sync.yaml": kustomization(spec)})
     assert target.name == "Kustomization flux-system/apps"
     assert (target.file, target.line, target.namespace) == ("sync.yaml", 10, "shop")
-    assert target.variables is None
+    assert target.substitution.variables is None
     assert target.spec == Overlay(
         "apps",
         {
@@ -123,8 +123,8 @@ def test_inline_variables_override_config_maps_and_secrets(flux, kustomization):
         """,
     }
     (target,) = flux({**APPS, **files, "sync.yaml": kustomization(spec)})
-    assert target.variables == {"A": "first", "B": "second", "C": "inline"}
-    assert target.all_variables_known
+    assert target.substitution.variables == {"A": "first", "B": "second", "C": "inline"}
+    assert target.substitution.is_complete
 
 
 def test_missing_variable_source_gives_notice(flux, kustomization):
@@ -132,8 +132,8 @@ def test_missing_variable_source_gives_notice(flux, kustomization):
     notice, target = flux({**APPS, "sync.yaml": kustomization(spec)})
     assert isinstance(notice, Notice)
     assert "Secret gone" in notice.message
-    assert target.variables == {}
-    assert not target.all_variables_known
+    assert target.substitution.variables == {}
+    assert not target.substitution.is_complete
 
 
 def test_encrypted_secret_leaves_variables_unknown(flux, kustomization):
@@ -145,7 +145,7 @@ def test_encrypted_secret_leaves_variables_unknown(flux, kustomization):
         sops: {mac: x}
     """
     resolved = flux({**APPS, "s.yaml": secret, "sync.yaml": kustomization(spec)})
-    assert list(resolved[-1].variables.values()) == [None]
+    assert list(resolved[-1].substitution.variables.values()) == [None]
 
 
 def test_invalid_variable_name_is_rejected(flux, kustomization):
@@ -259,7 +259,7 @@ def test_nearest_object_wins_among_equal_names(flux, kustomization):
             "vars", f"A: {cluster}", "flux-system"
         )
     resolved = _assert_all_targets(flux({**APPS, **files}))
-    assert {target.file: target.variables for target in resolved} == {
+    assert {target.file: target.substitution.variables for target in resolved} == {
         "clusters/staging/sync.yaml": {"A": "staging"},
         "clusters/prod/sync.yaml": {"A": "prod"},
     }
@@ -307,7 +307,7 @@ def test_bootstrap_source_stays_local_if_one_path_is_wrong(flux, kustomization):
 
 def test_substitute_strategy_always_needs_no_variables(flux, kustomization):
     text = kustomization("path: apps\npostBuild: {substituteStrategy: Always}")
-    assert flux({**APPS, "sync.yaml": text})[0].variables == {}
+    assert flux({**APPS, "sync.yaml": text})[0].substitution.variables == {}
 
 
 def test_missing_variable_source_is_reported_once(flux, kustomization):

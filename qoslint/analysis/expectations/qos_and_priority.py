@@ -146,7 +146,9 @@ def _iter_related(
 
 def evaluate_priority(evaluated: EvaluatedWorkload) -> Iterator[ExpectationResult]:
     """Evaluate a workload's priority expectations, unless its pods are rejected."""
-    for expectation in evaluated.expectations if evaluated.admitted is not False else ():
+    if evaluated.admitted is False:
+        return
+    for expectation in evaluated.expectations:
         if isinstance(expectation.condition, ExpectPriority):
             yield ExpectationResult(
                 evaluated, expectation, _compare_priority(evaluated, expectation.condition)

@@ -20,7 +20,9 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             severity=Severity.WARNING,
             help="Correct this field, from which the operator builds the pods.",
         )
-    for unknown in effective.primary_outcome.unknowns if effective else ():
+    if not effective:
+        return
+    for unknown in effective.primary_outcome.unknowns:
         if unknown.kind == "LimitRange":
             yield Problem(
                 workload.spec_ref(*unknown.path),

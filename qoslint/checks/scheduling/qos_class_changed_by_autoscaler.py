@@ -26,9 +26,10 @@ def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
         if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND)
     }
     namespaces = frozenset(map(cluster.cluster.resolve_namespace, problems))
-    for evaluated in include_context(cluster, namespaces).workloads if problems else ():
-        if evaluated.scaled and (obj := evaluated.scaled[0].autoscaler.object) in problems:
-            problems[obj] += _check_qos_change(evaluated.scaled[0].autoscaler, evaluated)
+    if problems:
+        for evaluated in include_context(cluster, namespaces).workloads:
+            if evaluated.scaled and (obj := evaluated.scaled[0].autoscaler.object) in problems:
+                problems[obj] += _check_qos_change(evaluated.scaled[0].autoscaler, evaluated)
     for obj, own in problems.items():
         label = f"{VPA_KIND} {cluster.cluster.qualified_name(obj)}"
         yield from (replace(problem, object_label=label) for problem in own)
@@ -59,7 +60,9 @@ def _check_qos_change(
             Severity.NOTE,
             help="Set CPU and memory requests in the pod template.",
         )
-    for scaled in evaluated.scaled if evaluated.qos is QOSClass.GUARANTEED else ():
+    if evaluated.qos is not QOSClass.GUARANTEED:
+        return
+    for scaled in evaluated.scaled:
         policy = autoscaler.get_policy(scaled.container)
         if policy.requests_only and scaled.old_limit.exceeds(scaled.request):
             yield Problem(

@@ -205,7 +205,9 @@ def _check_working_tree(options: CheckOptions, needs: Needs) -> CheckRun:
     if options.write_baseline:
         report = _write_baseline(options.write_baseline, result.report, config)
         result = replace(result, report=report)
-    if _is_empty(result.report) and not (options.allow_empty or options.staged or options.cluster):
+    # An empty run usually has a wrong path, but a commit or a cluster may well have no manifests.
+    may_be_empty = options.allow_empty or options.staged or options.cluster
+    if _is_empty(result.report) and not may_be_empty:
         raise UsageError(f"nothing to check {_describe_paths(options.paths)} (see --allow-empty)")
     return CheckRun(result, project)
 
@@ -257,9 +259,9 @@ def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Itera
     if report.config_error:
         yield sanitize_text(f"the configuration is invalid {report.config_error}")
     if options.require_complete and (groups := report.coverage.unchecked):
-        names = dict.fromkeys(
-            f"{name} ({group.wording})" for group in groups for name in group.names
-        )
+        names: list[str] = []
+        for group in groups:
+            names += (f"{name} ({group.wording})" for name in dict.fromkeys(group.names))
         state = "newly unchecked" if report.is_change else "not checked"
         yield sanitize_text(f"--require-complete: {state}: {join_truncated(names)}.")
     # Failing on errors needs no explanation.

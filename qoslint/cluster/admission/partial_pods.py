@@ -148,7 +148,9 @@ def check_declared_fields(workload: Workload, scope: NamespaceScope) -> Iterator
                 RejectionReason.REQUEST_ABOVE_LIMIT,
                 condition=condition,
             )
-    for path in unknown.priority_classes if unknown else ():
+    if not unknown:
+        return
+    for path in unknown.priority_classes:
         name = as_str(get_at_path(workload.data, path))
         is_decided = scope.scope.decides_priority_class(name) and not has_placeholder(name)
         if name and is_decided and name not in list_priority_class_names(scope):

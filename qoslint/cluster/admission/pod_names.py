@@ -192,7 +192,9 @@ class PodOwnerIndex:
     def _match_generated_prefix(self, prefix: str) -> Iterator[PodOwner]:
         for pattern, types in _INFIX_PATTERNS:
             match = pattern.fullmatch(prefix)
-            for owner in self._by_name.get(match[1], ()) if match else ():
+            if not match:
+                continue
+            for owner in self._by_name.get(match[1], ()):
                 if owner.group_kind in types:
                     yield owner
         if len(prefix) == _MAX_PREFIX_LENGTH:

@@ -40,7 +40,9 @@ def iter_scaled_amounts(
     injected = {path for path, _ in effective.injected_containers}
     for index, container in enumerate(effective.pod.containers):
         policy = autoscalers[0].get_policy(container.name)
-        for resource in policy.resources if policy.enabled else ():
+        if not policy.enabled:
+            continue
+        for resource in policy.resources:
             old_request = container.resources.requests.get(resource, ZERO)
             old_limit = container.resources.limits.get(resource, ZERO)
             request, limit = _find_least_request(resource, policy, effective), None

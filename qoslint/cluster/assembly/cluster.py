@@ -65,6 +65,19 @@ from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 
 
+class SnapshotUse(NamedTuple):
+    """How a snapshot applies to a cluster."""
+
+    file: str
+    """The name of the snapshot file, or "" if the cluster has none."""
+    is_unnamed: bool
+    """Whether nothing says that the snapshot is of this cluster."""
+    git_keys: frozenset[InventoryKey]
+    """The objects of the cluster that do not come from the snapshot."""
+    has_other_clusters: bool = False
+    """Whether the project states several clusters. An unnamed snapshot then supplies only usage."""
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Cluster:
     """A cluster, or the standalone targets of one variant. An object may be in several clusters."""
@@ -85,14 +98,7 @@ class Cluster:
     undeployed: frozenset[KubeObject]
     """The scope objects under the configured paths that the deployment graph does not reach."""
     nodes: tuple[NodeProfile, ...]
-    snapshot: str
-    """The name of the snapshot file, or empty."""
-    is_snapshot_unnamed: bool
-    """Whether nothing says that the snapshot is of this cluster."""
-    is_one_of_several: bool
-    """Whether the project states several clusters. An unnamed snapshot then supplies only usage."""
-    git_keys: frozenset[InventoryKey]
-    """With a snapshot, the objects that do not come from it."""
+    snapshot: SnapshotUse
     webhooks: Webhooks
     """The mutators that apply to every target; see `get_webhooks`."""
     notices: tuple[Remark, ...]
@@ -377,7 +383,7 @@ def assemble_clusters(
     loader, base_context = ScopeLoader(), _BaseContext(base, _find_newly_deployed(inventory, base))
     named = inventory.graph.drop_entry_directories(context_paths).paths - {"."}
     clusters = []
-    base_keys = {cluster.name: cluster.git_keys for cluster in base}
+    base_keys = {cluster.name: cluster.snapshot.git_keys for cluster in base}
     router = ClusterRouter(specs, inventory.graph, inventory.detected_variants)
     by_kind = ObjectIndex(inventory.by_kind, router.find_placements)
     by_name = ObjectIndex(inventory.by_name, router.find_placements)
@@ -390,7 +396,8 @@ def assemble_clusters(
             inventory, by_kind, by_name, members, PathSet.from_paths((*spec.context, *named))
         )
         cluster = _build_cluster(spec, members, finder, loader, base_context)
-        clusters.append(replace(cluster, is_one_of_several=has_several))
+        snapshot = cluster.snapshot._replace(has_other_clusters=has_several)
+        clusters.append(replace(cluster, snapshot=snapshot))
     return tuple(clusters)
 
 
@@ -495,10 +502,11 @@ def _build_cluster(
         contains=members.contains,
         undeployed=_find_undeployed(spec, members, inventory),
         nodes=spec.nodes,
-        snapshot=spec.snapshot,
-        is_snapshot_unnamed=spec.unnamed_snapshot is not None,
-        is_one_of_several=False,
-        git_keys=members.git_keys,
+        snapshot=SnapshotUse(
+            file=spec.snapshot,
+            is_unnamed=spec.unnamed_snapshot is not None,
+            git_keys=members.git_keys,
+        ),
         webhooks=policies.webhooks,
         notices=(*members.notices, *policies.notices),
         expectations=spec.expectations,

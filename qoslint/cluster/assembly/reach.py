@@ -59,9 +59,10 @@ class ScopeIndex:
         )
         self._definers: dict[tuple[str, ...], set[TargetKey]] = defaultdict(set)
         """For each workload, the targets with shared objects that define it."""
-        for obj in members.neighbors if self._shared_by_target else ():
-            if obj.target in self._shared_by_target:
-                self._definers[self._identify(obj)].add(obj.target)
+        if self._shared_by_target:
+            for obj in members.neighbors:
+                if obj.target in self._shared_by_target:
+                    self._definers[self._identify(obj)].add(obj.target)
         self._reaches: dict[object, Reach] = {}
 
     def group_by_namespace(self, objects: Iterable[KubeObject]) -> dict[str, list[KubeObject]]:

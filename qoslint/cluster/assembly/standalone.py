@@ -135,10 +135,11 @@ class StandaloneTargets:
             for item in self._list_exported(visible)
             if self._find_variant(item.object) != variant and self._is_shared(item.object, variant)
         ]
-        # Workloads without a variant use the quotas and nodes of every variant.
-        for item in self.by_variant.get("", ()) if variant else ():
-            if not item.is_supporting and not self._graph.is_ignored(item.route):
-                candidates.append(item)
+        if variant:
+            # Workloads without a variant use the quotas and nodes of every variant.
+            for item in self.by_variant.get("", ()):
+                if not item.is_supporting and not self._graph.is_ignored(item.route):
+                    candidates.append(item)
         overriding = (
             item
             for item in own
@@ -187,7 +188,9 @@ def _deduplicate_in_targets(
     repeated = set()
     for definitions in group_by_key(items, default_namespace).values():
         seen = set()
-        for item in definitions if len(definitions) > 1 else ():
+        if len(definitions) <= 1:
+            continue
+        for item in definitions:
             identity = item.object.id.source, item.content_id()
             if identity in seen:
                 repeated.add(item)

@@ -213,7 +213,9 @@ def _iter_written_sizes(
     for path, field in source.fields:
         if (value := get_field(block, *path.split("."))) not in (None, ""):
             yield field, value
-    for name in () if source.fields else RESOURCE_LISTS:
+    if source.fields:
+        return
+    for name in RESOURCE_LISTS:
         entries = None if block is None else as_mapping(block).get(name, {})
         if entries is None and not source.replaces_list:
             yield from ((field, None) for field in defaults if field[0] == name)
@@ -279,7 +281,9 @@ class AppliedInjector(NamedTuple):
 
     def find_annotation(self, container: str, field: ResourceField) -> str | None:
         """Return the key of the annotation that sets an injected container's field, or None."""
-        for profile in self.injector.containers if self.injector else ():
+        if not self.injector:
+            return None
+        for profile in self.injector.containers:
             if profile.name == container and (key := profile.find_annotation(field)):
                 return key
         return None

@@ -271,7 +271,7 @@ def report_missing_files(
 
 def list_unresolved_inputs(target: UnresolvedTarget, checkout: Checkout) -> tuple[str, ...]:
     """Return a target's values files and its other local inputs."""
-    files = list_values_files(target.layers)
+    files = list_values_files(target.release.layers)
     chart = () if target.directory is None else checkout.list_chart_files(target.directory)
     unreadable = (item.path for item in target.missing_paths if checkout.hash_file(item.path))
     return tuple(dict.fromkeys((*files, *target.found_paths, *unreadable, *chart)))

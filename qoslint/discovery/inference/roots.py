@@ -108,7 +108,10 @@ def _iter_definitions(targets: Sequence[Target]) -> Iterator[tuple[str, str]]:
 
 
 def _summarize_source(target: Target) -> str:
-    spec = target.spec if isinstance(target, RenderTarget) else target
-    if isinstance(spec, ChartSpec | UnresolvedTarget):
-        return repr((spec.directory, [hash(layer.text) for layer in spec.layers]))
-    return spec.directory
+    if isinstance(target, UnresolvedTarget):
+        layers = target.release.layers
+    elif isinstance(target.spec, ChartSpec):
+        layers = target.spec.layers
+    else:
+        return target.directory
+    return repr((target.directory, [hash(layer.text) for layer in layers]))

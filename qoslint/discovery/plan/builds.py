@@ -411,7 +411,7 @@ class Builds:
 
 def _identify_inputs(target: RenderTarget) -> tuple[object, ...]:
     """Return what `compute_cache_key` takes from a target. Other targets can share the row."""
-    variables = target.all_variables_known, target.use_variable_defaults
+    variables = target.substitution.is_complete, target.substitution.uses_defaults
     return "inputs", target.spec, target.digest, variables, target.post_renderers and target.id
 
 

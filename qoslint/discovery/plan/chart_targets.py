@@ -18,7 +18,7 @@ from qoslint.gitops.repository import (
 )
 from qoslint.render.options import ChartEnvironment, RemoteRelease, RenderOptions
 from qoslint.render.records import ChartSpec, ValuesLayer, build_chart_remote
-from qoslint.render.target import MissingPath, RenderTarget, UnresolvedTarget
+from qoslint.render.target import MissingPath, RenderTarget, UnresolvedRelease, UnresolvedTarget
 
 
 def iter_root_charts(
@@ -85,9 +85,7 @@ def _describe_missing_chart(
         line,
         f"chart {title} is not in the repository; {format_vendoring_advice(chart, repository)}",
         remote=build_chart_remote(chart.url, chart.name, chart.source),
-        layers=target.spec.layers,
-        chart=chart.name,
-        parameters=target.spec.parameters,
+        release=UnresolvedRelease(chart.name, target.spec.layers, target.spec.parameters),
         parent_file="" if file == target.file else target.file,
         variant=target.variant,
         failure_kind=Cause.REMOTE,

@@ -229,11 +229,13 @@ def drop_overridden_objects(results: Sequence[RenderResult]) -> list[RenderResul
     """
     later: defaultdict[object, set[object]] = defaultdict(set)
     kept = list(results)
-    for index, result in sorted(enumerate(results), key=lambda item: -item[1].target.source_number):
+    for index, result in sorted(
+        enumerate(results), key=lambda item: -item[1].target.application.source_number
+    ):
         target = result.target
-        if not (target.application and result.parsed_files):
+        if not (target.application.title and result.parsed_files):
             continue
-        overridden = later[target.application, target.route]
+        overridden = later[target.application.title, target.route]
         keys = {
             document: _identify_object(document)
             for file in result.parsed_files

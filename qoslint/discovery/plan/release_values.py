@@ -66,8 +66,10 @@ def list_releases(spec: TargetSpec, inputs: Iterable[str], read: ReadText) -> li
 
 def describe_remote_release(target: UnresolvedTarget) -> Release:
     """Return the release of a chart that is not available."""
-    spec = ChartSpec("", "", "", "", target.layers, target.parameters)
-    return Release(target.chart, spec._replace(unread_after=target.unread_after), {})
+    spec = ChartSpec("", "", "", "", target.release.layers, target.release.parameters)
+    return Release(
+        target.release.chart, spec._replace(unread_after=target.release.unread_after), {}
+    )
 
 
 def add_values_kinds(

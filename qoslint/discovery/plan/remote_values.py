@@ -37,14 +37,14 @@ def build_values_documents(unresolved: Iterable[UnresolvedTarget]) -> Iterator[D
     """Yield the merged values of each unresolved target, unless invalid or empty."""
     for target in unresolved:
         try:
-            values = merge_layers(target.layers)
+            values = merge_layers(target.release.layers)
         except RenderError:
             continue
         if values:
             render_info = RenderInfo(
                 target.name,
-                ValuesSourceMap(target.layers),
-                (*target.files, *list_values_files(target.layers)),
+                ValuesSourceMap(target.release.layers),
+                (*target.files, *list_values_files(target.release.layers)),
                 variant=target.variant,
                 destination=target.destination,
                 declared_by=target.declared_by,

@@ -450,7 +450,7 @@ def _iter_needed_paths(batch: RenderBatch) -> Iterator[str]:
             continue
         if target.directory is not None:
             yield target.directory or "."
-        for layer in target.layers:
+        for layer in target.release.layers:
             yield layer.file
 
 

@@ -39,7 +39,7 @@ def list_skipped_values(
 ) -> list[str]:
     """Return the skipped YAML files that have requests or limits."""
     # The layers of a release are checked after merging.
-    layers = {layer.file for target in batch.unresolved for layer in target.layers}
+    layers = {layer.file for target in batch.unresolved for layer in target.release.layers}
     inputs = {file for result in batch.results for file in result.inputs}
     candidates = []
     for file, parsed in files.items():

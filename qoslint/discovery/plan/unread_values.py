@@ -316,8 +316,10 @@ class UnreadValueSearch:
             if isinstance(entry, dict)
             and parameter.name in (get_str(entry, "name"), get_str(entry, "targetPath"))
         ]
-        if target.source_number:
-            paths = [path for path in paths if target.source_number - 1 in path[:-3]] or paths
+        if target.application.source_number:
+            paths = [
+                path for path in paths if target.application.source_number - 1 in path[:-3]
+            ] or paths
         if document and paths:
             return LocationQuery(document, paths[-1])
         if parameter.location:

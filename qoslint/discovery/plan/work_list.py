@@ -484,7 +484,7 @@ class WorkList:
         for target, status in zip(targets, statuses, strict=True):
             releases = []
             if isinstance(target, UnresolvedTarget):
-                if kind_filter.find_values_kinds(target.chart):
+                if kind_filter.find_values_kinds(target.release.chart):
                     releases.append(describe_remote_release(target))
             else:
                 inputs = self._builds.by_id[target.id].inputs
@@ -533,14 +533,17 @@ class WorkList:
                 summary = add_values_kinds(part.summary, part.build.inputs.charts, kind_filter)
                 yield Part(part.key, status, digest, summary, part.is_loaded)
         for target, status in zip(unresolved, statuses[len(results) :], strict=True):
-            data: object = target.digest or (target.message, [item.text for item in target.layers])
+            data: object = target.digest or (
+                target.message,
+                [item.text for item in target.release.layers],
+            )
             # An edit to any input of an unchecked target must report the target.
             inputs = list_unresolved_inputs(target, self._runner.context.checkout)
             data = data, [*map(self._runner.context.tree.identify, inputs)]
             missing = [item.path for item in target.missing_paths]
             digest = compute_digest(data, missing, target.found_paths)
             key = _identify_unresolved(target)
-            summary = add_values_kinds(VALUES_SUMMARY, [target.chart], kind_filter)
+            summary = add_values_kinds(VALUES_SUMMARY, [target.release.chart], kind_filter)
             yield Part(key, status, digest, summary, not status.is_skipped)
 
     def find_unread_values(
@@ -558,7 +561,7 @@ class WorkList:
     def _complete_statuses(self, statuses: Sequence[TargetStatus]) -> list[TargetStatus]:
         """Return the statuses with the values that a skipped target lacks."""
         unresolved = {
-            (item.name, item.route, item.layers): item for item in self._list_unresolved()
+            (item.name, item.route, item.release.layers): item for item in self._list_unresolved()
         }
         completed = []
         for status in statuses:
@@ -567,7 +570,9 @@ class WorkList:
                 status = status._replace(definition=definition)
             elif status.is_skipped:
                 outline = unresolved[status.name, status.route, status.layers]
-                status = status._replace(layers=self._gitops.rows.complete([outline])[0].layers)
+                status = status._replace(
+                    layers=self._gitops.rows.complete([outline])[0].release.layers
+                )
             completed.append(status)
         return completed
 
@@ -770,9 +775,10 @@ def _iter_possible_values(plain: PlainFiles, used: Container[str]) -> Iterator[s
 
 def _iter_values_files(resolutions: Iterable[TargetResolution]) -> Iterator[str]:
     for item in resolutions:
-        release = item.spec if isinstance(item, RenderTarget) else item
-        if isinstance(release, ChartSpec | UnresolvedTarget):
-            yield from (layer.file for layer in release.layers)
+        if isinstance(item, UnresolvedTarget):
+            yield from (layer.file for layer in item.release.layers)
+        elif isinstance(item, RenderTarget) and isinstance(item.spec, ChartSpec):
+            yield from (layer.file for layer in item.spec.layers)
 
 
 def _expand_inputs(command: RenderTarget, checkout: Checkout) -> RenderTarget:

@@ -88,7 +88,9 @@ def count_new_baseline_entries(
     """Count the findings that only the baseline `after` accepts."""
     old_counts = Counter(before.counts if before else {})
     added: Counter[FindingKey] = Counter()
-    for key, count in after.counts.items() if after else ():
+    if not after:
+        return added
+    for key, count in after.counts.items():
         # An entry without a cluster applies to all of them.
         accepted = max(old_counts[key], old_counts[replace(key, cluster="")])
         if count > accepted:

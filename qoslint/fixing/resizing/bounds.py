@@ -133,7 +133,7 @@ class SizeBounds:
         self._exempt = set(exempt)
         self._vpa_targets: dict[str, set[tuple[str, ...]]] = {}
         for item in sizes.clusters:
-            snapshot = sizes.snapshots.get(item.cluster.snapshot)
+            snapshot = sizes.snapshots.get(item.cluster.snapshot.file)
             live = snapshot.vertically_scaled if snapshot else ()
             self._vpa_targets[item.cluster.name] = {*item.cluster.vertical_scalers, *live}
         self._measured_targets: dict[str, set[str]] = {}

@@ -221,7 +221,7 @@ def _move_to_argo_source(patch: NewPatch, files: SourceFiles, project: ProjectSi
     declaration = project.documents.get(target.declared_by) if target.declared_by else None
     source = "source"
     if isinstance(declaration, Document) and get_field(declaration.data, *root, "sources"):
-        source = f"sources[{max(0, target.source_number - 1)}]"
+        source = f"sources[{max(0, target.application.source_number - 1)}]"
     field = f"`{format_field_path(root)}.{source}.kustomize`"
     if target.deployer == "Application":
         return replace(patch, place=f"{field} of {target.name} in {file}")
@@ -231,7 +231,7 @@ def _move_to_argo_source(patch: NewPatch, files: SourceFiles, project: ProjectSi
     siblings = []
     for status in project.iter_siblings(target):
         sibling = status.definition
-        if sibling and sibling.source_number != target.source_number:
+        if sibling and sibling.application.source_number != target.application.source_number:
             continue
         if status.reason or sibling is None or not isinstance(sibling.spec, Overlay):
             return replace(patch, place=in_copy)  # No build can show what the patch does there.

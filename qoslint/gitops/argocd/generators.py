@@ -366,7 +366,9 @@ def walk_generators(
     """Yield each generator in a list, including nested generators, with its path below `path`."""
     for index, generator in enumerate(map(as_mapping, as_list(generators))):
         yield (*path, index), generator
-        for kind in ("matrix", "merge") if depth < _MAX_GENERATOR_DEPTH else ():
+        if depth >= _MAX_GENERATOR_DEPTH:
+            continue
+        for kind in ("matrix", "merge"):
             children = get_field(generator, kind, "generators")
             yield from walk_generators(children, (*path, index, kind, "generators"), depth + 1)
 

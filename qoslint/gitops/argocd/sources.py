@@ -87,7 +87,13 @@ from qoslint.render.records import (
     build_chart_remote,
 )
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
-from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
+from qoslint.render.target import (
+    ApplicationPart,
+    DirectorySpec,
+    RenderTarget,
+    UnresolvedRelease,
+    UnresolvedTarget,
+)
 from qoslint.source.document import ApplyMethod, RemoteDependency, parse_valid_documents
 from qoslint.source.locations import locate_query
 from qoslint.source.paths import iter_parents, join_under_root
@@ -99,6 +105,7 @@ _HELM_SECRETS = re.compile(r"secrets(?:\+(?:age|gpg)-import(?:-kubernetes)?://[^
 """The prefix of a file that the helm-secrets plugin decrypts. A final `?` means "optional"."""
 _REF_NAME = re.compile(r"\$(?!ARGOCD_|KUBE_)[\w-]+")
 """The name of another source, as opposed to a variable of the build environment."""
+_TOOLS = ("kustomize", "helm", "directory", "plugin")
 _UNKNOWN_VARIABLE = re.compile(r"\$(?!\{?ARGOCD_APP_|[a-z][\w-]*/)")
 """A variable that the build environment or a script may set, unlike the `$ref/` of a source."""
 _UNSET_PARAMETER = re.compile(r"\{\{[^{}]*\}\}|<no value>")
@@ -199,10 +206,12 @@ def _add_available_layers(
     missing = dict.fromkeys(path for failure in failures for path in failure.missing_paths)
     cause = max(failures, key=lambda failure: failure.certainty)
     return cause._replace(
-        layers=tuple(layers),
-        chart=_name_chart(source),
-        parameters=parameters,
-        unread_after=unread_after,
+        release=UnresolvedRelease(
+            layers=tuple(layers),
+            chart=_name_chart(source),
+            parameters=parameters,
+            unread_after=unread_after,
+        ),
         missing_paths=tuple(missing),
     )
 
@@ -510,7 +519,9 @@ def _build_kustomize_spec(
 def _list_new_components(options: Fields, directory: str, repository: LocalRepository) -> list[str]:
     """Leave out the components that are already listed, as `kustomize edit add component` does."""
     components = dict.fromkeys(repository.list_components(options, directory))
-    for name in KUSTOMIZATION_FILE_NAMES if components else ():
+    if not components:
+        return list(components)
+    for name in KUSTOMIZATION_FILE_NAMES:
         file = posixpath.join(directory, name)
         for document in parse_valid_documents(file, repository.read(file) or ""):
             for component in iter_strings(get_field(document.data, "components")):
@@ -570,14 +581,11 @@ def _build_labels(source: ApplicationSource, options: Fields) -> dict[str, objec
 
 def _build_annotations(source: ApplicationSource, options: Fields) -> Mapping[str, str]:
     expand = is_true(options, "commonAnnotationsEnvsubst")
-    return {
-        key: source.expand_variables(value) if expand else value
-        for key, value in as_mapping(get_field(options, "commonAnnotations")).items()
-        if isinstance(value, str)
-    }
-
-
-_TOOLS = ("kustomize", "helm", "directory", "plugin")
+    annotations = {}
+    for key, value in as_mapping(get_field(options, "commonAnnotations")).items():
+        if isinstance(value, str):
+            annotations[key] = source.expand_variables(value) if expand else value
+    return annotations
 
 
 def resolve_application(
@@ -688,8 +696,7 @@ def _build_target(
     return target._replace(
         name=source.title,
         namespace=_get_destination_namespace(source) or None,
-        application=application.title if source.number else "",
-        source_number=source.number,
+        application=ApplicationPart(application.title if source.number else "", source.number),
     )
 
 

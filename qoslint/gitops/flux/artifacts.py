@@ -225,8 +225,9 @@ def iter_source_paths(
         yield ReferencedPath(find_source_url(source_ref, owner, context.objects), secure_join(path))
     elif source_ref.kind == "ExternalArtifact":
         definition = context.artifacts.find(source_ref.name, source_ref.namespace, owner.place)
-        for copy in _iter_copy_operations(*definition) if definition else ():
-            if copy.source.kind in FILE_SOURCE_KINDS:
-                yield ReferencedPath(
-                    find_source_url(copy.source, owner, context.objects), copy.from_
-                )
+        if definition:
+            for copy in _iter_copy_operations(*definition):
+                if copy.source.kind in FILE_SOURCE_KINDS:
+                    yield ReferencedPath(
+                        find_source_url(copy.source, owner, context.objects), copy.from_
+                    )

@@ -67,7 +67,7 @@ from qoslint.render.helm.values import merge_maps
 from qoslint.render.parsing import has_setting
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values, read_data_entries
-from qoslint.render.target import PostRenderer, RenderTarget, UnresolvedTarget
+from qoslint.render.target import PostRenderer, RenderTarget, UnresolvedRelease, UnresolvedTarget
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import secure_join
@@ -297,7 +297,7 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         yield from _resolve_target(obj, context)
     except UnresolvedTargetError as error:
         values = _get_available_values(obj, context) if error.unresolved.remote else _NO_VALUES
-        unresolved = error.unresolved._replace(
+        release = UnresolvedRelease(
             layers=values.layers,
             chart=get_str(obj.data, "spec", "chartRef", "name"),
             parameters=values.parameters,
@@ -306,11 +306,13 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
         directory = None
         with contextlib.suppress(UnresolvedTargetError):
             if chart_ref := _find_chart_ref(obj, context):
-                unresolved = unresolved._replace(chart=_name_chart(chart_ref, context))
+                release = release._replace(chart=_name_chart(chart_ref, context))
                 if set(chart_ref.values_files) - {"values.yaml"}:  # Files of the chart.
-                    unresolved = unresolved._replace(unread_after=values.unread_after or 0)
+                    release = release._replace(unread_after=values.unread_after or 0)
                 directory = _resolve_chart_directory(obj, chart_ref, context)
-        raise UnresolvedTargetError(unresolved._replace(directory=directory)) from error
+        raise UnresolvedTargetError(
+            error.unresolved._replace(release=release, directory=directory)
+        ) from error
 
 
 def _name_chart(chart_ref: FluxChartRef, context: FluxContext) -> str:

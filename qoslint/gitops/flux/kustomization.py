@@ -36,7 +36,7 @@ from qoslint.gitops.repository import ReferencedPath, find_patch_origins
 from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS
 from qoslint.render.records import Overlay
-from qoslint.render.target import RenderTarget
+from qoslint.render.target import RenderTarget, Substitution
 from qoslint.source.paths import iter_parents
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -99,6 +99,14 @@ class PostBuildVariables(NamedTuple):
     missing: tuple[Fields, ...] = ()
     """The `substituteFrom` entries that are not in the repository."""
 
+    @property
+    def substitution(self) -> Substitution:
+        """The variables, and what to do about the others."""
+        if not self.missing:
+            return Substitution(self.known)
+        is_optional = all(is_true(entry, "optional") for entry in self.missing)
+        return Substitution(self.known, is_complete=False, uses_defaults=is_optional)
+
 
 def iter_kustomization_paths(obj: GitOpsObject, context: FluxContext) -> Iterator[ReferencedPath]:
     """Yield the repository paths that a Kustomization refers to."""
@@ -155,14 +163,11 @@ def resolve_kustomization(
     obj = obj.add_doubts(*find_revision_doubts(source, context))
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
-        variables=variables.known,
+        substitution=variables.substitution,
         patch_fields=(obj.build_query("spec"),) if additions.keys() & PATCH_FIELDS else (),
         version_field=find_version_field(source_ref, obj, context.objects)
         if is_mounted(directory)
         else None,
-        all_variables_known=not variables.missing,
-        use_variable_defaults=bool(variables.missing)
-        and all(is_true(item, "optional") for item in variables.missing),
     )
 
 

@@ -22,7 +22,7 @@ from qoslint.gitops.repository import (
 from qoslint.remote.references import FETCH_COMMAND, RemoteChart, build_chart_source
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.render.target import RenderTarget, UnresolvedRelease, UnresolvedTarget
 from qoslint.source.document import ApplyMethod, InvalidDocument
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import is_mounted
@@ -122,10 +122,12 @@ def resolve_release(
             remote = build_chart_remote(chart.url, chart.name, chart.source)
             unresolved = owner.build_unresolved(message, *field, remote=remote)
             yield unresolved._replace(
-                layers=release.layers,
-                chart=chart.name,
-                parameters=release.parameters,
-                unread_after=unread_after,
+                release=UnresolvedRelease(
+                    layers=release.layers,
+                    chart=chart.name,
+                    parameters=release.parameters,
+                    unread_after=unread_after,
+                ),
                 needs_program=release.needs_program,
             )
             return
@@ -167,7 +169,11 @@ def label_targets(
     except UnresolvedTargetError as error:
         failed = error.unresolved._replace(directory=chart if isinstance(chart, str) else None)
         if isinstance(chart, RemoteChart):
-            failed = failed._replace(chart=chart.name, unread_after=len(failed.layers))
+            failed = failed._replace(
+                release=failed.release._replace(
+                    chart=chart.name, unread_after=len(failed.release.layers)
+                )
+            )
         items = [failed]
     title = f"{deployer} {name} ({variant})" if variant else f"{deployer} {name}"
     for item in items:

@@ -224,7 +224,9 @@ def _iter_cross_namespace_flags(affinity: Mapping[str, object]) -> Iterator[bool
 
     `pkg/quota/v1/evaluator/core/pods.go usesCrossNamespacePodAffinity`.
     """
-    for kind in ("podAffinity", "podAntiAffinity") if affinity else ():
+    if not affinity:
+        return
+    for kind in ("podAffinity", "podAntiAffinity"):
         path: FieldPath = ("affinity", kind)
         data = decode_mapping(affinity.get(kind), path)
         for child_path, item in enumerate_items(data, _REQUIRED_AFFINITY, path):

@@ -39,13 +39,14 @@ def _validate_enforce_node_allocatable(
     """Validate `enforceNodeAllocatable`; `-compressible` values exist since v1.32."""
     enforced = config.enforce_node_allocatable
     compressible = gates.since(32)
-    for reserved in (_SYSTEM_RESERVED, _KUBE_RESERVED) if compressible else ():
-        both = (reserved, reserved + _COMPRESSIBLE)
-        if set(both) <= set(enforced):
-            yield (
-                f"both {format_bad_value(both[0])} and {format_bad_value(both[1])} cannot be "
-                f"specified together in {_ENFORCE_FLAG}"
-            )
+    if compressible:
+        for reserved in (_SYSTEM_RESERVED, _KUBE_RESERVED):
+            both = (reserved, reserved + _COMPRESSIBLE)
+            if set(both) <= set(enforced):
+                yield (
+                    f"both {format_bad_value(both[0])} and {format_bad_value(both[1])} cannot be "
+                    f"specified together in {_ENFORCE_FLAG}"
+                )
     seen = set()
     for value in enforced:
         if value in seen:

@@ -110,9 +110,10 @@ class ChangedFiles:
             return None
         changes = find_changed_lines(normalize(old or ""), normalize(new))
         moved: set[int] = set()
-        for chunk in split_documents(new) if changes.edited else ():
-            if normalize(_strip_markers(chunk.text)) in self._list_old_documents(normalize):
-                moved.update(range(chunk.line, chunk.line + len(chunk.text.splitlines())))
+        if changes.edited:
+            for chunk in split_documents(new):
+                if normalize(_strip_markers(chunk.text)) in self._list_old_documents(normalize):
+                    moved.update(range(chunk.line, chunk.line + len(chunk.text.splitlines())))
         return changes._replace(edited=changes.edited - moved)
 
     def _find_origin(self, file: str) -> str:

@@ -132,51 +132,36 @@ def _check_against(
     return ChangeCheckResult(gated, _drop_change_rules(result.report, run), compared)
 
 
+class _ComparedFinding(NamedTuple):
+    """A finding at the head, and how it relates to the change."""
+
+    finding: Finding
+    violations: Sequence[Violation]
+    is_edited: bool
+    is_new: bool
+
+
 def _select_findings(
     findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions, skipped: SkippedProbes
 ) -> tuple[list[Finding], list[Notice]]:
     """Keep the findings that the change touches or the base lacks, and count the rest."""
-    groups = run.baseline_match.new  # One for each finding.
-    touched = [is_touched(group, compared) for group in groups]
-    # Any other touched finding is always reported, so its rule need not run at the base.
-    codes = set()
-    for finding, group, is_edited in zip(findings, groups, touched, strict=True):
-        if not is_edited or _is_lowered(group):
-            codes.add(finding.rule)
-    base_groups = _run_rules_at_base(compared.base, codes, skipped)
-    new = list_new_groups(groups, base_groups, compared)
-    base_errors = [
-        [item for item in group if item.severity is Severity.ERROR] for group in base_groups
-    ]
-    was_no_error = list_new_groups(groups, base_errors, compared)
-
-    evidence = BaseEvidence(compared.base, compared.head, compared.files)
     repaired = RepairedInput(compared)
     reported, existing, uncovered = [], [], []
-    rows = zip(findings, groups, touched, new, was_no_error, strict=True)
-    for finding, group, is_edited, is_new, had_no_error in rows:
-        if is_new and _is_lowered(group):
-            group = [evidence.complete_violation(violation) for violation in group]
-            [decided] = build_findings([group], compared.head.documents)
-            finding = replace(
-                finding, severity=decided.severity, help=decided.help, wording=decided.wording
-            )
-        is_minor = finding.severity is not Severity.ERROR
-        if is_minor and _is_lowered_by_change(group, was_error=not had_no_error):
-            keys = {(Cause.LOWERED_ERROR, label) for label in finding.objects}
-            reported.append((replace(finding, gaps=finding.gaps | keys), group))
-        elif not (is_edited or is_new):
-            existing.append(finding)
-        elif is_minor and not is_edited and repaired.is_uncovered(group):
-            uncovered.append(finding)
+    for item in _compare_findings(findings, run.baseline_match.new, compared, skipped):
+        is_minor = item.finding.severity is not Severity.ERROR
+        if not (item.is_edited or item.is_new):
+            existing.append(item.finding)
+        elif is_minor and not item.is_edited and repaired.is_uncovered(item.violations):
+            uncovered.append(item.finding)
         else:
-            reported.append((finding, group))
-    explained = list_explained_groups([group for _, group in reported], compared)
-    shown = [
-        item
-        for (item, _), is_explained in zip(reported, explained, strict=True)
-        if not is_explained
-    ]
+            reported.append(item)
+
+    shown = []
+    explained = list_explained_groups([item.violations for item in reported], compared)
+    for item, is_explained in zip(reported, explained, strict=True):
+        if not is_explained:
+            shown.append(item.finding)
+
     notices = []
     if uncovered:
         count = format_count(len(fold_chart_defaults(uncovered)), "older finding")
@@ -191,19 +176,56 @@ def _select_findings(
     return shown, notices
 
 
+def _compare_findings(
+    findings: Sequence[Finding],
+    groups: ViolationGroups,
+    compared: ComparedRevisions,
+    skipped: SkippedProbes,
+) -> Iterator[_ComparedFinding]:
+    """Match the findings with those of the base. `groups` has the violations of each finding."""
+    touched = [is_touched(group, compared) for group in groups]
+    codes = set()
+    for finding, group, is_edited in zip(findings, groups, touched, strict=True):
+        # An edited finding is always reported, so the base matters only for its severity.
+        if not is_edited or _is_lowered(group):
+            codes.add(finding.rule)
+    base_groups = _run_rules_at_base(compared.base, codes, skipped)
+    base_errors = [_select_errors(group) for group in base_groups]
+    is_new = list_new_groups(groups, base_groups, compared)
+    was_no_error = list_new_groups(groups, base_errors, compared)
+
+    evidence = BaseEvidence(compared.base, compared.head, compared.files)
+    for index, (finding, group) in enumerate(zip(findings, groups, strict=True)):
+        if is_new[index] and _is_lowered(group):
+            group = [evidence.complete_violation(violation) for violation in group]
+            [decided] = build_findings([group], compared.head.documents)
+            finding = replace(
+                finding, severity=decided.severity, help=decided.help, wording=decided.wording
+            )
+        if _is_lowered_by_change(group, was_error=not was_no_error[index]):
+            keys = {(Cause.LOWERED_ERROR, label) for label in finding.objects}
+            finding = replace(finding, gaps=finding.gaps | keys)
+            touched[index] = True  # The edit is the doubt, wherever it is written.
+        yield _ComparedFinding(finding, group, touched[index], is_new[index])
+
+
+def _select_errors(violations: Sequence[Violation]) -> list[Violation]:
+    return [violation for violation in violations if violation.severity is Severity.ERROR]
+
+
 def _is_lowered(group: Sequence[Violation]) -> bool:
     return any(violation.verdict.explanation for violation in group)
 
 
 def _is_lowered_by_change(group: Sequence[Violation], *, was_error: bool) -> bool:
     """Return whether a finding would be an error without a doubt that the change adds."""
+    if _select_errors(group):
+        return False
     for violation in group:
         facts, doubt = violation.facts, violation.verdict.doubt
-        if (
-            facts
-            and doubt
-            and (was_error or (facts.history is History.BROKEN and facts.is_new(doubt)))
-        ):
+        if facts is None or doubt is None:
+            continue
+        if was_error or (facts.history is History.BROKEN and facts.is_new(doubt)):
             return True
     return False
 
@@ -251,18 +273,21 @@ def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tup
 
     Also drop the failure of a target that lacks a path, if a rule about changes explains the path.
     """
-    failing = {
-        (key.object, key.field)
-        for finding in findings
-        if finding.rule in codes and finding.severity is Severity.ERROR
-        for key in finding.occurrences
-    }
-    return tuple(
-        finding
-        for finding in findings
-        if (finding.severity is Severity.ERROR and (finding.field or finding.rule in codes))
-        or not failing.issuperset((key.object, key.field) for key in finding.occurrences)
-    )
+    failing: set[tuple[str, str]] = set()
+    for finding in findings:
+        if finding.rule in codes and finding.severity is Severity.ERROR:
+            failing |= _list_fields(finding)
+    kept = []
+    for finding in findings:
+        is_failed_target = not finding.field and finding.rule not in codes
+        may_give_way = finding.severity is not Severity.ERROR or is_failed_target
+        if not (may_give_way and _list_fields(finding) <= failing):
+            kept.append(finding)
+    return tuple(kept)
+
+
+def _list_fields(finding: Finding) -> set[tuple[str, str]]:
+    return {(key.object, key.field) for key in finding.occurrences}
 
 
 def _combine(trusted: ChangeCheckResult, own: CheckResult, config_from: str) -> CheckResult:
@@ -280,9 +305,9 @@ def _combine(trusted: ChangeCheckResult, own: CheckResult, config_from: str) -> 
     if all(finding.severity is not Severity.ERROR for finding in second.findings):
         old_only += " To use this change's, merge them first in a change of their own."
     in_first, in_second = set(map(_identify, first.findings)), set(map(_identify, second.findings))
-    findings = [
-        item if _identify(item) in in_second else mark(item, old_only) for item in first.findings
-    ]
+    findings = []
+    for item in first.findings:
+        findings.append(item if _identify(item) in in_second else mark(item, old_only))
     for item in second.findings:
         if _identify(item) not in in_first:
             findings.append(mark(item, "Found only with this change's configuration and context."))

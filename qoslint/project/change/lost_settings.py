@@ -79,7 +79,9 @@ def _iter_candidates(changes: Iterable[WorkloadChange]) -> Iterator[_Candidate]:
         if before is None or after is None or after.admitted is False:
             continue  # A rejection has its own finding.
         for cause in change.causes:
-            for edit in cause.edits if cause.kind is CauseKind.TEMPLATE else ():
+            if cause.kind is not CauseKind.TEMPLATE:
+                continue
+            for edit in cause.edits:
                 if edit.base_ref and edit.head_ref and edit.setting and not _is_raised(edit):
                     yield _Candidate(before, after, edit, edit.base_ref, edit.head_ref)
 

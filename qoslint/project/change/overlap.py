@@ -97,9 +97,10 @@ def _iter_accounted_workloads(
     audit = compared.head.patches
     uses = [use for use in (*audit.unmatched, *audit.dropping) if use.ref == cause.ref]
     accounted = {}
-    for change in compared.comparison.workloads if uses else ():
-        if change.after and any(is_harmed_by(change.after, use) for use in uses):
-            accounted[change.after] = True
+    if uses:
+        for change in compared.comparison.workloads:
+            if change.after and any(is_harmed_by(change.after, use) for use in uses):
+                accounted[change.after] = True
     for lost in compared.lost_settings:
         if uses:
             is_cause = lost.workload.cluster == cause.affected.cluster and _has_settings(uses, lost)

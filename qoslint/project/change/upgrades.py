@@ -170,14 +170,15 @@ def find_upgrades(
     groups: dict[tuple[TargetName, str, tuple[_SourceChange, ...]], list[WorkloadChange]]
     groups = defaultdict(list)
     new_names = {(item.before.name, item.before.route): name for name, item in targets.items()}
-    for change in _iter_template_changes(comparison, base, head) if targets else ():
-        workload = change.subject.workload
-        name = name_target(workload.object.document)
-        name = name if change.after else new_names.get(name, name)
-        if name in targets and "test" not in workload.tags:
-            sources = _select_sources(targets[name], change.subject)
-            if sources:
-                groups[name, change.subject.cluster, sources].append(change)
+    if targets:
+        for change in _iter_template_changes(comparison, base, head):
+            workload = change.subject.workload
+            name = name_target(workload.object.document)
+            name = name if change.after else new_names.get(name, name)
+            if name in targets and "test" not in workload.tags:
+                sources = _select_sources(targets[name], change.subject)
+                if sources:
+                    groups[name, change.subject.cluster, sources].append(change)
     for (name, cluster, sources), changes in groups.items():
         target = targets[name].after
         upgrade = Upgrade(
@@ -233,14 +234,15 @@ def _locate_version(source: _Source, target: TargetStatus, head: ProjectState) -
         metadata = _read_document(head, file)
         if metadata and (path := _find_version_field(source, metadata)):
             return Location(file, *locate_field(metadata, path))
-    for document in head.discovery.documents if source.digest else ():
-        rendered = document.source.rendered
-        if rendered is None or name_target(document) != (target.name, target.route):
-            continue
-        if not rendered.origins or source.contains(rendered.origins[document.number]):
-            query = LocationQuery(document, ("kind",), FieldPart.VERSION)
-            location = rendered.source_map.guess_location(query)
-            return Location(location.file, location.span)
+    if source.digest:
+        for document in head.discovery.documents:
+            rendered = document.source.rendered
+            if rendered is None or name_target(document) != (target.name, target.route):
+                continue
+            if not rendered.origins or source.contains(rendered.origins[document.number]):
+                query = LocationQuery(document, ("kind",), FieldPart.VERSION)
+                location = rendered.source_map.guess_location(query)
+                return Location(location.file, location.span)
     assert target.definition is not None
     file, line = target.definition.declared_at
     return Location(file, get_line_span(head.read_text(file) or "", line))

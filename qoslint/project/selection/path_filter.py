@@ -89,10 +89,11 @@ class PathFilter:
                 owners.add(owner)
         included = set(walk_includes(owners, self._kustomizations))
         selected = {file for file in origins if file in touched or file in included}
-        for file in origins - selected if owners else ():
-            # The includes name neither generated objects nor the files of a remote base.
-            if is_mounted(file) or posixpath.dirname(file) in included:
-                selected.add(file)
+        if owners:
+            for file in origins - selected:
+                # The includes name neither generated objects nor the files of a remote base.
+                if is_mounted(file) or posixpath.dirname(file) in included:
+                    selected.add(file)
         return frozenset(selected) or origins
 
 

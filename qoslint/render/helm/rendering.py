@@ -7,6 +7,7 @@ import posixpath
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
+from itertools import chain
 from pathlib import Path
 
 from qoslint.core.fields import get_field
@@ -170,16 +171,19 @@ def _list_call_stack(error: str) -> list[FileLine]:
 
 def _has_quoted_value(message: str, prepared: PreparedChart) -> bool:
     """Return whether a message quotes a value, which may be secret and must not be cached."""
-    values = iter_scalars(coalesce_values(prepared.tree, prepared.values))
-    quoted = {part for value in values for part in iter_secret_fragments(value) if part in message}
-    templates = b"\n".join(
-        content
-        for node in walk_charts(prepared.tree)
-        for name, content in node.files.items()
-        if name.startswith("templates/")
-    )
+    quoted: set[str] = set()
+    for value in iter_scalars(coalesce_values(prepared.tree, prepared.values)):
+        quoted.update(part for part in iter_secret_fragments(value) if part in message)
+    templates = b"\n".join(_iter_template_texts(prepared.tree))
     # Most messages name a values key, which the template spells out and so is no secret.
     return any(part.encode() not in templates for part in quoted)
+
+
+def _iter_template_texts(tree: ChartTree) -> Iterator[bytes]:
+    for node in walk_charts(tree):
+        for name, content in node.files.items():
+            if name.startswith("templates/"):
+                yield content
 
 
 def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:
@@ -189,7 +193,9 @@ def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:
     position = (posixpath.join(prepared.tree.file, "Chart.yaml"), 0)
     for name, line in _ERROR_POSITION.findall(text):
         path, separator, rest = name.rpartition("/templates/")
-        if separator and path in nodes and (line or not preceding):
+        # A name without a line must not replace an earlier position that has one.
+        is_as_precise = line or not preceding
+        if separator and path in nodes and is_as_precise:
             content = nodes[path].files.get(f"templates/{rest}")
             if content is None or int(line or 0) > content.count(b"\n") + 1:
                 continue  # A `fail` message can look like a position.
@@ -230,7 +236,8 @@ def strip_hooks(text: str, *, only_tests: bool) -> str:
     if _HOOK_ANNOTATION not in text:
         return text
     chunks = _DOCUMENT_MARKER.split(text)  # Documents alternate with their markers.
-    chunks[::2] = [_blank_hook(chunk, only_tests) for chunk in chunks[::2]]
+    for index in range(0, len(chunks), 2):
+        chunks[index] = _blank_hook(chunks[index], only_tests)
     return "".join(chunks)
 
 
@@ -319,7 +326,7 @@ def _run_requests(
         lambda part: list(get_runner(renderer)(renderer.command, checkout, part, limits)),
         parts,
     )
-    return [response for part in responses for response in part]
+    return list(chain.from_iterable(responses))
 
 
 def get_runner(renderer: HelmRenderer) -> HelmRunner:

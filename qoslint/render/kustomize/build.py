@@ -301,13 +301,14 @@ def _find_error_line(stderr: str, checkout: Path, file: str) -> int:
 def _find_patch_line(error: RenderError, patches: Iterable[Patch]) -> int:
     """Return the line of the only patch that an error can be about, or else the error's own."""
     lines = set()
-    for patch in () if error.line else patches:
-        if (
-            patch.owner
-            and patch.owner.source.path == error.file
-            and patch.is_named_in(error.message)
-        ):
-            lines.add(find_value_line(patch.owner, patch.field))
+    if not error.line:
+        for patch in patches:
+            if (
+                patch.owner
+                and patch.owner.source.path == error.file
+                and patch.is_named_in(error.message)
+            ):
+                lines.add(find_value_line(patch.owner, patch.field))
     return lines.pop() if len(lines) == 1 else error.line
 
 

@@ -55,10 +55,11 @@ def find_kustomize_renderer(mode: RendererMode, root: Path) -> KustomizeRenderer
     because the linted repository is untrusted.
     """
     reasons = ["there is no embedded kubectl"] if mode == "embedded" else []
-    for candidate in find_kustomize_executables(root) if mode != "embedded" else ():
-        if isinstance(candidate, KustomizeRenderer):
-            return candidate
-        reasons.append(str(candidate))
+    if mode != "embedded":
+        for candidate in find_kustomize_executables(root):
+            if isinstance(candidate, KustomizeRenderer):
+                return candidate
+            reasons.append(str(candidate))
     if mode != "path" and (embedded := _find_embedded()):
         return embedded
     reason = " and ".join(reasons) or "there is no kustomize or kubectl on the PATH"

@@ -135,7 +135,7 @@ def load_usage(
     notices += report_unused_snapshots(snapshots.values(), clusters)
     snapshot_usages = {}
     for name, snapshot in snapshots.items():
-        users = [item.cluster for item in clusters if item.cluster.snapshot == name]
+        users = [item.cluster for item in clusters if item.cluster.snapshot.file == name]
         snapshot_usages[name], caveats = workloads.restrict_snapshot(snapshot, users)
         notices += caveats
 
@@ -144,7 +144,7 @@ def load_usage(
     for cluster in clusters:
         own_files = [usage_files[name] for name in targets if cluster.cluster.name in targets[name]]
         usages = [usage for file in own_files for usage in file.usages]
-        live = snapshot_usages.get(cluster.cluster.snapshot, ())
+        live = snapshot_usages.get(cluster.cluster.snapshot.file, ())
         usages += _select_live_usages(live, cluster, owners[cluster])
         nodes = [node for file in own_files for node in file.nodes]
         joined = match_measurements(usages, owners[cluster], workloads.owners, nodes)
@@ -161,7 +161,7 @@ def load_usage(
         readers = [cluster for cluster in clusters if cluster.cluster.name in targets[file.name]]
         notices += _suggest_namespace(file.name, file.usages, readers, by_cluster, workloads.owners)
     for name, snapshot in snapshots.items():
-        readers = [cluster for cluster in clusters if cluster.cluster.snapshot == name]
+        readers = [cluster for cluster in clusters if cluster.cluster.snapshot.file == name]
         measured = {owner for item in readers for owner, _ in by_cluster[item.cluster.name].pods}
         unmeasured = {owner for item in readers for owner in owners[item]} - measured
         is_explained = bool(measured) or len(snapshot_usages[name]) < len(snapshot.usages)

@@ -198,9 +198,10 @@ class _ClusterReader:
             if not is_restricted and (yield from self._try_list(resource, "")):
                 return
             self.incomplete[name] = []
-            for namespace in self._own_namespaces if resource.is_namespaced else ():
-                if (yield from self._try_list(resource, namespace)):
-                    self.incomplete[name].append(namespace)
+            if resource.is_namespaced:
+                for namespace in self._own_namespaces:
+                    if (yield from self._try_list(resource, namespace)):
+                        self.incomplete[name].append(namespace)
 
     @cached_property
     def _own_namespaces(self) -> Sequence[str]:

@@ -120,7 +120,9 @@ def _blame_conditions(
 ) -> TrialTask[None]:
     """Move each missing field that a condition on another key withholds to that condition."""
     missing = [field for field in origins if field.is_resource and not field.value]
-    for condition in islice(iter_conditions(prober), _MAX_CONDITIONS) if missing else ():
+    if not missing:
+        return
+    for condition in islice(iter_conditions(prober), _MAX_CONDITIONS):
         for probe in (yield from prober.probe(condition.sentinels)):
             for field in missing:
                 search, name = FieldSearch(field.query), field.query.document.source.name

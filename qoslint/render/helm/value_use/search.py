@@ -161,8 +161,14 @@ def _find_unread(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[SearchR
         if rest := [item for item in replacements if find_block(item.key) not in blocks]:
             yield from baseline.exclude_random_lines()
         results = yield from prober.bisect(rest, baseline.matches)
-    unread = [item.key for group, output in results if baseline.matches(output) for item in group]
-    failed = [item.key for group, output in results if not output for item in group]
+    unread: list[FieldPath] = []
+    failed: list[FieldPath] = []
+    for group, output in results:
+        group_keys = [item.key for item in group]
+        if baseline.matches(output):
+            unread += group_keys
+        if not output:
+            failed += group_keys
     return SearchResult((yield from _add_suggestions(prober, unread)), failed)
 
 
@@ -190,11 +196,11 @@ class _Baseline:
 
 def _count_lines(templates: Iterable[RenderedTemplate]) -> Counter[tuple[str, str]]:
     # A checksum of all values changes with any of them, which only restarts the pods.
-    return Counter(
-        (template.name, line)
-        for template in templates
-        for line in _CHECKSUM.sub("", template.text).splitlines()
-    )
+    counts: Counter[tuple[str, str]] = Counter()
+    for template in templates:
+        lines = _CHECKSUM.sub("", template.text).splitlines()
+        counts.update((template.name, line) for line in lines)
+    return counts
 
 
 def _add_suggestions(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[list[UnreadKey]]:
@@ -269,7 +275,8 @@ class _Suggester:
         """Add the keys that are certainly meant, or else all to which the setting could move."""
         key, name = unread.key, unread.name
         scope, chart = find_scope(self._tree, key)
-        chart_names = [item.name for item in ([chart] if has_manifests(chart) else chart.subcharts)]
+        charts = [chart] if has_manifests(chart) else chart.subcharts
+        chart_names = [item.name for item in charts]
         suggestions, alternatives, is_certain = [], [], True
         for other in suggest_keys(key, name, candidates, is_declared=key in self._declared):
             if self._is_for_another_container(unread, other):

@@ -39,9 +39,10 @@ def describe_guaranteed_edits(
 def _turns_request_into_limit(pod: PodExplanation, proposal: ProposalJson) -> bool:
     """Return whether an amount that the container could exceed so far becomes its limit."""
     unlimited = set()
-    for entry in pod["qos"]["resources"] if pod["qos"] else ():
-        if not entry["limit"]:
-            unlimited.add((entry["container"], f"limits.{entry['resource']}"))
+    if pod["qos"]:
+        for entry in pod["qos"]["resources"]:
+            if not entry["limit"]:
+                unlimited.add((entry["container"], f"limits.{entry['resource']}"))
     return any(
         edit["after"] and (edit["container"], edit["field"]) in unlimited
         for edit in proposal["changes"]
@@ -68,10 +69,10 @@ def _describe_side_effects(pod: PodExplanation, proposal: ProposalJson) -> Itera
         for change in stage["changes"]
         if change["limitRangeKey"]
     }
-    current = {
-        (entry["container"], entry["resource"]): entry["limit"]
-        for entry in (pod["qos"]["resources"] if pod["qos"] else ())
-    }
+    current = {}
+    if pod["qos"]:
+        for entry in pod["qos"]["resources"]:
+            current[entry["container"], entry["resource"]] = entry["limit"]
     edited = {(edit["container"], edit["field"]) for edit in proposal["changes"]}
     is_linux = pod["nodes"] and all(node["scores"] for node in pod["nodes"])
     for edit in proposal["changes"]:

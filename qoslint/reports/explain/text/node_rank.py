@@ -55,7 +55,9 @@ def describe_rank(rank: WorkloadRankJson, verbose: bool) -> Iterator[Block]:
 
 def list_rank_values(rank: WorkloadRankJson | None, verbose: bool) -> Iterator[tuple[str, str]]:
     """Yield (title, ranks) for the selected signal, or for all signals if `verbose`."""
-    for ranking in rank["signals"][: None if verbose else 1] if rank else ():
+    if not rank:
+        return
+    for ranking in rank["signals"][: None if verbose else 1]:
         for title, value in zip(_RANK_TITLES, _format_ranks(ranking), strict=True):
             yield f"{title} for {ranking['signal']}", value
 

@@ -104,13 +104,17 @@ def _list_values(
         label = label_container(pod, container["name"])
         if scores := format_scores(container, nodes):
             yield f"oom_score_adj of {label}", scores
-        for node in nodes if verbose else ():
+        if not verbose:
+            continue
+        for node in nodes:
             if cgroup := container["cgroup"].get(node):
                 yield f"cpu.shares of {label}", str(cgroup["cpu.shares"])
                 yield from (
                     (f"{key} of {label} on {node}", value) for key, value in list_memory_qos(cgroup)
                 )
-    for node in nodes if verbose else ():
+    if not verbose:
+        return
+    for node in nodes:
         if (cgroup := evaluation["cgroup"].get(node)) and what_if["cgroups"][node] == "v2":
             yield "cpu.weight of the pod", str(cgroup["cpu.weight"])
         elif cgroup:

@@ -133,8 +133,28 @@ def _format_rule_page(rule: RulePage) -> str:
     return "\n".join(lines)
 
 
+_STABILITY = """\
+Before version 1.0, this API is provisional: a minor release can change it, and the changelog
+then says how. Pin the minor version of qoslint. What is not listed here is internal."""
+
+_PUBLIC_MEMBERS = {
+    "Finding": "rule severity message full_message help location objects clusters "
+    "field related fixes fingerprint",
+    "Report": "findings notices rules coverage kubernetes failed_checks pods suppressed is_change",
+    "Coverage": "files objects workloads pods targets unchecked",
+    "GapGroup": "kind names wording remedy",
+    "Location": "file span exact values_key",
+    "Notice": "message file line",
+    "FieldPart": "KEY VALUE ENTRY",
+    "Quantity": "text sign value milli_value canonical",
+    "WorkloadRejection": "message path reason cause cause_name",
+}
+"""What a plugin or script needs of the types that also serve qoslint itself."""
+
+
 def _describe_api() -> Iterator[str]:
     yield "# Python API\n\nThe [Python guide](../guides/python.md) has examples."
+    yield _STABILITY
     methods = (value for name, value in vars(qoslint.Project).items() if not name.startswith("_"))
     for function in filter(inspect.isfunction, (qoslint.load, qoslint.compare, *methods)):
         header = re.match(r".*?:\n", inspect.getsource(function), re.DOTALL)[0]
@@ -149,7 +169,7 @@ def _describe_api() -> Iterator[str]:
 def _describe_plugin_api() -> Iterator[str]:
     """Describe the names of `qoslint.plugin`, and then the types that their members mention."""
     yield "# Plugin API\n\nThe [custom rules guide](../guides/custom-rules.md) has examples."
-    yield "Attributes that are not listed here are internal."
+    yield _STABILITY
     pending = [(plugin.__name__, name) for name in plugin.__all__]
     seen, others = set(), []
     for module, name in pending:
@@ -159,6 +179,9 @@ def _describe_plugin_api() -> Iterator[str]:
         seen.add(name)
         is_class = isinstance(node, ast.ClassDef)
         members = list(_list_members(node)) if is_class else [(node, text)]
+        if name in _PUBLIC_MEMBERS:
+            by_name = {_get_name(member[0]): member for member in members}
+            members = [by_name[member] for member in _PUBLIC_MEMBERS[name].split()]
         for member, _ in members:
             pending += ((module, word) for word in re.findall(r"\b[A-Z]\w+", _format_type(member)))
         if not is_class:

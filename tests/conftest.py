@@ -84,10 +84,15 @@ class Repository:
 
     def write(self, files):
         for name, text in files.items():
-            path = self.root / name
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(textwrap.dedent(text).lstrip("\n"), "utf-8")
+            self.write_file(name, textwrap.dedent(text).lstrip("\n"))
         return self
+
+    def write_file(self, name, text=""):
+        """Write a text as it is, and return its path."""
+        path = self.root / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text, "utf-8")
+        return path
 
     def commit(self):
         git = ["git", "-c", "user.name=Test", "-c", "user.email=test@example.com"]

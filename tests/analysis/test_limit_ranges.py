@@ -24,7 +24,7 @@ def make_limit_range(name, item, namespace=""):
 def probe_files(repository):
     def run(files):
         for path, texts in files.items():
-            repository.write(path, *texts)
+            repository.write_documents(path, *texts)
         (cluster,) = repository.assemble()[0].values()
         return list(probe_limit_ranges(cluster))
 

@@ -3,6 +3,7 @@
 import json
 
 from qoslint.core.schema import validate_json
+from tests.builders import format_container, format_memory, format_pod
 
 CONFIG = """\
 clusters:
@@ -13,15 +14,10 @@ clusters:
 
 
 def make_pod(name, request=None, priority=0, limit=None, extra_spec=""):
-    resources = []
-    if request:
-        resources.append(f"requests: {{memory: {request}}}")
-    if limit:
-        resources.append(f"limits: {{memory: {limit}}}")
+    container = format_container(format_memory(request, limit))
     return (
-        f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\nspec:\n"
-        f"  priorityClassName: p{priority}\n{extra_spec}  containers:\n"
-        f"    - {{name: app, image: i, resources: {{{', '.join(resources)}}}}}\n---\n"
+        format_pod(name, container, spec=f"  priorityClassName: p{priority}\n{extra_spec}")
+        + "---\n"
     )
 
 

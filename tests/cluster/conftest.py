@@ -23,6 +23,7 @@ from qoslint.render.records import RendererMode
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.worktree import WorkTree
 from qoslint.targets.shared_renders import SharedRenders
+from tests.conftest import Repository
 from tests.corpus import CORPUS
 
 KINDS = build_kind_registry(load_builtin_kinds())
@@ -34,20 +35,18 @@ TEMPLATE = f"{{metadata: {{labels: {{a: b}}}}, spec: {POD_SPEC}}}"
 POD_LOOKALIKE = "{containers: [{name: c}], resources: {requests: {cpu: 1}}}"
 
 
-class Repository:
-    """A test repository on disk."""
+class ClusterRepository(Repository):
+    """A repository whose tests stop after discovery or assembly."""
 
     def __init__(self, root: Path, renderer: RendererMode = "auto") -> None:
-        self.root = root
+        super().__init__(root)
         self.renderer = renderer
         self.charts: dict[str, tuple[ChartEnvironment, ...]] = {}
         self.stdin: bytes | None = None
 
-    def write(self, path: str, *texts: str) -> None:
+    def write_documents(self, path: str, *texts: str) -> None:
         """Write each dedented text as a YAML document of one file, creating directories."""
-        target = self.root / path
-        target.parent.mkdir(parents=True, exist_ok=True)
-        target.write_text("---\n".join(map(textwrap.dedent, texts)), encoding="utf-8")
+        self.write_file(path, "---\n".join(map(textwrap.dedent, texts)))
 
     def discover(self, *paths: str) -> Discovery:
         spec = RenderOptions(renderer=self.renderer, charts=self.charts)
@@ -89,7 +88,7 @@ class Repository:
 
 @pytest.fixture
 def repository(tmp_path):
-    return Repository(tmp_path)
+    return ClusterRepository(tmp_path)
 
 
 @pytest.fixture
@@ -103,7 +102,7 @@ def corpus():
     """Return the external corpus of real repositories, or skip the test."""
     if CORPUS is None:
         pytest.skip("QOSLINT_CORPUS is not set")
-    return Repository(CORPUS, "none")
+    return ClusterRepository(CORPUS, "none")
 
 
 @pytest.fixture

@@ -75,7 +75,7 @@ def list_categorized_files(discovery):
     ],
 )
 def test_file_category(repository, path, text, category):
-    repository.write(path, text)
+    repository.write_documents(path, text)
     assert repository.categorize(path) == category
 
 
@@ -93,14 +93,14 @@ def test_non_text_file_is_not_understood(repository, content, reason):
 
 
 def test_documents_before_syntax_error_are_read(repository):
-    repository.write("a.yaml", POD, "kind: Pod\na: [")
+    repository.write_documents("a.yaml", POD, "kind: Pod\na: [")
     discovery = repository.discover()
     assert [document.number for document in discovery.documents] == [0]
     assert [invalid.number for invalid in discovery.invalid] == [1]
 
 
 def test_invalid_non_kubernetes_file_is_not_reported(repository):
-    repository.write("values.yaml", "kindly: [")
+    repository.write_documents("values.yaml", "kindly: [")
     assert repository.discover().invalid == ()
 
 
@@ -121,24 +121,24 @@ def test_invalid_non_kubernetes_file_is_not_reported(repository):
     ],
 )
 def test_chart_file_categories(repository, path, category):
-    repository.write(path, VALUES_TEXT if category == VALUES else POD)
-    repository.write("chart/Chart.yaml", "apiVersion: v2\nname: a")
-    repository.write("chart/charts/sub/Chart.yaml", "apiVersion: v2\nname: b")
+    repository.write_documents(path, VALUES_TEXT if category == VALUES else POD)
+    repository.write_documents("chart/Chart.yaml", "apiVersion: v2\nname: a")
+    repository.write_documents("chart/charts/sub/Chart.yaml", "apiVersion: v2\nname: b")
     assert repository.categorize(path) == category
 
 
 @pytest.mark.usefixtures("unrendered")
 def test_crd_named_like_a_values_file_is_read(repository):
     crd = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: a}"
-    repository.write("chart/Chart.yaml", "name: a")
-    repository.write("chart/crds/example.com_values.yaml", crd)
+    repository.write_documents("chart/Chart.yaml", "name: a")
+    repository.write_documents("chart/crds/example.com_values.yaml", crd)
     assert repository.categorize("chart/crds/example.com_values.yaml") == "read"
 
 
 @pytest.mark.usefixtures("unrendered")
 def test_template_passed_alone_belongs_to_its_chart(repository):
-    repository.write("chart/Chart.yaml", "name: a")
-    repository.write("chart/templates/a.yaml", POD)
+    repository.write_documents("chart/Chart.yaml", "name: a")
+    repository.write_documents("chart/templates/a.yaml", POD)
     assert (
         repository.categorize("chart/templates/a.yaml", "chart/templates/a.yaml") == CHART_TEMPLATE
     )
@@ -146,9 +146,9 @@ def test_template_passed_alone_belongs_to_its_chart(repository):
 
 @pytest.mark.usefixtures("unrendered")
 def test_root_chart_does_not_hide_other_manifests(repository):
-    repository.write("Chart.yaml", "name: a")
-    repository.write("templates/a.yaml", POD)
-    repository.write("deploy/a.yaml", POD)
+    repository.write_documents("Chart.yaml", "name: a")
+    repository.write_documents("templates/a.yaml", POD)
+    repository.write_documents("deploy/a.yaml", POD)
     assert repository.categorize("templates/a.yaml") == CHART_TEMPLATE
     assert repository.categorize("deploy/a.yaml") == "read"
 
@@ -165,8 +165,8 @@ def test_root_chart_does_not_hide_other_manifests(repository):
     ],
 )
 def test_patch_is_not_read_as_object(repository, content):
-    repository.write("k/kustomization.yaml", content)
-    repository.write("k/p.yaml", POD)
+    repository.write_documents("k/kustomization.yaml", content)
+    repository.write_documents("k/p.yaml", POD)
     assert repository.categorize("k/kustomization.yaml") == KUSTOMIZATION
     assert repository.categorize("k/p.yaml") == PATCH
     assert repository.categorize("k/p.yaml", "k/p.yaml") == PATCH
@@ -175,35 +175,37 @@ def test_patch_is_not_read_as_object(repository, content):
 
 @pytest.mark.usefixtures("unrendered")
 def test_patch_in_other_directory_is_recognized(repository):
-    repository.write("k/overlay/kustomization.yml", "patches: [{path: ../patches/p.yaml}]")
-    repository.write("k/patches/p.yaml", POD)
+    repository.write_documents(
+        "k/overlay/kustomization.yml", "patches: [{path: ../patches/p.yaml}]"
+    )
+    repository.write_documents("k/patches/p.yaml", POD)
     assert repository.categorize("k/patches/p.yaml") == PATCH
 
 
 @pytest.mark.slow
 def test_patch_also_used_as_resource_is_read(repository):
-    repository.write("a/kustomization.yaml", "patches: [{path: ../b/p.yaml}]")
-    repository.write("b/kustomization.yaml", "resources: [p.yaml]")
-    repository.write("b/p.yaml", POD)
+    repository.write_documents("a/kustomization.yaml", "patches: [{path: ../b/p.yaml}]")
+    repository.write_documents("b/kustomization.yaml", "resources: [p.yaml]")
+    repository.write_documents("b/p.yaml", POD)
     assert repository.categorize("b/p.yaml") == "read"
 
 
 @pytest.mark.slow
 def test_unreferenced_file_in_patch_directory_is_not_read(repository):
-    repository.write("kustomization.yaml", "patches: [{path: patches/a.yaml}]")
-    repository.write("patches/b.yaml", POD)
+    repository.write_documents("kustomization.yaml", "patches: [{path: patches/a.yaml}]")
+    repository.write_documents("patches/b.yaml", POD)
     assert repository.categorize("patches/b.yaml") == UNNAMED
 
 
 @pytest.mark.usefixtures("unrendered")
 def test_records_kustomization_resources(repository):
-    repository.write("a/kustomization.yaml", "resources: [a.yaml, ../b/b.yaml]")
+    repository.write_documents("a/kustomization.yaml", "resources: [a.yaml, ../b/b.yaml]")
     assert repository.discover().plan.layout.references.applied == {"a/a.yaml", "b/b.yaml"}
 
 
 @pytest.mark.usefixtures("unrendered")
 def test_inline_patch_is_not_a_path(repository):
-    repository.write(
+    repository.write_documents(
         "kustomization.yaml",
         "patchesStrategicMerge: ['kind: Pod\n\nspec: a']\npatches: [{patch: x}]",
     )
@@ -224,33 +226,33 @@ def test_inline_patch_is_not_a_path(repository):
     ],
 )
 def test_kustomization_determines_file_category(repository, content, path, category):
-    repository.write("kustomization.yaml", content)
-    repository.write(path, CONFIG_MAP if category in (GENERATED, VALUES) else POD)
+    repository.write_documents("kustomization.yaml", content)
+    repository.write_documents(path, CONFIG_MAP if category in (GENERATED, VALUES) else POD)
     assert repository.categorize(path) == category
 
 
 @pytest.mark.slow
 def test_unreferenced_file_of_irrelevant_kind_is_read(repository):
-    repository.write("kustomization.yaml", "resources: [b.yaml]")
-    repository.write("a.yaml", CONFIG_MAP)
+    repository.write_documents("kustomization.yaml", "resources: [b.yaml]")
+    repository.write_documents("a.yaml", CONFIG_MAP)
     assert repository.categorize("a.yaml") == "read"
 
 
 def test_flux_kustomization_is_read_despite_file_name(repository):
     text = "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: a}\n"
-    repository.write("kustomization.yaml", text)
+    repository.write_documents("kustomization.yaml", text)
     assert repository.categorize("kustomization.yaml") == "read"
 
 
 def test_reports_invalid_kustomization(repository):
-    repository.write("kustomization.yaml", "resources: [")
+    repository.write_documents("kustomization.yaml", "resources: [")
     assert repository.categorize("kustomization.yaml") == "not understood: does not parse"
     assert len(repository.discover().invalid) == 1
 
 
 def test_every_file_is_counted_once(repository):
     for path in ("a.yaml", "b/c.json", "b/d.txt", "b/e/kustomization.yaml", "b/e/f.yml"):
-        repository.write(path, POD)
+        repository.write_documents(path, POD)
     (repository.root / "link.yaml").symlink_to("a.yaml")
     discovery = repository.discover()
     assert (
@@ -263,9 +265,9 @@ def test_every_file_is_counted_once(repository):
 
 @pytest.mark.usefixtures("unrendered")
 def test_inputs_of_unrendered_targets_are_not_understood(repository):
-    repository.write("c/Chart.yaml", "name: a")
-    repository.write("c/templates/a.yaml", POD)
-    repository.write("k/kustomization.yaml", "resources: []")
+    repository.write_documents("c/Chart.yaml", "name: a")
+    repository.write_documents("c/templates/a.yaml", POD)
+    repository.write_documents("k/kustomization.yaml", "resources: []")
     assert set(repository.discover().not_understood) == {Cause.CHART_TEMPLATE, Cause.KUSTOMIZATION}
 
 
@@ -281,10 +283,10 @@ def test_every_corpus_file_is_counted_once(corpus):
 
 
 def test_unsupported_tools_produce_notices(repository, deployment):
-    repository.write("apps/a.yaml", deployment())
-    repository.write("apps/helmfile.yaml", "releases: [{name: '{{ .a }}', chart: ./web}]")
-    repository.write("tanka/environments/prod/main.jsonnet", "{}")
-    repository.write("tanka/environments/prod/lib.jsonnet", "{}")
+    repository.write_documents("apps/a.yaml", deployment())
+    repository.write_documents("apps/helmfile.yaml", "releases: [{name: '{{ .a }}', chart: ./web}]")
+    repository.write_documents("tanka/environments/prod/main.jsonnet", "{}")
+    repository.write_documents("tanka/environments/prod/lib.jsonnet", "{}")
     assert {file: gap.tool for file, gap in repository.discover().tools.items()} == {
         "apps/helmfile.yaml": "helmfile",
         "tanka/environments/prod/main.jsonnet": "Tanka",
@@ -295,7 +297,7 @@ def test_unsupported_tools_produce_notices(repository, deployment):
 
 @pytest.mark.slow
 def test_testdata_is_rendered_only_on_request(repository):
-    repository.write("testdata/app/kustomization.yaml", "resources: [a.yaml]")
-    repository.write("testdata/app/a.yaml", POD)
+    repository.write_documents("testdata/app/kustomization.yaml", "resources: [a.yaml]")
+    repository.write_documents("testdata/app/a.yaml", POD)
     assert repository.discover().documents == ()
     assert len(repository.discover("testdata").documents) == 1

@@ -27,23 +27,25 @@ VALUES_TEXT = "kind: DaemonSet\nmetadata: {}\nresources: {limits: {cpu: 1}}\n"
 )
 @pytest.mark.slow
 def test_workload_used_as_generator_input_is_read(repository, kustomization):
-    repository.write("k/kustomization.yaml", kustomization)
-    repository.write("k/deep/a.yaml", POD)
+    repository.write_documents("k/kustomization.yaml", kustomization)
+    repository.write_documents("k/deep/a.yaml", POD)
     assert repository.categorize("k/deep/a.yaml") == "read"
 
 
 @pytest.mark.parametrize("path", ["../a.yaml", "../kk/a.yaml", "../../a.yaml"])
 @pytest.mark.slow
 def test_generator_input_outside_a_broken_kustomization_is_unchecked(repository, path):
-    repository.write("b/k/kustomization.yaml", f"configMapGenerator: [{{files: [{path}]}}]")
+    repository.write_documents(
+        "b/k/kustomization.yaml", f"configMapGenerator: [{{files: [{path}]}}]"
+    )
     file = {"../a.yaml": "b/a.yaml", "../kk/a.yaml": "b/kk/a.yaml", "../../a.yaml": "a.yaml"}[path]
-    repository.write(file, CONFIG_MAP)
+    repository.write_documents(file, CONFIG_MAP)
     assert repository.categorize(file) == "not understood: input of a target that did not render"
 
 
 @pytest.mark.parametrize("name", ["kustomization.yaml", "kustomization.yml", "Kustomization"])
 def test_object_in_kustomization_file_is_read(repository, name):
-    repository.write(name, POD)
+    repository.write_documents(name, POD)
     assert repository.categorize(name) == "read"
     assert len(repository.discover().documents) == 1
 
@@ -51,14 +53,14 @@ def test_object_in_kustomization_file_is_read(repository, name):
 @pytest.mark.usefixtures("unrendered")
 @pytest.mark.parametrize("first", ["resources: []\n", "kind: Component\n", "resources: [\n"])
 def test_documents_after_kustomization_are_read(repository, first):
-    repository.write("kustomization.yaml", first, POD, "kind: Pod\na: [")
+    repository.write_documents("kustomization.yaml", first, POD, "kind: Pod\na: [")
     discovery = repository.discover()
     assert [item.number for item in discovery.documents] == [1]
     assert 2 in [item.number for item in discovery.invalid]
 
 
 def test_list_in_kustomization_file_is_read(repository):
-    repository.write("kustomization.yaml", "apiVersion: v1\nkind: List\nitems: []\n")
+    repository.write_documents("kustomization.yaml", "apiVersion: v1\nkind: List\nitems: []\n")
     assert repository.categorize("kustomization.yaml") == "read"
 
 
@@ -74,7 +76,7 @@ def test_list_in_kustomization_file_is_read(repository):
     ],
 )
 def test_config_file_is_recognized_by_content(repository, texts, category):
-    repository.write("a/.qoslint.yaml", *texts)
+    repository.write_documents("a/.qoslint.yaml", *texts)
     assert repository.categorize("a/.qoslint.yaml") == category
 
 
@@ -96,23 +98,23 @@ def test_config_file_is_recognized_by_content(repository, texts, category):
 )
 @pytest.mark.slow
 def test_workload_in_values_file_is_read(repository, text, category):
-    repository.write("chart/Chart.yaml", "name: a")
-    repository.write("chart/prod-values.yaml", text)
+    repository.write_documents("chart/Chart.yaml", "name: a")
+    repository.write_documents("chart/prod-values.yaml", text)
     assert repository.categorize("chart/prod-values.yaml") == category
 
 
 @pytest.mark.parametrize("text", ["", "a: b", "name: 1", "name: ''", "name: [", "- name", "\0"])
 def test_chart_requires_name(repository, text):
-    repository.write("Chart.yaml", text)
-    repository.write("templates/a.yaml", POD)
+    repository.write_documents("Chart.yaml", text)
+    repository.write_documents("templates/a.yaml", POD)
     assert repository.categorize("templates/a.yaml") == "read"
     assert not repository.discover().plan.layout.charts
 
 
 @pytest.mark.slow
 def test_workload_in_chart_metadata_is_read(repository):
-    repository.write("Chart.yaml", "name: a", POD)
-    repository.write("requirements.yaml", "dependencies: []")
+    repository.write_documents("Chart.yaml", "name: a", POD)
+    repository.write_documents("requirements.yaml", "dependencies: []")
     assert repository.categorize("Chart.yaml") == "read"
     assert repository.categorize("requirements.yaml") == CHART
 
@@ -129,7 +131,7 @@ def test_workload_in_chart_metadata_is_read(repository):
     ],
 )
 def test_truncated_object_is_invalid_document(repository, text):
-    repository.write("a.yaml", text)
+    repository.write_documents("a.yaml", text)
     assert repository.categorize("a.yaml") == INVALID
     assert len(repository.discover().invalid) == 1
 
@@ -140,8 +142,8 @@ def test_alias_budget_is_shared_by_all_files(repository):
     items = ", ".join(["x"] * 4000)
     aliased = f"{POD}a: &a [{items}]\nb: [*a, *a, *a, *a, *a]\n"
     for number in range(40):
-        repository.write(f"{number:02}.yaml", aliased)
-    repository.write("zz.yaml", f"{POD}a: &a {{x: y}}\nb: {{<<: *a}}\n")
+        repository.write_documents(f"{number:02}.yaml", aliased)
+    repository.write_documents("zz.yaml", f"{POD}a: &a {{x: y}}\nb: {{<<: *a}}\n")
     discovery = repository.discover()
     assert discovery.read[:5] == ("00.yaml", "01.yaml", "02.yaml", "03.yaml", "04.yaml")
     assert "zz.yaml" in discovery.read
@@ -151,10 +153,10 @@ def test_alias_budget_is_shared_by_all_files(repository):
 
 @pytest.mark.slow
 def test_deeply_nested_files_are_counted_but_not_read(repository):
-    repository.write("a/" * 128 + "a.yaml", POD)
-    repository.write("a/" * 129 + "a.yaml", POD)
-    repository.write("a/" * 129 + "Chart.yaml", "name: a")
-    repository.write("a/" * 129 + "a.txt", "")
+    repository.write_documents("a/" * 128 + "a.yaml", POD)
+    repository.write_documents("a/" * 129 + "a.yaml", POD)
+    repository.write_documents("a/" * 129 + "Chart.yaml", "name: a")
+    repository.write_documents("a/" * 129 + "a.txt", "")
     discovery = repository.discover()
     assert discovery.read == ("a/" * 128 + "a.yaml",)
     assert len(discovery.not_understood["nested more than 128 directories deep"]) == 2

@@ -29,10 +29,10 @@ JSON_PATCH = """\
 
 @pytest.fixture
 def base(repository):
-    repository.write("base/kustomization.yaml", "resources: [api.yaml]")
-    repository.write("base/api.yaml", DEPLOYMENT)
-    repository.write("overlay/patch.yaml", PATCH)
-    repository.write("overlay/json.yaml", JSON_PATCH)
+    repository.write_documents("base/kustomization.yaml", "resources: [api.yaml]")
+    repository.write_documents("base/api.yaml", DEPLOYMENT)
+    repository.write_documents("overlay/patch.yaml", PATCH)
+    repository.write_documents("overlay/json.yaml", JSON_PATCH)
     return repository
 
 
@@ -91,6 +91,8 @@ def test_patch_does_not_apply_to_excluded_file(base):
 
 
 def test_cyclic_kustomizations_terminate(base):
-    base.write("overlay/kustomization.yaml", "resources: [../base]\npatches: [{path: patch.yaml}]")
+    base.write_documents(
+        "overlay/kustomization.yaml", "resources: [../base]\npatches: [{path: patch.yaml}]"
+    )
     base.write("base/kustomization.yaml", "resources: [../overlay, api.yaml]")
     assert ("base/api.yaml", "Deployment", "api") in find_patched(base)

@@ -88,7 +88,7 @@ def test_hostile_name_does_not_backtrack(make_owner):
 
 
 def test_owner_has_containers_of_effective_pod(repository):
-    repository.write(
+    repository.write_documents(
         "a.yaml",
         """
         apiVersion: v1

@@ -8,18 +8,14 @@ from qoslint.cluster.nodes.profile import parse_node_profile
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.eviction.population import PopulationKind, build_population
 from qoslint.k8s.api.features import KubernetesVersion
+from tests.builders import format_container, format_memory, format_workload
 
 REF = FieldRef(ObjectId("node.yaml", 0, ()), ())
 
 
 def make_deployment(name, memory="1Gi", replicas=1, kind="Deployment"):
-    count = f"replicas: {replicas}, " if kind == "Deployment" else ""
-    return (
-        f"apiVersion: apps/v1\nkind: {kind}\nmetadata: {{name: {name}}}\n"
-        f"spec: {{{count}selector: {{matchLabels: {{app: {name}}}}}, template: {{metadata: "
-        f"{{labels: {{app: {name}}}}}, spec: {{containers: [{{name: a, image: x, resources: "
-        f"{{requests: {{memory: {memory}}}}}}}]}}}}}}\n---\n"
-    )
+    container = format_container(format_memory(memory), "a")
+    return format_workload(name, container, kind=kind, replicas=replicas) + "---\n"
 
 
 @pytest.fixture
@@ -27,7 +23,7 @@ def make_population(repository):
     def make(text, **profile):
         data = {"name": "node", "capacity": {"memory": "8Gi"}, **profile}
         node = parse_node_profile(data, KubernetesVersion.parse("1.36"), REF)
-        repository.write("all.yaml", text)
+        repository.write_documents("all.yaml", text)
         clusters, _ = repository.assemble(ClusterSpec(nodes=(node,)))
         cluster = evaluate_cluster(clusters["default"])
         return build_population(cluster, cluster.kubelets[0])

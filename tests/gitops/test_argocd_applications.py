@@ -656,7 +656,7 @@ def test_defaults_of_a_remote_chart_may_override_earlier_files(
 ):
     text = application(f"chart: db\nref: own\nhelm: {{valueFiles: [{files}]}}")
     (unresolved,) = argo({"a.yaml": "a: 1", "app.yaml": text})
-    assert unresolved.unread_after == unread_after
+    assert unresolved.release.unread_after == unread_after
 
 
 @pytest.mark.parametrize(

@@ -240,4 +240,4 @@ def test_values_file_inside_a_remote_chart_leaves_values_unknown(flux, release, 
     text = release(chart=f"db\n      valuesFiles: [{file}]")
     text = text.replace("GitRepository", "HelmRepository")
     (unresolved,) = flux({"release.yaml": text})
-    assert (unresolved.unread_after is None) == is_complete
+    assert (unresolved.release.unread_after is None) == is_complete

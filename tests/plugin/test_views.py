@@ -15,6 +15,7 @@ from qoslint.plugin import (
     RejectionReason,
     parse_quantity,
 )
+from tests.builders import format_workload
 
 GI = 2**30
 
@@ -22,19 +23,10 @@ GI = 2**30
 def make_deployment(
     name="web", resources="{requests: {memory: 1Gi}}", replicas=1, spec="", labels=""
 ):
-    return f"""
-apiVersion: apps/v1
-kind: Deployment
-metadata: {{name: {name}, namespace: shop}}
-spec:
-  replicas: {replicas}
-  selector: {{matchLabels: {{app: {name}}}}}
-  template:
-    metadata: {{labels: {{app: {name}, {labels}}}}}
-    spec:
-      {spec}
-      containers: [{{name: app, image: x, args: [serve], resources: {resources}}}]
-"""
+    container = f"{{name: app, image: x, args: [serve], resources: {resources}}}"
+    return format_workload(
+        name, container, namespace="shop", replicas=replicas, labels=labels, spec=spec
+    )
 
 
 @pytest.fixture

@@ -23,8 +23,8 @@ MESH_NAMESPACE = (
 
 @pytest.fixture
 def base(repository):
-    repository.write("base/kustomization.yaml", "resources: [pod.yaml]")
-    repository.write("base/pod.yaml", POD)
+    repository.write_documents("base/kustomization.yaml", "resources: [pod.yaml]")
+    repository.write_documents("base/pod.yaml", POD)
     return repository
 
 
@@ -41,11 +41,11 @@ def list_classes(repository, spec=INFERRED_SPEC):
 
 
 def test_file_gets_namespaces_of_including_kustomizations(base):
-    base.write("a/kustomization.yaml", "namespace: a\nresources: [../base]")
-    base.write("b/kustomization.yaml", "resources: [../a]\ncomponents: [../c]")
-    base.write("c/kustomization.yaml", "kind: Component\nnamespace: c")
-    base.write("d/kustomization.yaml", "namespace: [d]\nresources: [../base]")
-    base.write("other/kustomization.yaml", "namespace: other\nresources: [pod.yaml]")
+    base.write_documents("a/kustomization.yaml", "namespace: a\nresources: [../base]")
+    base.write_documents("b/kustomization.yaml", "resources: [../a]\ncomponents: [../c]")
+    base.write_documents("c/kustomization.yaml", "kind: Component\nnamespace: c")
+    base.write_documents("d/kustomization.yaml", "namespace: [d]\nresources: [../base]")
+    base.write_documents("other/kustomization.yaml", "namespace: other\nresources: [pod.yaml]")
     assert base.discover().plan.layout.namespaces == {
         "base/pod.yaml": ("a", "c"),
         "other/pod.yaml": ("other",),
@@ -53,38 +53,40 @@ def test_file_gets_namespaces_of_including_kustomizations(base):
 
 
 def test_cyclic_kustomizations_terminate(base):
-    base.write("a/kustomization.yaml", "namespace: a\nresources: [../b, ../base]")
-    base.write("b/kustomization.yaml", "resources: [../a]\ncomponents: [../a, ../b]")
+    base.write_documents("a/kustomization.yaml", "namespace: a\nresources: [../b, ../base]")
+    base.write_documents("b/kustomization.yaml", "resources: [../a]\ncomponents: [../a, ../b]")
     assert base.discover().plan.layout.namespaces == {"base/pod.yaml": ("a",)}
 
 
 @pytest.mark.parametrize("declared", [True, False])
 def test_mesh_in_target_namespace_makes_class_unknown(base, declared):
     spec = ClusterSpec(complete=declared, declared=declared)
-    base.write("overlay/kustomization.yaml", "namespace: shop\nresources: [../base]")
+    base.write_documents("overlay/kustomization.yaml", "namespace: shop\nresources: [../base]")
     assert list_classes(base, spec) == ["BestEffort"]
-    base.write("ns.yaml", MESH_NAMESPACE)
+    base.write_documents("ns.yaml", MESH_NAMESPACE)
     assert list_classes(base, spec) is None
 
 
 def test_limit_range_in_target_namespace_makes_class_unknown(base):
-    base.write("limits.yaml", LIMITS % ", namespace: shop")
+    base.write_documents("limits.yaml", LIMITS % ", namespace: shop")
     assert list_classes(base) == ["BestEffort"]
-    base.write("base/kustomization.yaml", "namespace: shop\nresources: [pod.yaml]")
+    base.write_documents("base/kustomization.yaml", "namespace: shop\nresources: [pod.yaml]")
     assert list_classes(base) is None
 
 
 @pytest.mark.parametrize("declared", [True, False])
 def test_limit_range_in_same_kustomization_applies(base, declared):
-    base.write("base/kustomization.yaml", "namespace: shop\nresources: [pod.yaml, limits.yaml]")
-    base.write("base/limits.yaml", LIMITS % "")
+    base.write_documents(
+        "base/kustomization.yaml", "namespace: shop\nresources: [pod.yaml, limits.yaml]"
+    )
+    base.write_documents("base/limits.yaml", LIMITS % "")
     assert list_classes(base, ClusterSpec(complete=declared, declared=declared)) == ["Burstable"]
 
 
 def test_irrelevant_namespace_keeps_class_known(base):
-    base.write(
+    base.write_documents(
         "limits.yaml",
         LIMITS.replace("Container", "Pod").replace("defaultRequest", "max") % ", namespace: shop",
     )
-    base.write("base/kustomization.yaml", "namespace: prod\nresources: [pod.yaml]")
+    base.write_documents("base/kustomization.yaml", "namespace: prod\nresources: [pod.yaml]")
     assert list_classes(base) == ["BestEffort"]

@@ -20,7 +20,7 @@ spec: {containers: [{name: app, image: x}]}
 
 
 def test_lists_used_constrained_and_declared_namespaces(repository):
-    repository.write("all.yaml", MANIFESTS)
+    repository.write_documents("all.yaml", MANIFESTS)
     (cluster,) = repository.assemble()[0].values()
     by_name = {
         namespace.name: namespace for namespace in iter_namespaces(evaluate_cluster(cluster))

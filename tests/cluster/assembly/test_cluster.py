@@ -40,7 +40,7 @@ def assemble_one(repository):
 
 def test_cluster_contains_objects_under_its_paths(repository, assemble_one, deployment):
     for path in ("prod/a.yaml", "prod/deep/b.yaml", "prod-old/c.yaml", "d.yaml"):
-        repository.write(path, deployment(path[-6]))
+        repository.write_documents(path, deployment(path[-6]))
     assert list_workloads(assemble_one(make_prod_spec("prod"))[0]) == [
         "default/a in prod/a.yaml",
         "default/b in prod/deep/b.yaml",
@@ -51,12 +51,12 @@ def test_cluster_contains_objects_under_its_paths(repository, assemble_one, depl
 
 
 def test_overlapping_paths_yield_each_object_once(repository, assemble_one, deployment):
-    repository.write("prod/a.yaml", deployment())
+    repository.write_documents("prod/a.yaml", deployment())
     assert len(list_workloads(assemble_one(make_prod_spec("prod", "prod/a.yaml", "."))[0])) == 1
 
 
 def test_workload_can_be_in_several_clusters(repository, deployment):
-    repository.write("base/a.yaml", deployment())
+    repository.write_documents("base/a.yaml", deployment())
     clusters, _ = repository.assemble(
         ClusterSpec(name="x", paths=("base",)), ClusterSpec(name="y", paths=("base",))
     )
@@ -66,8 +66,8 @@ def test_workload_can_be_in_several_clusters(repository, deployment):
 def test_objects_without_namespace_use_cluster_default(
     repository, assemble_one, deployment, limit_range
 ):
-    repository.write("a.yaml", deployment(), limit_range())
-    repository.write("b.yaml", deployment("b", namespace="default"))
+    repository.write_documents("a.yaml", deployment(), limit_range())
+    repository.write_documents("b.yaml", deployment("b", namespace="default"))
     cluster, _ = assemble_one(make_prod_spec(namespace="shop"))
     assert list_workloads(cluster) == ["shop/api in a.yaml", "default/b in b.yaml"]
     assert list_default_limits(cluster, "shop") == ["1"]
@@ -75,7 +75,9 @@ def test_objects_without_namespace_use_cluster_default(
 
 
 def test_limit_range_applies_only_in_its_namespace(repository, assemble_one, limit_range):
-    repository.write("a.yaml", limit_range(namespace="a"), limit_range("x", namespace="b", cpu="2"))
+    repository.write_documents(
+        "a.yaml", limit_range(namespace="a"), limit_range("x", namespace="b", cpu="2")
+    )
     cluster, _ = assemble_one(make_prod_spec())
     assert [list_default_limits(cluster, name) for name in "abc"] == [["1"], ["2"], []]
 
@@ -83,7 +85,9 @@ def test_limit_range_applies_only_in_its_namespace(repository, assemble_one, lim
 def test_priority_and_runtime_classes_apply_in_every_namespace(
     repository, assemble_one, limit_range, priority_class
 ):
-    repository.write("a.yaml", priority_class("high", 7), RUNTIME_CLASS, limit_range(namespace="a"))
+    repository.write_documents(
+        "a.yaml", priority_class("high", 7), RUNTIME_CLASS, limit_range(namespace="a")
+    )
     cluster, _ = assemble_one(make_prod_spec())
     for namespace in ("a", "b"):
         scope = cluster.get_scope(namespace).scope
@@ -92,7 +96,7 @@ def test_priority_and_runtime_classes_apply_in_every_namespace(
 
 
 def test_scope_includes_quota(repository, assemble_one):
-    repository.write("a.yaml", QUOTA)
+    repository.write_documents("a.yaml", QUOTA)
     cluster, _ = assemble_one(make_prod_spec())
     assert [quota.name for quota in cluster.get_scope("default").scope.quotas] == ["q"]
 
@@ -108,15 +112,15 @@ def test_scope_has_version_gates_and_completeness(repository, assemble_one):
 
 
 def test_cause_resolves_to_source_object(repository, assemble_one, limit_range, priority_class):
-    repository.write("a.yaml", limit_range("bad", cpu="x"), limit_range("good"))
-    repository.write("b.yaml", priority_class("low", 1), priority_class("high", 2))
+    repository.write_documents("a.yaml", limit_range("bad", cpu="x"), limit_range("good"))
+    repository.write_documents("b.yaml", priority_class("low", 1), priority_class("high", 2))
     scope = assemble_one(make_prod_spec())[0].get_scope("default")
     assert scope.resolve_cause(AdmissionCause(0, "LimitRange", ())).name == "good"
     assert scope.resolve_cause(AdmissionCause(1, "PriorityClass", ())).name == "high"
 
 
 def test_unconstrained_namespaces_share_scope(repository, assemble_one, limit_range):
-    repository.write("a.yaml", limit_range(namespace="a"))
+    repository.write_documents("a.yaml", limit_range(namespace="a"))
     cluster, _ = assemble_one(make_prod_spec())
     assert cluster.get_scope("b") is cluster.get_scope("c")
     assert cluster.get_scope("a") is cluster.get_scope("a") is not cluster.get_scope("b")
@@ -151,7 +155,7 @@ def test_unconstrained_namespaces_share_scope(repository, assemble_one, limit_ra
     ],
 )
 def test_invalid_object_is_excluded_and_recorded(repository, assemble_one, text, path, message):
-    repository.write("a.yaml", text)
+    repository.write_documents("a.yaml", text)
     scope = assemble_one(make_prod_spec())[0].get_scope("default")
     assert (scope.limit_ranges, scope.priority_classes) == ((), ())
     (invalid,) = scope.invalid
@@ -160,28 +164,30 @@ def test_invalid_object_is_excluded_and_recorded(repository, assemble_one, text,
 
 
 def test_placeholder_makes_object_unresolved(repository, assemble_one, limit_range):
-    repository.write("a.yaml", limit_range(cpu="${CPU}"))
+    repository.write_documents("a.yaml", limit_range(cpu="${CPU}"))
     (invalid,) = assemble_one(make_prod_spec())[0].get_scope("default").invalid
     assert invalid.unresolved
     assert invalid.errors[0].path == ("spec", "limits", 0, "default", "cpu")
 
 
 def test_limit_range_of_other_api_group_is_ignored(repository, assemble_one, limit_range):
-    repository.write("a.yaml", limit_range().replace("apiVersion: v1", "apiVersion: x.io/v1"))
+    repository.write_documents(
+        "a.yaml", limit_range().replace("apiVersion: v1", "apiVersion: x.io/v1")
+    )
     scope = assemble_one(make_prod_spec())[0].get_scope("default")
     assert (scope.limit_ranges, scope.invalid) == ((), ())
 
 
 def test_finds_invalid_objects_in_all_namespaces(repository, assemble_one, limit_range):
     bad = [limit_range(namespace=name).replace("Container", "Nonsense") for name in ("b", "a")]
-    repository.write("a.yaml", *bad, limit_range(namespace="c"))
+    repository.write_documents("a.yaml", *bad, limit_range(namespace="c"))
     invalid = assemble_one(make_prod_spec())[0].find_invalid_objects()
     assert sorted(entry.object.namespace or "" for entry in invalid) == ["a", "b"]
 
 
 def test_context_applies_but_is_not_checked(repository, assemble_one, deployment, limit_range):
-    repository.write("prod/a.yaml", deployment())
-    repository.write("exported/b.yaml", limit_range(), deployment("other"))
+    repository.write_documents("prod/a.yaml", deployment())
+    repository.write_documents("exported/b.yaml", limit_range(), deployment("other"))
     cluster, _ = assemble_one(make_prod_spec("prod", context=("exported",)))
     assert list_workloads(cluster) == ["default/api in prod/a.yaml"]
     assert list_default_limits(cluster, "default") == ["1"]
@@ -189,23 +195,23 @@ def test_context_applies_but_is_not_checked(repository, assemble_one, deployment
 
 
 def test_context_inside_paths_is_not_checked(repository, assemble_one, deployment):
-    repository.write("prod/a.yaml", deployment())
-    repository.write("prod/exported/b.yaml", deployment("b"))
+    repository.write_documents("prod/a.yaml", deployment())
+    repository.write_documents("prod/exported/b.yaml", deployment("b"))
     assert list_workloads(assemble_one(make_prod_spec("prod", context=("prod/exported",)))[0]) == [
         "default/api in prod/a.yaml"
     ]
 
 
 def test_paths_override_context(repository, assemble_one, limit_range):
-    repository.write("prod/a.yaml", limit_range(cpu="2"))
-    repository.write("exported/a.yaml", limit_range(cpu="1"))
+    repository.write_documents("prod/a.yaml", limit_range(cpu="2"))
+    repository.write_documents("exported/a.yaml", limit_range(cpu="1"))
     cluster, messages = assemble_one(make_prod_spec("prod", context=("exported",)))
     assert list_default_limits(cluster, "default") == ["2"]
     assert messages == []
 
 
 def test_context_list_is_flattened(repository, assemble_one):
-    repository.write(
+    repository.write_documents(
         "exported.yaml",
         """
         apiVersion: v1
@@ -220,8 +226,8 @@ def test_context_list_is_flattened(repository, assemble_one):
 
 
 def test_identical_definitions_are_deduplicated(repository, assemble_one, deployment, limit_range):
-    repository.write("b.yaml", deployment(), limit_range())
-    repository.write("a.yaml", "# the same\n" + deployment(), limit_range())
+    repository.write_documents("b.yaml", deployment(), limit_range())
+    repository.write_documents("a.yaml", "# the same\n" + deployment(), limit_range())
     cluster, messages = assemble_one(make_prod_spec())
     assert list_workloads(cluster) == ["default/api in a.yaml"]
     assert [obj.file for obj in cluster.get_scope("default").limit_ranges] == ["a.yaml"]
@@ -229,8 +235,8 @@ def test_identical_definitions_are_deduplicated(repository, assemble_one, deploy
 
 
 def test_conflicting_workloads_are_all_evaluated(repository, assemble_one, deployment):
-    repository.write("a.yaml", deployment(cpu="1"))
-    repository.write("b.yaml", deployment(cpu="2"))
+    repository.write_documents("a.yaml", deployment(cpu="1"))
+    repository.write_documents("b.yaml", deployment(cpu="2"))
     cluster, messages = assemble_one(make_prod_spec())
     assert list_workloads(cluster) == ["default/api in a.yaml", "default/api in b.yaml"]
     assert messages == [
@@ -242,7 +248,7 @@ def test_conflicting_workloads_are_all_evaluated(repository, assemble_one, deplo
 @pytest.mark.parametrize(("files", "limits"), [("12", ["2"]), ("121", ["1"]), ("112", ["2"])])
 def test_last_conflicting_limit_range_wins(repository, assemble_one, limit_range, files, limits):
     for index, cpu in enumerate(files):
-        repository.write(f"{index}.yaml", limit_range(cpu=cpu))
+        repository.write_documents(f"{index}.yaml", limit_range(cpu=cpu))
     cluster, messages = assemble_one(make_prod_spec())
     assert list_default_limits(cluster, "default") == limits
     (message,) = messages
@@ -251,14 +257,14 @@ def test_last_conflicting_limit_range_wins(repository, assemble_one, limit_range
 
 def test_generated_names_never_collide(repository, assemble_one, deployment):
     job = "{apiVersion: batch/v1, kind: Job, metadata: {generateName: a-}, spec: {parallelism: %s}}"
-    repository.write("a.yaml", job % 1 + "\n", job % 1 + "\n", job % 2)
+    repository.write_documents("a.yaml", job % 1 + "\n", job % 1 + "\n", job % 2)
     cluster, messages = assemble_one(make_prod_spec())
     assert len(cluster.workloads) == 3
     assert messages == []
 
 
 def test_namespaces_keep_their_labels(repository, assemble_one):
-    repository.write(
+    repository.write_documents(
         "a.yaml", "{apiVersion: v1, kind: Namespace, metadata: {name: a, labels: {b: c}}}"
     )
     assert assemble_one(make_prod_spec())[0].namespaces["a"].labels == {"b": "c"}
@@ -266,9 +272,9 @@ def test_namespaces_keep_their_labels(repository, assemble_one):
 
 @pytest.mark.usefixtures("unrendered")
 def test_kustomized_workload_is_tagged(repository, assemble_one, deployment):
-    repository.write("kustomization.yaml", "resources: [a.yaml]")
-    repository.write("a.yaml", deployment())
-    repository.write("b/b.yaml", deployment("b"))
+    repository.write_documents("kustomization.yaml", "resources: [a.yaml]")
+    repository.write_documents("a.yaml", deployment())
+    repository.write_documents("b/b.yaml", deployment("b"))
     assert [workload.tags for workload in assemble_one(make_prod_spec())[0].workloads] == [
         (KUSTOMIZED,),
         (),
@@ -276,9 +282,9 @@ def test_kustomized_workload_is_tagged(repository, assemble_one, deployment):
 
 
 def test_objects_are_in_file_order(repository, assemble_one, deployment, limit_range):
-    repository.write("a.yaml", limit_range())
-    repository.write("b.yaml", deployment())
-    repository.write("c.yaml", limit_range("c"))
+    repository.write_documents("a.yaml", limit_range())
+    repository.write_documents("b.yaml", deployment())
+    repository.write_documents("c.yaml", limit_range("c"))
     objects = assemble_one(make_prod_spec())[0].objects
     assert [(obj.kind, obj.file) for obj in objects] == [
         ("LimitRange", "a.yaml"),
@@ -294,6 +300,6 @@ def test_cluster_without_files_is_empty(repository, assemble_one):
 
 def test_inventory_lists_non_workloads(repository, deployment, limit_range):
     default = "{apiVersion: kubeflow.org/v1alpha1, kind: PodDefault, spec: {sidecars: []}}"
-    repository.write("a.yaml", deployment(), limit_range(), default)
+    repository.write_documents("a.yaml", deployment(), limit_range(), default)
     inventory = Inventory(repository.discover(), build_kind_registry(load_builtin_kinds()))
     assert [obj.kind for obj in inventory.non_workloads] == ["LimitRange", "PodDefault"]

@@ -29,13 +29,13 @@ def write_chart(repository):
 
     def write(directory, **cpus):
         name = directory.rpartition("/")[2]
-        repository.write(
+        repository.write_documents(
             f"{directory}/Chart.yaml", f"apiVersion: v2\nname: {name}\nversion: 1.0.0\n"
         )
-        repository.write(f"{directory}/values.yaml", "cpu: 9\n")
-        repository.write(f"{directory}/templates/deployment.yaml", DEPLOYMENT)
+        repository.write_documents(f"{directory}/values.yaml", "cpu: 9\n")
+        repository.write_documents(f"{directory}/templates/deployment.yaml", DEPLOYMENT)
         for environment, cpu in cpus.items():
-            repository.write(f"{directory}/values-{environment}.yaml", f"cpu: {cpu}\n")
+            repository.write_documents(f"{directory}/values-{environment}.yaml", f"cpu: {cpu}\n")
         repository.charts[directory] = tuple(
             ChartEnvironment(name, (f"{directory}/values-{name}.yaml",)) for name in cpus
         )
@@ -49,8 +49,8 @@ def write_overlays(repository, deployment):
 
     def write(directory, **cpus):
         name = directory.rpartition("/")[2]
-        repository.write(f"{directory}/base/kustomization.yaml", "resources: [d.yaml]\n")
-        repository.write(f"{directory}/base/d.yaml", deployment(name, cpu="9"))
+        repository.write_documents(f"{directory}/base/kustomization.yaml", "resources: [d.yaml]\n")
+        repository.write_documents(f"{directory}/base/d.yaml", deployment(name, cpu="9"))
         for environment, cpu in cpus.items():
             patch = (
                 f"resources: [../../base]\npatches:\n- target: {{kind: Deployment}}\n  patch: |\n"
@@ -58,7 +58,9 @@ def write_overlays(repository, deployment):
                 "      path: /spec/template/spec/containers/0/resources/requests/cpu\n"
                 f"      value: '{cpu}'\n"
             )
-            repository.write(f"{directory}/overlays/{environment}/kustomization.yaml", patch)
+            repository.write_documents(
+                f"{directory}/overlays/{environment}/kustomization.yaml", patch
+            )
 
     return write
 
@@ -107,8 +109,8 @@ def test_limit_range_applies_to_environment_in_its_path(
     repository, write_chart, deployment, limit_range
 ):
     write_chart("charts/web", staging=1, prod=2)
-    repository.write("platform/prod/limits.yaml", limit_range(namespace="default"))
-    repository.write("platform/everywhere.yaml", deployment("agent"))
+    repository.write_documents("platform/prod/limits.yaml", limit_range(namespace="default"))
+    repository.write_documents("platform/everywhere.yaml", deployment("agent"))
     clusters, _ = repository.assemble()
     ranges = {
         name: len(cluster.get_scope("default").limit_ranges) for name, cluster in clusters.items()
@@ -120,8 +122,8 @@ def test_limit_range_applies_to_environment_in_its_path(
 @pytest.mark.slow
 def test_ambiguous_limit_range_is_excluded_with_notice(repository, write_chart, limit_range):
     write_chart("charts/web", staging=1, prod=2)
-    repository.write("limits/a.yaml", limit_range(namespace="default", cpu="1"))
-    repository.write("limits/b.yaml", limit_range(namespace="default", cpu="2"))
+    repository.write_documents("limits/a.yaml", limit_range(namespace="default", cpu="1"))
+    repository.write_documents("limits/b.yaml", limit_range(namespace="default", cpu="2"))
     clusters, notices = repository.assemble()
     assert [len(cluster.get_scope("default").limit_ranges) for cluster in clusters.values()] == [
         0,
@@ -155,7 +157,7 @@ def test_later_values_file_and_set_take_precedence(repository, write_chart):
 @pytest.mark.slow
 def test_environment_sets_release_name_and_kubernetes_version(repository, write_chart):
     write_chart("charts/web")
-    repository.write(
+    repository.write_documents(
         "charts/web/templates/deployment.yaml",
         DEPLOYMENT.replace(".Values.cpu", ".Capabilities.KubeVersion.Minor"),
     )
@@ -181,7 +183,7 @@ def test_unreadable_values_are_reported_at_their_file(repository, write_chart):
 
 def test_library_chart_is_not_rendered(repository, write_chart):
     write_chart("charts/lib", prod=1)
-    repository.write(
+    repository.write_documents(
         "charts/lib/Chart.yaml", "apiVersion: v2\nname: lib\nversion: 1.0.0\ntype: library\n"
     )
     assert not repository.discover().plan.targets
@@ -209,8 +211,8 @@ def test_declared_cluster_uses_environment_with_its_name(repository, write_chart
 @pytest.mark.slow
 def test_chart_outside_paths_contributes_only_its_environment(repository, write_chart, deployment):
     write_chart("charts/web", staging=1, prod=2)
-    repository.write("charts/web/more/plain.yaml", deployment("plain"))
-    repository.write("clusters/prod/api.yaml", deployment("api", cpu="3"))
+    repository.write_documents("charts/web/more/plain.yaml", deployment("plain"))
+    repository.write_documents("clusters/prod/api.yaml", deployment("api", cpu="3"))
     clusters, _ = repository.assemble(make_prod_spec("clusters/prod", charts=("charts/web",)))
     assert get_requests_by_cluster(clusters) == {"prod": {"api": "3", "web": "2"}}
 
@@ -241,7 +243,7 @@ def test_environment_is_selected_for_root_chart(repository, write_chart):
     repository.charts = {
         "": tuple(ChartEnvironment(name, (f"values-{name}.yaml",)) for name in ("staging", "prod"))
     }
-    repository.write("Chart.yaml", "apiVersion: v2\nname: web\nversion: 1.0.0\n")
+    repository.write_documents("Chart.yaml", "apiVersion: v2\nname: web\nversion: 1.0.0\n")
     clusters, _ = repository.assemble(make_prod_spec(".", charts=(".",)))
     assert get_requests_by_cluster(clusters) == {"prod": {"web": "2"}}
 
@@ -249,7 +251,7 @@ def test_environment_is_selected_for_root_chart(repository, write_chart):
 @pytest.mark.slow
 def test_excludes_disruption_budgets_of_other_environments(repository, write_chart):
     write_chart("charts/web", staging=1, prod=2)
-    repository.write(
+    repository.write_documents(
         "charts/web/templates/pdb.yaml",
         "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: web}\n"
         "spec: {minAvailable: {{ .Values.cpu }}, selector: {matchLabels: {app: x}}}\n",
@@ -264,7 +266,7 @@ def test_excludes_disruption_budgets_of_other_environments(repository, write_cha
 
 
 def test_stdin_replaces_object_with_same_name(repository, deployment):
-    repository.write("a.yaml", deployment(cpu="1"), deployment("other", cpu="1"))
+    repository.write_documents("a.yaml", deployment(cpu="1"), deployment("other", cpu="1"))
     repository.stdin = deployment(cpu="2").encode()
     for spec in (ClusterSpec(complete=False, declared=False), make_prod_spec("a.yaml")):
         clusters, notices = repository.assemble(spec, paths=["<stdin>", "."])
@@ -273,8 +275,8 @@ def test_stdin_replaces_object_with_same_name(repository, deployment):
 
 
 def test_stdin_belongs_to_every_declared_cluster(repository, deployment):
-    repository.write("a/a.yaml", deployment("a"))
-    repository.write("b/b.yaml", deployment("b"))
+    repository.write_documents("a/a.yaml", deployment("a"))
+    repository.write_documents("b/b.yaml", deployment("b"))
     repository.stdin = deployment("c").encode()
     specs = [ClusterSpec(name=name, paths=(name,)) for name in ("a", "b")]
     clusters, _ = repository.assemble(*specs, paths=["<stdin>", "."])
@@ -288,7 +290,7 @@ def test_stdin_belongs_to_every_declared_cluster(repository, deployment):
 
 
 def test_limit_range_without_namespace_applies_to_stdin(repository, deployment, limit_range):
-    repository.write("platform/limits.yaml", limit_range())
+    repository.write_documents("platform/limits.yaml", limit_range())
     repository.stdin = deployment().encode()
     clusters, _ = repository.assemble(paths=["<stdin>", "platform"])
     (workload,) = clusters["default"].workloads
@@ -298,9 +300,9 @@ def test_limit_range_without_namespace_applies_to_stdin(repository, deployment, 
 @pytest.mark.parametrize("named", ["<stdin>", "kustomization.yaml"])
 def test_file_cannot_impersonate_stdin(repository, deployment, named):
     if named == "<stdin>":
-        repository.write(named, deployment("file"))
+        repository.write_documents(named, deployment("file"))
     else:
-        repository.write(named, "resources: ['<stdin>']")
+        repository.write_documents(named, "resources: ['<stdin>']")
     repository.stdin = deployment("piped").encode()
     discovery = repository.discover("<stdin>", ".")
     assert [item.data["metadata"]["name"] for item in discovery.documents][:1] == ["piped"]

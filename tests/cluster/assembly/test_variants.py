@@ -74,8 +74,8 @@ def find_reach(repository):
 def test_reach(
     repository, deployment, limit_range, find_reach, limits, namespace, workload, expected
 ):
-    repository.write(limits, limit_range(namespace=namespace))
-    repository.write(workload, deployment(namespace=namespace))
+    repository.write_documents(limits, limit_range(namespace=namespace))
+    repository.write_documents(workload, deployment(namespace=namespace))
     assert find_reach(workload) == expected
 
 
@@ -83,9 +83,11 @@ def test_reach(
 def test_rivals_apply_in_their_targets(
     repository, deployment, limit_range, find_reach, cpu, elsewhere
 ):
-    repository.write("north/a.yaml", limit_range(namespace="x"), deployment("n", "x"))
-    repository.write("south/a.yaml", limit_range(namespace="x", cpu=cpu), deployment("s", "x"))
-    repository.write("apps/w.yaml", deployment("w", "x"))
+    repository.write_documents("north/a.yaml", limit_range(namespace="x"), deployment("n", "x"))
+    repository.write_documents(
+        "south/a.yaml", limit_range(namespace="x", cpu=cpu), deployment("s", "x")
+    )
+    repository.write_documents("apps/w.yaml", deployment("w", "x"))
     assert find_reach("north/a.yaml") == "north/a.yaml"
     assert find_reach("south/a.yaml") == "south/a.yaml"
     assert find_reach("apps/w.yaml") == elsewhere
@@ -95,15 +97,15 @@ def test_rivals_apply_in_their_targets(
 def test_target_with_the_same_workload_is_an_alternative(
     repository, deployment, limit_range, find_reach, file
 ):
-    repository.write("north/a.yaml", limit_range(namespace="x"), deployment("web", "x"))
-    repository.write(file, deployment("web", "x"))
+    repository.write_documents("north/a.yaml", limit_range(namespace="x"), deployment("web", "x"))
+    repository.write_documents(file, deployment("web", "x"))
     assert find_reach(file) == "maybe"
 
 
 def test_variant_overrides_the_shared_definition(repository, deployment, limit_range, find_reach):
-    repository.write("platform/l.yaml", limit_range(namespace="x"))
-    repository.write("platform/prod/l.yaml", limit_range(namespace="x", cpu="2"))
-    repository.write("apps/prod/w.yaml", deployment("web", "x"))
+    repository.write_documents("platform/l.yaml", limit_range(namespace="x"))
+    repository.write_documents("platform/prod/l.yaml", limit_range(namespace="x", cpu="2"))
+    repository.write_documents("apps/prod/w.yaml", deployment("web", "x"))
     assert find_reach("apps/prod/w.yaml") == "platform/prod/l.yaml"
 
 
@@ -119,11 +121,11 @@ def test_variant_overrides_the_shared_definition(repository, deployment, limit_r
 def test_only_a_literal_namespace_leaves_a_chart(
     repository, deployment, limit_range, find_reach, written, namespace, expected
 ):
-    repository.write("c/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}")
-    repository.write(
+    repository.write_documents("c/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}")
+    repository.write_documents(
         "c/templates/a.yaml", limit_range(namespace=written), deployment("own", written)
     )
-    repository.write("apps/w.yaml", deployment("web", namespace))
+    repository.write_documents("apps/w.yaml", deployment("web", namespace))
     assert find_reach("c/Chart.yaml") == "c/Chart.yaml"
     assert find_reach("apps/w.yaml") == expected
 
@@ -131,7 +133,7 @@ def test_only_a_literal_namespace_leaves_a_chart(
 def test_variant_does_not_scan_the_objects_of_the_others(repository, monkeypatch):
     budget = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: web}\n"
     for number in range(20):
-        repository.write(f"envs/site{number}/web.yaml", budget + deployment())
+        repository.write_documents(f"envs/site{number}/web.yaml", budget + deployment())
     is_present = create_autospec(_ObjectFinder.is_present, side_effect=_ObjectFinder.is_present)
     monkeypatch.setattr(_ObjectFinder, "is_present", is_present)
     clusters, _ = repository.assemble()

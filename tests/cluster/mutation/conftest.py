@@ -71,7 +71,7 @@ def write_pod(repository):
     """Return a function that writes a pod, Guaranteed by default."""
 
     def write(labels="", annotations="", spec="", namespace="shop", resources=GUARANTEED_RESOURCES):
-        repository.write(
+        repository.write_documents(
             "pod.yaml",
             f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: app\n  namespace: {namespace}\n"
             f"  labels: {{{labels}}}\n  annotations: {{{annotations}}}\n"
@@ -85,7 +85,7 @@ def write_pod(repository):
 @pytest.fixture
 def write_namespace(repository):
     def write(labels="", annotations=""):
-        repository.write(
+        repository.write_documents(
             "namespace.yaml",
             "apiVersion: v1\nkind: Namespace\n"
             f"metadata: {{name: shop, labels: {{{labels}}}, annotations: {{{annotations}}}}}\n",

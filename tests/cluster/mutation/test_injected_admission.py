@@ -33,7 +33,7 @@ class TestAdmission:
     ):
         write_pod(**enable_injector("istio"))
         assert evaluate().admitted is True
-        repository.write(
+        repository.write_documents(
             "limits.yaml",
             "apiVersion: v1\nkind: LimitRange\nmetadata: {name: caps, namespace: shop}\n"
             "spec: {limits: [{type: Pod, max: {cpu: 2}}]}\n",
@@ -51,7 +51,7 @@ class TestAdmission:
 
     def test_rejection_names_injected_container(self, write_pod, repository, evaluate):
         write_pod(**enable_injector("istio"))
-        repository.write(
+        repository.write_documents(
             "limits.yaml",
             "apiVersion: v1\nkind: LimitRange\nmetadata: {name: caps, namespace: shop}\n"
             "spec: {limits: [{type: Container, max: {cpu: 1}}]}\n",
@@ -91,6 +91,6 @@ class TestAdmission:
             "metadata: {labels: {app: api}}",
             "metadata: {labels: {app: api, sidecar.istio.io/inject: 'true'}}",
         )
-        repository.write("deployment.yaml", text)
+        repository.write_documents("deployment.yaml", text)
         evaluated = evaluate("istio")
         assert ContainerType.INIT in {c.type for c in evaluated.effective.pod.init_containers}

@@ -180,7 +180,7 @@ class TestMeshValues:
     )
     def test_mesh_values_override_defaults(self, text, write_pod, repository, evaluate):
         write_pod(**enable_injector("istio"))
-        repository.write("mesh.yaml", text)
+        repository.write_documents("mesh.yaml", text)
         evaluated = evaluate("istio")
         assert list_classes(evaluated) == ["Guaranteed"]
         assert str(evaluated.effective.pod.containers[-1].resources.limits["cpu"]) == "300m"
@@ -190,7 +190,7 @@ class TestMeshValues:
         partial = OPERATOR.replace(
             "requests: {cpu: 300m, memory: 256Mi}", "requests: {memory: 256Mi}"
         )
-        repository.write(
+        repository.write_documents(
             "mesh.yaml",
             partial.replace("limits: {cpu: 300m, memory: 256Mi}", "limits: {cpu: null}"),
         )
@@ -203,14 +203,14 @@ class TestMeshValues:
 
     def test_annotations_override_mesh_values(self, write_pod, repository, evaluate):
         write_pod(**enable_injector("istio", "sidecar.istio.io/proxyCPU: 200m"))
-        repository.write("mesh.yaml", OPERATOR)
+        repository.write_documents("mesh.yaml", OPERATOR)
         resources = evaluate("istio").effective.pod.containers[-1].resources
         assert (len(resources.requests), len(resources.limits)) == (1, 0)
 
     def test_conflicting_values_make_injection_unknown(self, write_pod, repository, evaluate):
         write_pod(**enable_injector("istio"))
-        repository.write("mesh.yaml", OPERATOR)
-        repository.write(
+        repository.write_documents("mesh.yaml", OPERATOR)
+        repository.write_documents(
             "other.yaml", OPERATOR.replace("name: mesh", "name: b").replace("300m", "1")
         )
         (mutation,) = evaluate("istio").effective.injection.unknown
@@ -220,5 +220,5 @@ class TestMeshValues:
     def test_malformed_values_are_ignored(self, value, write_pod, repository, evaluate):
         write_pod(**enable_injector("istio"))
         start = OPERATOR.index("resources:")
-        repository.write("mesh.yaml", f"{OPERATOR[:start]}resources: {value}\n")
+        repository.write_documents("mesh.yaml", f"{OPERATOR[:start]}resources: {value}\n")
         assert list_classes(evaluate("istio")) == ["Burstable"]

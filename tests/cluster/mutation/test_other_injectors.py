@@ -161,7 +161,7 @@ class TestOpenTelemetry:
     @pytest.mark.parametrize("value", ["'true'", "side", "shop/side"])
     def test_sidecar_uses_collector_size(self, value, write_pod, repository, evaluate):
         write_pod(annotations=f"sidecar.opentelemetry.io/inject: {value}")
-        repository.write("collector.yaml", COLLECTOR)
+        repository.write_documents("collector.yaml", COLLECTOR)
         evaluated = evaluate("opentelemetry")
         assert list_containers(evaluated) == [("sidecar", "otc-container"), ("container", "app")]
         assert list_classes(evaluated) == ["Guaranteed"]
@@ -175,7 +175,7 @@ class TestOpenTelemetry:
     ):
         write_pod(annotations=f"sidecar.opentelemetry.io/inject: {value}")
         text = COLLECTOR.replace("namespace: shop", f"namespace: {namespace}")
-        repository.write("collector.yaml", text.replace("mode: sidecar", f"mode: {mode}"))
+        repository.write_documents("collector.yaml", text.replace("mode: sidecar", f"mode: {mode}"))
         assert list_classes(evaluate("opentelemetry")) == BURSTABLE_OR_GUARANTEED
 
     @pytest.mark.parametrize(
@@ -191,7 +191,7 @@ class TestOpenTelemetry:
         self, resources, expected, write_pod, repository, evaluate
     ):
         write_pod(annotations="instrumentation.opentelemetry.io/inject-java: 'true'")
-        repository.write("inst.yaml", INSTRUMENTATION.replace("<R>", resources))
+        repository.write_documents("inst.yaml", INSTRUMENTATION.replace("<R>", resources))
         evaluated = evaluate("opentelemetry")
         assert list_containers(evaluated)[0] == ("init", "opentelemetry-auto-instrumentation-java")
         assert list_classes(evaluated) == expected

@@ -33,9 +33,9 @@ def evaluate_with_policy(repository):
     """Return a function that admits one workload under a policy."""
 
     def run(policy, workload=POD, namespace=""):
-        repository.write("workload.yaml", workload)
-        repository.write("policy.yaml", policy)
-        repository.write(
+        repository.write_documents("workload.yaml", workload)
+        repository.write_documents("policy.yaml", policy)
+        repository.write_documents(
             "namespace.yaml",
             f"apiVersion: v1\nkind: Namespace\nmetadata: {{name: shop, labels: {{{namespace}}}}}\n",
         )
@@ -223,8 +223,8 @@ def test_webhook_selectors_are_evaluated(selectors, expected, evaluate_with_poli
 def test_missing_namespace_is_assumed_unlabeled_with_notice(
     selector, expected, complete, repository
 ):
-    repository.write("workload.yaml", POD)
-    repository.write(
+    repository.write_documents("workload.yaml", POD)
+    repository.write_documents(
         "policy.yaml", make_webhook(extra_fields=f", namespaceSelector: {{{selector}}}")
     )
     clusters, (notice,) = repository.assemble(ClusterSpec(complete=complete))
@@ -234,7 +234,7 @@ def test_missing_namespace_is_assumed_unlabeled_with_notice(
         "Namespace shop is not defined in cluster default. Assuming that it has no labels or "
         "annotations that enable Webhook a-kuma-injector.kuma.io."
     )
-    repository.write("other.yaml", POD.replace("shop", "web"))
+    repository.write_documents("other.yaml", POD.replace("shop", "web"))
     _, (notice,) = repository.assemble(ClusterSpec(complete=complete))
     assert notice.message.startswith("Namespaces shop and web are not defined")
 
@@ -249,8 +249,8 @@ def test_missing_namespace_is_assumed_unlabeled_with_notice(
 )
 def test_missing_namespace_has_name_label(selector, expected, repository):
     extra_fields = f", namespaceSelector: {selector}"
-    repository.write("workload.yaml", POD)
-    repository.write("policy.yaml", make_webhook(extra_fields=extra_fields))
+    repository.write_documents("workload.yaml", POD)
+    repository.write_documents("policy.yaml", make_webhook(extra_fields=extra_fields))
     clusters, notices = repository.assemble(ClusterSpec())
     (evaluated,) = admit_workloads(clusters["default"])
     assert is_mutated(evaluated) is expected
@@ -269,8 +269,8 @@ def test_missing_namespace_has_name_label(selector, expected, repository):
     ],
 )
 def test_notice_names_policies_with_namespace_selectors(policy, repository):
-    repository.write("workload.yaml", POD)
-    repository.write("policy.yaml", policy)
+    repository.write_documents("workload.yaml", POD)
+    repository.write_documents("policy.yaml", policy)
     _, (notice,) = repository.assemble(ClusterSpec())
     assert notice.message.endswith(("enable ClusterPolicy p.", "enable SidecarSet p."))
 

@@ -31,7 +31,7 @@ def admit(repository):
     """Return a function that admits the only workload among the documents."""
 
     def run(*documents, **settings):
-        repository.write("all.yaml", join(*documents))
+        repository.write_documents("all.yaml", join(*documents))
         clusters, run.notices = repository.assemble(ClusterSpec(**settings))
         (evaluated,) = admit_workloads(clusters["default"])
         return evaluated

@@ -6,20 +6,15 @@ from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.errors import ConfigError
 from qoslint.project.plugin_loader import load_builtin_plugins
+from tests.conftest import Repository
 
 
-class ConfigRepository:
+class ConfigRepository(Repository):
     """A temporary directory marked as a Git root."""
 
     def __init__(self, root):
-        self.root = root
+        super().__init__(root)
         (root / ".git").mkdir()
-
-    def write_file(self, name, text=""):
-        path = self.root / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text, encoding="utf-8")
-        return path
 
     def make_dirs(self, *names):
         for name in names:

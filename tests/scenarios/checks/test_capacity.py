@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.builders import format_container, format_pod, format_resources
 from tests.scenarios.message_helpers import format_with_help
 
 CONFIG = """
@@ -15,11 +16,8 @@ N4 = "[{name: n4, capacity: {cpu: '4', memory: 4Gi}}]"
 
 
 def make_pod(name, spec="", **resources):
-    lists = ", ".join(f"{key}: {{{value}}}" for key, value in resources.items())
-    return (
-        f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}, namespace: shop}}\n"
-        f"spec:\n  containers: [{{name: a, image: x, resources: {{{lists}}}}}]\n{spec}"
-    )
+    container = format_container(format_resources(**resources), "a")
+    return format_pod(name, container, namespace="shop", spec=spec)
 
 
 def make_workload(name, kind="Deployment", fields="", spec="", metadata="", **resources):

@@ -9,6 +9,10 @@ import json
 
 import pytest
 
+from tests.builders import (
+    build_pod,
+)
+
 HEADER = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
 RESERVED = HEADER + "systemReserved: {memory: 500Mi}\n"
 SOFT = """evictionSoft:{}
@@ -57,12 +61,7 @@ def test_reports_incident_cause_at_its_line(check_marked, text):
 
 def make_pod(name, request, limit=None, **spec):
     resources = {"requests": {"memory": request}} | ({"limits": {"memory": limit}} if limit else {})
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name},
-        "spec": {"containers": [{"name": "app", "image": "x", "resources": resources}], **spec},
-    }
+    return build_pod(name, {"name": "app", "image": "x", "resources": resources}, **spec)
 
 
 LOW = {

@@ -8,16 +8,14 @@ heap sizes of cozystack/cozystack#3824 are in application-specific arguments.
 
 import pytest
 
+from tests.builders import format_container, format_pod
+
 EQUAL = '{requests: {cpu: "1", memory: 1Gi}, limits: {cpu: "1", memory: 1Gi}}'
 
 
 def make_pod(*lines, spec=""):
-    """Return a pod with one Guaranteed container and extra spec lines."""
-    return (
-        f"apiVersion: v1\nkind: Pod\nmetadata: {{name: app, namespace: shop}}\nspec:\n{spec}"
-        + "".join(f"  {line}\n" for line in lines)
-        + f"  containers:\n  - name: app\n    image: x\n    resources: {EQUAL}\n"
-    )
+    spec += "".join(f"  {line}\n" for line in lines)
+    return format_pod("app", format_container(EQUAL), namespace="shop", spec=spec)
 
 
 def make_pod_with_bare_init(name):

@@ -12,6 +12,9 @@ from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.kubelet.cgroups import MemoryQoS, MemoryQoSConfig, compute_container_memory_qos
 from qoslint.k8s.kubelet.config import decode_kubelet_configuration
+from tests.builders import (
+    build_pod,
+)
 
 HEADER = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
 PRESSURE = {"key": "node.kubernetes.io/memory-pressure", "effect": "NoSchedule"}
@@ -21,15 +24,6 @@ def make_container(name, request=None, limit=None, **extra):
     amounts = {"requests": request, "limits": limit}
     resources = {field: {"memory": amount} for field, amount in amounts.items() if amount}
     return {"name": name, "image": "x", "resources": resources, **extra}
-
-
-def make_pod(name, *containers, **spec):
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name},
-        "spec": {"containers": list(containers), **spec},
-    }
 
 
 @pytest.fixture
@@ -75,8 +69,8 @@ def list_evictions(simulation):
 
 def test_best_effort_is_not_always_evicted_first(run_on_node):
     pods = (
-        make_pod("best-effort", make_container("a")),
-        make_pod("burstable", make_container("a", "64Mi")),
+        build_pod("best-effort", make_container("a")),
+        build_pod("burstable", make_container("a", "64Mi")),
     )
     assert get_order(
         run_on_node("rank", *pods, usage={"best-effort": "1Mi", "burstable": "500Mi"})
@@ -89,7 +83,7 @@ def test_best_effort_is_not_always_evicted_first(run_on_node):
 def test_guaranteed_is_not_always_evicted_last(run_on_node):
     amounts = {"cpu": "1", "memory": "1Gi"}
     guaranteed = make_container("a") | {"resources": {"limits": amounts}}
-    pods = (make_pod("guaranteed", guaranteed), make_pod("burstable", make_container("a", "1Gi")))
+    pods = (build_pod("guaranteed", guaranteed), build_pod("burstable", make_container("a", "1Gi")))
     assert get_order(
         run_on_node("rank", *pods, usage={"guaranteed": "1Gi", "burstable": "500Mi"})
     ) == [
@@ -100,7 +94,7 @@ def test_guaranteed_is_not_always_evicted_last(run_on_node):
 
 @pytest.mark.slow
 def test_pod_within_request_can_be_evicted(run_on_node):
-    within = make_pod("within", make_container("a", "3Gi"))
+    within = build_pod("within", make_container("a", "3Gi"))
     simulation = run_on_node("simulate", within, arguments=("--daemons", "512Mi..2Gi@1Mi/s"))
     assert list_evictions(simulation) == [("within", 1)]
     (step,) = [entry for entry in simulation["steps"] if entry["evicted"]]
@@ -108,7 +102,7 @@ def test_pod_within_request_can_be_evicted(run_on_node):
 
 
 def test_hard_eviction_gives_one_second_of_grace(run_on_node):
-    growing = make_pod("a", make_container("a"), terminationGracePeriodSeconds=30)
+    growing = build_pod("a", make_container("a"), terminationGracePeriodSeconds=30)
     simulation = run_on_node("simulate", growing, arguments=("--ramp", "a=1Gi..3500Mi@10Mi/s"))
     assert list_evictions(simulation) == [("a", 1)]
 
@@ -118,8 +112,8 @@ def test_hard_eviction_gives_one_second_of_grace(run_on_node):
 )
 def test_kubelet_counts_sidecar_requests_only_since_1_34(run_on_node, version, request_, first):
     sidecar = make_container("proxy", "512Mi", restartPolicy="Always")
-    mesh = make_pod("mesh", make_container("a", "512Mi"), initContainers=[sidecar])
-    pods = (mesh, make_pod("plain", make_container("a", "256Mi")))
+    mesh = build_pod("mesh", make_container("a", "512Mi"), initContainers=[sidecar])
+    pods = (mesh, build_pod("plain", make_container("a", "256Mi")))
     document = run_on_node("rank", *pods, version=version, usage={"mesh": "1Gi", "plain": "300Mi"})
     assert get_order(document)[0] == first
     requests = {row["pod"]: row["request"] for row in document["rankings"][0]["rows"]}
@@ -136,8 +130,10 @@ def test_imagefs_inodes_have_default_threshold(run_on_node):
 @pytest.mark.parametrize("memory", [None, "64Mi"])
 def test_memory_request_does_not_tolerate_memory_pressure(run_on_node, memory):
     """The toleration is added by PodTolerationRestriction only, which is off by default."""
-    tolerating = make_pod("mine", make_container("a", memory), tolerations=[{"operator": "Exists"}])
-    plain = make_pod("plain", make_container("a", memory))
+    tolerating = build_pod(
+        "mine", make_container("a", memory), tolerations=[{"operator": "Exists"}]
+    )
+    plain = build_pod("plain", make_container("a", memory))
     document = run_on_node("rank", tolerating, plain, taints=[PRESSURE])
     assert get_order(document) == ["mine"]
     (excluded,) = document["rankings"][0]["population"]["excluded"]

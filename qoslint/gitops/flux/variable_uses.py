@@ -54,12 +54,14 @@ class VariableUse(NamedTuple):
 
 def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableUse]:
     """Yield the variables in the quantities and classes of an object that `target` builds."""
-    variables = None if is_substitution_disabled(data) else target.variables
+    variables = None if is_substitution_disabled(data) else target.substitution.variables
     for path, text in _iter_settings(data, ()):
         for match in _EXPRESSION.finditer(text):
             name, has_default = match["name"], bool(match["default"])
             is_in_git = name in (variables or ()) or has_default
-            is_supplied = variables is not None and (is_in_git or not target.all_variables_known)
+            is_supplied = variables is not None and (
+                is_in_git or not target.substitution.is_complete
+            )
             yield VariableUse(name, path, is_supplied, is_assumed=is_supplied and not is_in_git)
 
 

@@ -40,7 +40,8 @@ from qoslint.render.records import (
     RenderedTemplate,
 )
 from qoslint.render.secrets import iter_scalars, iter_secret_fragments
-from qoslint.source.document import try_load_yaml
+from qoslint.source.document import load_yaml, try_load_yaml
+from qoslint.source.loader import YamlError
 
 _MAX_MESSAGE_LENGTH = 800
 """A chart's own message can be a paragraph that ends with the remedy."""
@@ -346,7 +347,8 @@ def _build_render_result(
             return prepared.omitted[0]
         return error
     templates = tuple(collect_templates(prepared, response.templates))
-    return _find_blank_value(prepared, templates) or RenderedChart(
+    unnoticed = _find_blank_value(prepared, templates) or _find_stray_text(prepared, templates)
+    return unnoticed or RenderedChart(
         templates,
         prepared.assumptions,
         prepared.omitted,
@@ -370,6 +372,38 @@ def _find_blank_value(
             error.placeholders = placeholders
             return error
     return None
+
+
+def _find_stray_text(
+    prepared: PreparedChart, templates: Sequence[RenderedTemplate]
+) -> RenderError | None:
+    """Return an error for output that is not a mapping, such as the last brace of `{{ end }}}`.
+
+    The helm program rejects it (releaseutil SortManifests), but the SDK's render does not.
+    """
+    if prepared.omitted:
+        return None  # The output may lack the values and helpers of a subchart.
+    for template in templates:
+        is_crd_file = "/templates/" not in template.name
+        documents = _DOCUMENT_MARKER.split(template.text)[::2]
+        if not is_crd_file and any(map(_is_stray_text, documents)):
+            cause = HelmCause("a template prints stray text", is_invalid_output=True)
+            message = _format_message(prepared, cause)
+            return RenderError(
+                message, template.file, cacheable=True, cause=cause, fault=Fault.BROKEN_INPUT
+            )
+    return None
+
+
+def _is_stray_text(document: str) -> bool:
+    if "kind" in document:
+        return False  # It is parsed later, like any manifest.
+    lines = [line for line in document.strip().split("\n") if not line.lstrip().startswith("#")]
+    try:
+        value = load_yaml("\n".join(lines).strip())
+    except YamlError:
+        return True
+    return value is not None and not isinstance(value, dict)
 
 
 def _try_prepare_chart(

@@ -277,3 +277,24 @@ def test_values_merge_matches_binary(binary, tmp_path):
     prepared = prepare_chart(load_chart(tmp_path, "c"), ChartSpec("c", "r", "n", "1.36", layers))
     text = re.search(r"^v: (.*)$", process.stdout, re.MULTILINE)
     assert prepared.values["v"] == json.loads(json.loads(text[1]))
+
+
+@pytest.mark.parametrize("binary", HELM_BINARIES)
+def test_output_without_an_object_fails_as_in_helm(tmp_path, embedded_helm, binary):
+    renders = {
+        "{{ if false }}kind: Pod{{ end }}}": False,
+        "a: b: c": False,
+        "kind: ConfigMap\n---\nhello": False,
+        "- a": False,
+        "# a\n\n  # b": True,
+        "null": True,
+        "a: b": True,
+    }
+    charts = []
+    for number, text in enumerate(renders):
+        metadata = "{apiVersion: v2, name: web, version: 1.0.0}"
+        write_files(tmp_path / str(number), {"Chart.yaml": metadata, "templates/a.yaml": text})
+        charts.append(ChartSpec(str(number), "r", "n", "1.36"))
+    for renderer in (binary, embedded_helm):
+        results = render_charts(tmp_path, charts, renderer)
+        assert [isinstance(item, RenderedChart) for item in results] == list(renders.values())

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache
 from typing import NamedTuple
@@ -31,9 +31,10 @@ class _Rule(NamedTuple):
 def find_filter(tree: WorkTree, path: str) -> str:
     """Return the name of a file's filter, such as `lfs`, or ""."""
     names = path.split("/")
+    root_text = read_text(tree, ATTRIBUTES_FILE) or ""
     for depth in reversed(range(len(names))):  # The closest file and its last line win.
         text = read_text(tree, posixpath.join(*names[:depth], ATTRIBUTES_FILE))
-        for rule in reversed(_parse_rules(text or "")):
+        for rule in reversed(_parse_rules(text or "", root_text)):
             if rule.matches("/".join(names[depth:])):
                 return rule.filter
     return ""
@@ -53,28 +54,36 @@ def has_git_crypt(tree: WorkTree) -> bool:
 
 
 @lru_cache(maxsize=256)
-def _parse_rules(text: str) -> tuple[_Rule, ...]:
-    """Return the lines that set or unset the filter, directly or with a macro of the same file."""
-    rules: list[_Rule] = []
+def _parse_rules(text: str, root_text: str) -> tuple[_Rule, ...]:
+    """Return the lines that set or unset the filter. Only the root's file can define macros."""
     shorthands = {"-filter": "", "!filter": ""}
+    for pattern, name in _iter_filters(root_text, shorthands):
+        if pattern.startswith(_MACRO_PREFIX):
+            shorthands[pattern.removeprefix(_MACRO_PREFIX)] = name
+
+    rules: list[_Rule] = []
+    for pattern, name in _iter_filters(text, shorthands):
+        if len(rules) == _MAX_RULES:
+            # Matching would be too slow, and dropping rules could reveal a secret.
+            may_encrypt = "filter=git-crypt" in text + root_text
+            return (_Rule(lambda _: True, "git-crypt" if may_encrypt else name),)
+        if not pattern.startswith(_MACRO_PREFIX):
+            with suppress(re.error, ValueError, RecursionError):
+                rules.append(_Rule(_compile_pattern(pattern), name))
+    return tuple(rules)
+
+
+def _iter_filters(text: str, shorthands: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+    """Yield the pattern and the filter of each line that has one, directly or by a shorthand."""
     for line in _LINE.finditer(text):
-        pattern, name = line[1] or line[2], None
+        name = None
         for word in line[3].split():
             if word.startswith("filter="):
                 name = word.removeprefix("filter=")
             elif word in shorthands:
                 name = shorthands[word]
-        if name is None or len(line[0]) >= _MAX_LINE_LENGTH:
-            continue
-        if pattern.startswith(_MACRO_PREFIX):
-            shorthands[pattern.removeprefix(_MACRO_PREFIX)] = name
-        elif len(rules) == _MAX_RULES:
-            # Matching would be too slow, and dropping rules could reveal a secret.
-            return (_Rule(lambda _: True, "git-crypt" if "filter=git-crypt" in text else name),)
-        else:
-            with suppress(re.error, ValueError, RecursionError):
-                rules.append(_Rule(_compile_pattern(pattern), name))
-    return tuple(rules)
+        if name is not None and len(line[0]) < _MAX_LINE_LENGTH:
+            yield line[1] or line[2], name
 
 
 def _compile_pattern(pattern: str) -> Callable[[str], bool]:

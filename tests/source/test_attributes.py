@@ -19,12 +19,12 @@ ATTRIBUTES = """
     """
 PATHS = [
     *("a.md", "x/.y/a.tgz", "top.yaml", "x/top.yaml", "secrets/a/b.yaml", "secrets/public.yaml"),
-    *("x/secrets/a", "plain/a", "a b.yaml", "c d", "sub/a.tgz", "sub/x/b.env"),
+    *("x/secrets/a", "plain/a", "a b.yaml", "c d", "sub/a.tgz", "sub/x/b.env", "sub/key"),
 ]
 
 
 def test_filters_agree_with_git(repository):
-    nested = "*.tgz -filter\r\nx/*.env filter=git-crypt\r\n"
+    nested = "*.tgz -filter\r\nx/*.env filter=git-crypt\r\nkey crypt"
     repository.write({".gitattributes": ATTRIBUTES, "sub/.gitattributes": nested}).commit()
     command = ["git", "check-attr", "-z", "filter", *PATHS]
     names = subprocess.check_output(command, cwd=repository.root, text=True).split("\0")[2::3]

@@ -97,7 +97,7 @@ _MISSING_FILE = re.compile(
     r"evalsymlink failure on '([^']*)'.*no such file or directory", re.DOTALL
 )
 _BROKEN_FILE = re.compile(
-    r"parse error at|(?:cannot|unable to) parse|yaml: |invalid YAML|MalformedYAML"
+    r"parse error at|(?:cannot|unable to) parse|(?<![\w.])yaml: |invalid YAML|MalformedYAML"
     r"|unknown field|already registered id|no such file|does not exist",
     re.IGNORECASE,
 )

@@ -233,6 +233,20 @@ class Wording:
     """The help without the Helm values to set, which each entry names itself."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Listing:
+    """Where the default report puts a finding, and whether it only counts the finding."""
+
+    order: tuple[int, ...] = ()
+    """Among findings of one severity, lower numbers are shown first."""
+    is_missing_request: bool = False
+    """Whether its rule only recommends requests. Such findings are common, so few are listed."""
+    is_chart_default: bool = False
+    """Whether it is a note that a published chart leaves its resources to its users."""
+    is_traced: bool = True
+    """False if its location is only the declaration of its chart, as the output only counts it."""
+
+
 @dataclass(frozen=True, slots=True)
 class Finding:
     """A reported rule violation at a source location.
@@ -262,16 +276,9 @@ class Finding:
     """A fix specific to this finding; if empty, `RuleInfo.help` applies."""
     targets: tuple[str, ...] = ()
     """The names of the releases and other targets that render the affected objects."""
-    is_chart_default: bool = False
-    """Whether it is a note that a published chart leaves its resources to its users."""
     values_keys: tuple[FieldPath, ...] = ()
     """The Helm values to set, starting with that of `location`."""
-    list_order: tuple[int, ...] = ()
-    """Among findings of one severity, lower numbers are shown first."""
-    is_missing_request: bool = False
-    """Whether its rule only recommends requests. Such findings are common, so few are listed."""
-    is_traced: bool = True
-    """False if `location` is only the declaration of its chart, as the output only counts it."""
+    listing: Listing = dataclasses.field(default_factory=Listing)
     wording: Wording | None = None
     """Internal: the parts of `message` and `help`."""
     line_key: str = ""
@@ -475,5 +482,8 @@ class Report:
 
 def fold_chart_defaults(findings: Sequence[Finding]) -> tuple[Finding, ...]:
     """Keep only one of the notes on chart defaults, because text output prints them as one."""
-    defaults = [finding for finding in findings if finding.is_chart_default]
-    return (*(finding for finding in findings if not finding.is_chart_default), *defaults[:1])
+    defaults = [finding for finding in findings if finding.listing.is_chart_default]
+    return (
+        *(finding for finding in findings if not finding.listing.is_chart_default),
+        *defaults[:1],
+    )

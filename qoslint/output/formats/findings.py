@@ -172,7 +172,7 @@ def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Fi
 def prepare_findings_by_severity(report: Report) -> tuple[Finding, ...]:
     """Return the fingerprinted findings, most severe first, for formats that truncate."""
     findings = prepare_findings(report)
-    return tuple(sorted(findings, key=lambda finding: (-finding.severity, finding.list_order)))
+    return tuple(sorted(findings, key=lambda finding: (-finding.severity, finding.listing.order)))
 
 
 def _sort_findings(report: Report) -> tuple[Finding, ...]:

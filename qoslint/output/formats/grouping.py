@@ -28,6 +28,7 @@ from qoslint.core.findings import (
     LISTED_MISSING_REQUESTS,
     OBJECT,
     Finding,
+    Listing,
     Location,
     Report,
     RuleInfo,
@@ -79,7 +80,7 @@ class FindingGroup:
     count: int
     omitted: int
     """The number of findings that have no entry."""
-    is_missing_request: bool
+    listing: Listing
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -110,7 +111,7 @@ def group_findings(findings: Sequence[Finding], report: Report) -> list[ReportIt
     for members in lists:
         first = members[0]
         has_details = any(finding.details for finding in members)  # An entry has no room for them.
-        if has_details or (len(members) == 1 and first.is_traced):
+        if has_details or (len(members) == 1 and first.listing.is_traced):
             items += members
         elif _shares_entries(first):
             limit = max(_MAX_WARNING_ENTRIES // sharing, _MIN_ENTRIES)
@@ -137,7 +138,7 @@ def _identify_list(finding: Finding) -> Hashable:
 
 
 def _shares_entries(finding: Finding) -> bool:
-    return finding.severity is Severity.WARNING and not finding.is_missing_request
+    return finding.severity is Severity.WARNING and not finding.listing.is_missing_request
 
 
 def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[ReportItem]:
@@ -172,13 +173,15 @@ def _identify_entry(finding: Finding) -> Hashable:
 def _is_named_by_keys(finding: Finding) -> bool:
     """Return whether the heading and the Helm values to set say all that the reader needs."""
     has_heading = bool(_get_wording(finding).heading)
-    return finding.is_missing_request and has_heading and bool(finding.values_keys)
+    return finding.listing.is_missing_request and has_heading and bool(finding.values_keys)
 
 
 def _choose_entries(findings: Sequence[Finding], limit: int) -> list[_Alike]:
     entries: list[_Alike] = []
     per_line: Counter[str] = Counter()
-    for alike in group_by((item for item in findings if item.is_traced), _identify_entry).values():
+    for alike in group_by(
+        (item for item in findings if item.listing.is_traced), _identify_entry
+    ).values():
         place = format_location(alike[0].location)
         per_line[place] += 1
         if per_line[place] <= _MAX_ENTRIES_PER_LINE:
@@ -208,7 +211,7 @@ def _build_list(
         sections=tuple(sections),
         count=len(findings),
         omitted=len(findings) - sum(map(len, entries)),
-        is_missing_request=first.is_missing_request,
+        listing=first.listing,
     )
 
 
@@ -272,7 +275,7 @@ def summarize_notes(notes: Iterable[Finding], report: Report) -> Iterator[NoteSu
     for code, findings in group_by(notes, lambda finding: finding.rule).items():
         first = findings[0]
         # A note on a chart's defaults is not traced to its line for this format.
-        if len(findings) == 1 and not first.is_chart_default:
+        if len(findings) == 1 and not first.listing.is_chart_default:
             title = f"{format_location(first.location)}: {first.message}"
             advice = "" if is_minor and not report.is_change else first.help
             yield NoteSummary(rule=code, title=title, help=advice)
@@ -287,7 +290,7 @@ def _describe_subjects(findings: Sequence[Finding]) -> str:
     subjects: dict[str, None] = {}
     defaults = []
     for finding in findings:
-        if finding.is_chart_default:
+        if finding.listing.is_chart_default:
             defaults.append(finding)
         else:
             subjects.update(dict.fromkeys(finding.objects or [finding.location.file]))

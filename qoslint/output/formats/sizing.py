@@ -25,7 +25,7 @@ class SizingSteps(NamedTuple):
 
 def needs_sizing(item: ReportItem) -> bool:
     """Return whether a finding or list asks for requests, and is more than a note."""
-    return item.is_missing_request and item.severity > Severity.NOTE
+    return item.listing.is_missing_request and item.severity > Severity.NOTE
 
 
 def build_sizing_steps(report: Report) -> SizingSteps | None:

@@ -11,8 +11,10 @@ and under `oneOf` or `anyOf` one excused alternative is enough.
 from __future__ import annotations
 
 import re
+from bisect import insort
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
+from operator import attrgetter
 
 from qoslint.render.helm.charts import ChartTree, walk_charts
 from qoslint.render.helm.templates.steps import Key
@@ -69,7 +71,8 @@ def parse_schema_error(error: str, tree: ChartTree) -> Complaint:
             open_complaints.pop()
         # Earlier versions of Helm put this summary beside the complaints that it summarizes.
         if not complaint.text.startswith("Must validate "):
-            open_complaints[-1][1].children.append(complaint)
+            # Helm's own order differs from run to run.
+            insort(open_complaints[-1][1].children, complaint, key=attrgetter("line"))
             open_complaints.append((indent, complaint))
     return root
 

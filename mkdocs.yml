@@ -20,6 +20,7 @@ markdown_extensions:
   - toc: {permalink: true}
 nav:
   - index.md
+  - troubleshooting.md
   - Concepts:
       - concepts/qos.md
       - concepts/eviction.md

@@ -80,6 +80,32 @@ def test_excerpt_is_in_the_example(path, block):
     assert remove_indents(block) in remove_indents(path.read_text("utf-8"))
 
 
+def run_session(block, monkeypatch):
+    """Run the commands of a console block, and return what the block should say."""
+    transcript = ""
+    for command in re.findall(r"(?m)^\$ (.*)", block):
+        transcript += f"$ {command}\n"
+        match shlex.split(command):
+            case ["cd", directory]:
+                monkeypatch.chdir(directory)
+            case ["qoslint", *arguments]:
+                transcript += CliRunner().invoke(cli, arguments, catch_exceptions=False).output
+            case ["git", *arguments]:
+                transcript += subprocess.check_output([*GIT.split(), *arguments], text=True)
+            case _:
+                transcript += subprocess.check_output(command, shell=True, text=True)
+    return re.sub(r"(?<=HEAD \()\w+", "a63d6f0a7688", transcript)  # The hash varies.
+
+
+def replay_steps(text, monkeypatch):
+    """Follow a page: run its sessions, and write its blocks that are titled with a file name."""
+    for title, block in re.findall(r'(?ms)^```(?:console|yaml title="(.*?)")\n(.*?)^```', text):
+        if title:
+            Path(title).write_text(block, "utf-8")
+        else:
+            run_session(block, monkeypatch)
+
+
 @pytest.mark.slow
 @for_each_block("console")
 @pytest.mark.golden
@@ -90,17 +116,9 @@ def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
     subprocess.run(
         f"git init -q -b main && git add -A && {GIT} commit -q -m examples", shell=True, check=True
     )
-    transcript = ""
-    for command in re.findall(r"(?m)^\$ (.*)", block):
-        transcript += f"$ {command}\n"
-        match shlex.split(command):
-            case ["cd", directory]:
-                monkeypatch.chdir(directory)
-            case ["qoslint", *arguments]:
-                transcript += CliRunner().invoke(cli, arguments, catch_exceptions=False).output
-            case _:
-                transcript += subprocess.check_output(command, shell=True, text=True)
-    transcript = re.sub(r"(?<=HEAD \()\w+", "a63d6f0a7688", transcript)  # The hash varies.
+    if page == ROOT / "docs/index.md":  # Each step of this page builds on the earlier ones.
+        replay_steps(page.read_text("utf-8").partition(f"```console\n{block}```")[0], monkeypatch)
+    transcript = run_session(block, monkeypatch)
     if os.environ.get("QOSLINT_UPDATE_GOLDENS"):
         # With the fences, because one session can be the beginning of another.
         old, new = (f"```console\n{text}```" for text in (block, transcript))
@@ -115,3 +133,10 @@ def test_ci_runs_every_default_session():
     assert set(" ".join(named).split()) >= set(sessions) > {"slow"}
     jobs = load_yaml((ROOT / ".github/workflows/ci.yml").read_text("utf-8"))["jobs"]
     assert sorted(jobs["session"]["strategy"]["matrix"]["session"]) == sorted(sessions)
+
+
+def test_troubleshooting_quotes_messages_that_exist():
+    code = "".join(file.read_text("utf-8") for file in (ROOT / "qoslint").rglob("*.py"))
+    quoted = re.findall(r"(?m)^\| `(.*?)`", (ROOT / "docs/troubleshooting.md").read_text("utf-8"))
+    assert quoted
+    assert [message for message in quoted if message not in code] == []

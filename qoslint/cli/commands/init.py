@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import click
@@ -59,7 +60,7 @@ def command(directory: str | None, options: Options, write: bool, schema: bool) 
         write_output(text)
         return 0
     _create_file(target, f"{_SCHEMA_COMMENT}\n{text}")
-    print_stderr(f"qoslint: wrote {target}")
+    print_stderr(f"qoslint: wrote {os.path.relpath(target)}")
     _write_schema(target.parent)
     return 0
 
@@ -67,7 +68,8 @@ def command(directory: str | None, options: Options, write: bool, schema: bool) 
 def _write_schema(directory: Path) -> None:
     file = directory / _SCHEMA_FILE_NAME
     write_output(dump_json(bundle_schema("config")), str(file))
-    print_stderr(f"qoslint: wrote {file}, for completion in editors; commit it too")
+    name = os.path.relpath(file)
+    print_stderr(f"qoslint: wrote {name}, for completion in editors; commit it too")
 
 
 def _create_file(file: Path, text: str) -> None:

@@ -36,7 +36,7 @@ def test_write_creates_usable_config(qoslint, root):
     printed = qoslint("init").stdout
     result = qoslint("init", "--write")
     assert (result.returncode, result.stdout) == (0, "")
-    assert result.stderr.startswith(f"qoslint: wrote {root / '.qoslint.yaml'}\n")
+    assert result.stderr.startswith("qoslint: wrote .qoslint.yaml\n")
     assert ".qoslint.schema.json, for completion in editors;" in result.stderr
     assert result.stderr.endswith("commit it too\n")
     assert (root / ".qoslint.yaml").read_text("utf-8").endswith(printed)

@@ -1,0 +1,13 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: mailer, namespace: shop}
+spec:
+  selector:
+    matchLabels: {app: mailer}
+  template:
+    metadata:
+      labels: {app: mailer}
+    spec:
+      containers:
+        - name: mailer
+          image: registry.example/mailer:1.0

@@ -280,6 +280,8 @@ class Gap:
     """A value that changes when the subject is edited."""
     inputs: tuple[str, ...] = ()
     """The files and directories that are unchecked because the subject is."""
+    is_unfetchable: bool = False
+    """For `Cause.REMOTE`, whether `qoslint fetch` has nothing left to try."""
 
     @property
     def identity(self) -> Hashable:
@@ -322,5 +324,6 @@ class GapGroup:
     @property
     def is_routine(self) -> bool:
         """Whether nothing is wrong with the subjects, which need a download or a permission."""
-        has_plain_remedy = self.gaps[0].remedy != SEE_FINDINGS
-        return self.cause in (Cause.NEEDS_PROGRAM, Cause.REMOTE) and has_plain_remedy
+        if self.cause is Cause.REMOTE:
+            return not self.gaps[0].is_unfetchable
+        return self.cause is Cause.NEEDS_PROGRAM

@@ -63,6 +63,7 @@ def iter_target_gaps(
         directory, name = posixpath.split(target.files[-1])
         is_root = name in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES) and not target.declared_by
         remote = failure.remote if failure else None
+        values_advice = failure.help if failure and failure.depends_on_values else ""
         if target.needs_program and not target.is_remote:
             yield replace(gap, cause=Cause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
         elif gap.cause is Cause.FETCH_FAILED and remote and remote.source:
@@ -72,20 +73,16 @@ def iter_target_gaps(
             yield replace(
                 gap, wording="installing a renderer failed: {problem}", arguments=problems
             )
-        elif (
-            gap.cause is Cause.REMOTE and failure and failure.remote and failure.remote.local_remedy
-        ):
+        elif gap.cause is Cause.REMOTE and remote and remote.local_remedy:
             yield replace(
                 gap,
                 wording="its URL may be a former one of this repository",
                 remedy="If so, map the URL to `.` under `remotes`.",
             )
         elif gap.cause is Cause.REMOTE and not has_untried_source:
-            yield replace(gap, remedy=SEE_FINDINGS)
-        elif (
-            gap.cause is Cause.STANDALONE and failure and failure.depends_on_values and failure.help
-        ):
-            yield replace(gap, remedy=failure.help)
+            yield replace(gap, remedy=SEE_FINDINGS, is_unfetchable=True)
+        elif gap.cause is Cause.STANDALONE and values_advice:
+            yield replace(gap, remedy=values_advice)
         elif gap.cause is Cause.STANDALONE and is_root and directory not in used_directories:
             remedy = "Fix what `qoslint check {paths}` reports" + OR_EXCLUDE
             yield replace(

@@ -69,6 +69,7 @@ def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callba
 
     If `extensible`, other format names are accepted and the command must validate them.
     """
+    choices = ", ".join((f"{formats[0]} (default)", *formats[1:]))
 
     def decorate(command: _Callback) -> _Callback:
         @click.option(
@@ -79,7 +80,7 @@ def output_options(*formats: str, extensible: bool = False) -> Callable[[_Callba
             metavar="FORMAT",
             default=formats[0],
             type=str if extensible else click.Choice(formats),
-            help=f"Output format: {', '.join((f'{formats[0]} (default)', *formats[1:]))}.",
+            help=f"Output format: {choices}.",
         )
         @verbosity_options
         @click.option(
@@ -310,9 +311,8 @@ def load_options(*names: str) -> Callable[[_Callback], _Callback]:
             options = {name: params.pop(name) for name in names}
             if options.get("values") or options.get("set"):
                 # As in Helm, -n then selects the namespace of the release.
-                options["release_namespace"] = options["release_namespace"] or params.get(
-                    "namespace"
-                )
+                namespace = options["release_namespace"] or params.get("namespace")
+                options["release_namespace"] = namespace
             paths, values = params.get("paths"), options.get("values")
             if isinstance(paths, tuple) and isinstance(values, tuple):
                 params["paths"], options["chart_url"] = extract_chart_url(paths, values)
@@ -321,7 +321,8 @@ def load_options(*names: str) -> Callable[[_Callback], _Callback]:
 
         for name in names:
             _LOAD_OPTIONS[name](wrapper)
-        return _jobs_option(wrapper) if {"renderer", "exclude"} <= {*names} else wrapper
+        renders_project = "renderer" in names and "exclude" in names
+        return _jobs_option(wrapper) if renders_project else wrapper
 
     return decorate
 

@@ -135,7 +135,7 @@ def configure(
     if (headroom := options.get("headroom")) is not None:
         config = config._replace(headroom=headroom)
     return config._replace(
-        file=inputs.file and config.file,
+        file=config.file if inputs.file else None,  # `_override_file` may have made one up.
         directory=None if _is_isolated(inputs, options) else inputs.directory,
         is_release=_has_chart_values(options),
         rendering=rendering,
@@ -175,9 +175,10 @@ def override_fetch(fetch: FetchOptions, options: Options, root: Path) -> FetchOp
     """Apply the cache and fetch options to the `fetch` section, or raise UsageError."""
     mirrors = {}
     for argument in options.get("mirrors", ()):
-        prefix, _, mirrors[prefix] = argument.partition("=")
-        if not prefix or not _MIRROR_URL.fullmatch(mirrors[prefix]):
+        prefix, _, mirror = argument.partition("=")
+        if not prefix or not _MIRROR_URL.fullmatch(mirror):
             raise UsageError("--mirror must be PREFIX=URL, without credentials")
+        mirrors[prefix] = mirror
     cache = None
     # Fetched sources are inputs, so --no-cache must not hide them.
     with suppress(UsageError):
@@ -335,14 +336,9 @@ def _select_rules(config: Config, options: Options) -> RuleSettings:
     preset = options.get("preset") or settings.preset
     if options.get("preset") and preset not in PRESETS:
         raise UsageError(f"unknown rule preset {preset!r}{format_suggestion(preset, PRESETS)}")
-    select, extend, ignore = (
-        tuple(_resolve_rules(values, config.plugins))
-        for values in (
-            options.get("select", ()),
-            options.get("extend", ()),
-            options.get("ignore", ()),
-        )
-    )
+    select = tuple(_resolve_rules(options.get("select", ()), config.plugins))
+    extend = tuple(_resolve_rules(options.get("extend", ()), config.plugins))
+    ignore = tuple(_resolve_rules(options.get("ignore", ()), config.plugins))
     if select:
         settings = settings._replace(select=select, extend=(), ignore=())
     elif options.get("preset"):
@@ -403,5 +399,7 @@ def find_cache_dir(options: Options) -> Path | None:
     if (explicit_dir := options.get("cache_dir")) is not None:
         return Path(explicit_dir).resolve()
     home = os.path.expanduser("~/.cache")  # noqa: PTH111 - Path.expanduser can raise
-    homes = [os.environ.get("XDG_CACHE_HOME", ""), home]
-    return next((Path(home, "qoslint").resolve() for home in homes if home.startswith("/")), None)
+    for directory in (os.environ.get("XDG_CACHE_HOME", ""), home):
+        if posixpath.isabs(directory):  # The XDG specification says to ignore a relative path.
+            return Path(directory, "qoslint").resolve()
+    return None

@@ -332,25 +332,20 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
     # After a crash, a baseline entry may lack its finding only because of the crash.
     codes = () if rule_run.failed_checks else tuple(rule.page.code for rule in rule_run.rules)
     stale = find_stale_entries(rule_run.baseline_match.missing, codes, rule_run.scanned)
-    findings = add_line_keys(
-        build_findings(rule_run.baseline_match.new, documents), state.read_text
-    )
+    keyed = add_line_keys(build_findings(rule_run.baseline_match.new, documents), state.read_text)
+    findings = tuple(_drop_secret_fixes(finding, state) for finding in keyed)
+    gaps = (*state.gaps, *state.patches.gaps, *select_gaps(rule_run.remarks))
+    versions = {str(evaluated.cluster.features.version) for evaluated in state.clusters}
     report = Report(
-        findings=annotate_stdin_findings(
-            tuple(_drop_secret_fixes(item, state) for item in findings), state.config.stdin
-        ),
+        findings=annotate_stdin_findings(findings, state.config.stdin),
         notices=(
             *state.notices,
             *select_notices(rule_run.remarks),
             *report_stale_entries(stale),
         ),
         rules=tuple(rule.describe() for rule in rule_run.rules),
-        coverage=state.build_coverage(
-            (*state.gaps, *state.patches.gaps, *select_gaps(rule_run.remarks))
-        ),
-        kubernetes=tuple(
-            sorted({str(evaluated.cluster.features.version) for evaluated in state.clusters})
-        ),
+        coverage=state.build_coverage(gaps),
+        kubernetes=tuple(sorted(versions)),
         failed_checks=rule_run.failed_checks,
         pods=tuple(summarize_pods(state.clusters)),
         clusters=state.cluster_names,

@@ -78,14 +78,18 @@ def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[Request]:
 
 def _fetch_missing_sources(loaders: Iterable[RevisionLoader]) -> bool:
     """Fetch for every revision, and return whether any source arrived."""
-    return bool([item for item in loaders if item.fetch_missing()])
+    has_new_source = False
+    for loader in loaders:
+        if loader.fetch_missing():
+            has_new_source = True
+    return has_new_source
 
 
 def _list_wanted_paths(request: Request) -> PathSet:
     """Return where the targets are declared that are certain to be needed, in both revisions."""
     selection = request.selection
     if selection.cluster or (request.base and not request.needs.unchanged):
-        paths: tuple[str, ...] = ()
+        paths: tuple[str, ...] = ()  # Only the plan shows what a cluster or a change includes.
     elif request.has_all_paths or request.config.directory is None:
         paths = (".",)
     else:

@@ -150,6 +150,7 @@ def run_check(options: CheckOptions, needs: Needs) -> CheckRun | None:
     hook = detect_hook_run(find_project(options.paths, options.overrides["config"]).root)
     for message in hook.messages:
         print_stderr(message)
+    # A configured command can read a file of any type, so any staged file may matter to it.
     if hook.scope is HookScope.NOTHING and not options.overrides["allow_exec"]:
         if options.output.style.verbosity >= 0:
             print_stderr(NOTHING_STAGED)

@@ -169,7 +169,9 @@ def _select_findings(
         notices.append(
             Notice(f"Repairing {names} uncovers {count}. Run `qoslint check` for the list.")
         )
-    if omitted := len(fold_chart_defaults(shown + existing)) - len(fold_chart_defaults(shown)):
+    # All notes on chart defaults count as one, which is not hidden if any of them is shown.
+    omitted = len(fold_chart_defaults(shown + existing)) - len(fold_chart_defaults(shown))
+    if omitted:
         count = format_count(omitted, "existing finding")
         base_name = compared.pair.base.revision.label
         notices.append(Notice(f"{count} hidden (unchanged since {base_name})."))
@@ -192,17 +194,18 @@ def _compare_findings(
     base_groups = _run_rules_at_base(compared.base, codes, skipped)
     base_errors = [_select_errors(group) for group in base_groups]
     is_new = list_new_groups(groups, base_groups, compared)
-    was_no_error = list_new_groups(groups, base_errors, compared)
+    was_error = [not is_absent for is_absent in list_new_groups(groups, base_errors, compared)]
 
     evidence = BaseEvidence(compared.base, compared.head, compared.files)
     for index, (finding, group) in enumerate(zip(findings, groups, strict=True)):
         if is_new[index] and _is_lowered(group):
+            # What worked at the base can dispel a doubt, so the verdict is decided again.
             group = [evidence.complete_violation(violation) for violation in group]
             [decided] = build_findings([group], compared.head.documents)
             finding = replace(
                 finding, severity=decided.severity, help=decided.help, wording=decided.wording
             )
-        if _is_lowered_by_change(group, was_error=not was_no_error[index]):
+        if _is_lowered_by_change(group, was_error=was_error[index]):
             keys = {(Cause.LOWERED_ERROR, label) for label in finding.objects}
             finding = replace(finding, gaps=finding.gaps | keys)
             touched[index] = True  # The edit is the doubt, wherever it is written.

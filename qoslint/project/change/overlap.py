@@ -90,10 +90,17 @@ def _iter_accounted_workloads(
     for upgrade in compared.upgrades:
         for change in upgrade.changes:
             has_fewer_amounts = any(item.after is None for item in change.differences)
-            is_loser = has_fewer_amounts and _has_same_target(cause, change.after, compared)
-            if change.after and (upgrade.ref == cause.ref or is_loser):
+            is_harmed = has_fewer_amounts and _has_same_target(cause, change.after, compared)
+            if change.after and (upgrade.ref == cause.ref or is_harmed):
                 yield change.after
 
+    yield from _iter_workloads_with_losses(cause, compared)
+
+
+def _iter_workloads_with_losses(
+    cause: Violation, compared: ComparedRevisions
+) -> Iterator[EvaluatedWorkload]:
+    """Yield the workloads that lose settings because of the patch or value in a finding."""
     audit = compared.head.patches
     uses = [use for use in (*audit.unmatched, *audit.dropping) if use.ref == cause.ref]
     accounted = {}
@@ -107,6 +114,7 @@ def _iter_accounted_workloads(
         else:
             is_same_file = lost.location.file == cause.location.file
             is_cause = is_same_file and _has_same_target(cause, lost.workload, compared)
+        # One loss with another cause leaves the workload unexplained.
         accounted[lost.workload] = is_cause and accounted.get(lost.workload, True)
     yield from (workload for workload, is_cause in accounted.items() if is_cause)
 

@@ -195,8 +195,8 @@ def check_out_revisions(
         _validate_paths(checkouts)
         pairs = [_load_pair(base, checkouts, plugins) for base in checkouts.bases]
         own_pairs = [
-            _load_own_pair(*item, checkouts, plugins)
-            for item in zip(checkouts.bases, pairs, strict=True)
+            _load_own_pair(checkout, pair, checkouts, plugins)
+            for checkout, pair in zip(checkouts.bases, pairs, strict=True)
         ]
         base, head = pairs[0]
         notices = (*_report_missing_config(checkouts), *_report_checkout_gaps(checkouts.copies))
@@ -230,11 +230,12 @@ def _open_checkouts(arguments: RevisionArguments, stack: ExitStack) -> _Checkout
 
     *base_commits, head_commit = _resolve_commits(git, arguments)
     bases = tuple(map(check_out, base_commits))
+    compared = list(base_commits)
     if arguments.head or arguments.staged:
         head = check_out(head_commit)
+        compared.append(head_commit)
     else:
         head = _Checkout(WORK_TREE, copies.open_work_tree())
-    compared = [*base_commits, head_commit] if arguments.head or arguments.staged else base_commits
     restore_filtered_files(git, [*dict.fromkeys(map(copies.open_commit, compared))])
     trusted = None
     if arguments.config_from:
@@ -299,7 +300,7 @@ def _load_pair(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) 
     trusted = checkouts.trusted
     try:
         if trusted:
-            _validate_config(trusted, checkouts, plugins)
+            _validate_rules(_load_revision(trusted, trusted, checkouts, plugins).config)
             before = _load_revision(base, trusted, checkouts, plugins)
         else:
             before = _load_base(base, checkouts, plugins)
@@ -322,7 +323,7 @@ def _load_base(base: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) 
     if config_file:
         is_tracked = os.path.lexists(_map_into_checkout(config_file, checkouts.root, root))
     revision = _load_revision(base, base if is_tracked else None, checkouts, plugins)
-    select_rules(revision.config.rules, revision.config.plugins.rule_packs)
+    _validate_rules(revision.config)
     return revision
 
 
@@ -340,6 +341,7 @@ def _fall_back_to_head_config(
     pair = RevisionPair(before, _replace_notices(head, (notice, *head.config.notices)))
     if not checkouts.trusted:
         return pair
+    # No trusted configuration is left to allow downloads or programs.
     offline = head.config.rendering.fetch._replace(enabled=False, locked=False)
     renderer = checkouts.arguments.options.get("renderer") or "auto"
     return _limit_permissions(pair, RenderOptions(renderer, fetch=offline))
@@ -352,7 +354,7 @@ def _add_own_config(
     own = replace(checkouts, trusted=None)
     try:
         config = _load_revision(checkouts.head, checkouts.head, own, plugins).config
-        select_rules(config.rules, config.plugins.rule_packs)
+        _validate_rules(config)
     except QoslintError as error:
         settings = head.config.rules._replace(exceptions=(), baseline=None)
         reason = str(error) if isinstance(error, ConfigError) else f"at the change: {error}"
@@ -374,12 +376,11 @@ def _follow_moved_charts(head: RevisionInput, base: Config, tree: WorkTree) -> R
         charts[directory] = _update_environments(environments, own.charts.get(directory, ()), tree)
     releases = []
     for release in trusted.remote_releases:
-        successors = [
-            item.environment
-            for item in own.remote_releases
-            if (item.chart.name, item.environment.name)
-            == (release.chart.name, release.environment.name)
-        ]
+        successors = []
+        for own_release in own.remote_releases:
+            is_same_chart = own_release.chart.name == release.chart.name
+            if is_same_chart and own_release.environment.name == release.environment.name:
+                successors.append(own_release.environment)
         for environment in _update_environments([release.environment], successors, tree):
             releases.append(release._replace(environment=environment))
     rendering = trusted._replace(charts=charts, remote_releases=tuple(releases))
@@ -461,9 +462,8 @@ def _limit_lock_files(pair: RevisionPair, checkouts: _Checkouts) -> RevisionPair
     return RevisionPair(base._replace(config=base.config.as_base()), head)
 
 
-def _validate_config(checkout: _Checkout, checkouts: _Checkouts, plugins: PluginRegistry) -> None:
-    """Raise QoslintError if a revision's config does not load, or names an unknown rule."""
-    config = _load_revision(checkout, checkout, checkouts, plugins).config
+def _validate_rules(config: Config) -> None:
+    """Raise QoslintError for rule settings that load, but with which no check can run."""
     select_rules(config.rules, config.plugins.rule_packs)
 
 
@@ -472,7 +472,9 @@ def _resolve_commits(git: Git, arguments: RevisionArguments) -> tuple[Commit, ..
     if arguments.staged:
         require_no_conflicts(git)
         merged = find_commit(git, "MERGE_HEAD")
-        return resolve_head(git), *([Commit("MERGE_HEAD", merged)] if merged else []), INDEX
+        if merged:
+            return resolve_head(git), Commit("MERGE_HEAD", merged), INDEX
+        return resolve_head(git), INDEX
     base = resolve_revision(git, arguments.base)
     head_name = arguments.head or "HEAD"
     head = base if base.name == head_name else resolve_revision(git, head_name)

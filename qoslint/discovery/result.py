@@ -214,7 +214,13 @@ def build_discovery(
     parsed_files = list(parsed_files)
     read, skipped, not_understood = _group_files(parsed_files)
     empty = Discovery(
-        Plan((), DeploymentGraph(), layout), (), (), (), read, skipped, not_understood
+        plan=Plan((), DeploymentGraph(), layout),
+        documents=(),
+        invalid=(),
+        unparsed=(),
+        read=read,
+        skipped=skipped,
+        not_understood=not_understood,
     )
     return _add_documents(empty, [parsed_file for _, parsed_file in parsed_files])
 
@@ -283,7 +289,8 @@ def describe_targets(batch: RenderBatch) -> Iterator[TargetStatus]:
     yield from map(_describe_result, batch.results)
     failures = iter(batch.failures)
     for target in batch.unresolved:
-        yield _describe_unresolved(target, None if target.digest else next(failures))
+        is_outline = bool(target.digest)  # It is not loaded, and so has no entry in `failures`.
+        yield _describe_unresolved(target, None if is_outline else next(failures))
 
 
 def _describe_result(result: RenderResult) -> TargetStatus:

@@ -77,6 +77,7 @@ def has_setting(text: str) -> bool:
     for match in _SETTING_KEY.finditer(_COMMENT.sub("", text)):
         if match["section"]:
             section_end = match.end() + _MAX_SECTION_LENGTH
+        # A bare `cpu` or `memory` counts only near its section. The other forms are unambiguous.
         elif not match["amount"] or match.start() <= section_end:
             return True
     return False
@@ -104,9 +105,8 @@ def find_data_settings(config_map: Fields) -> dict[str, bool]:
     stored = as_mapping(config_map.get(DATA_SETTINGS_FIELD))
     found = {key: bool(is_workload) for key, is_workload in stored.items()}
     for key, text in as_string_map(config_map.get("data")).items():
-        if any(word in text for word in _DATA_WORDS) and _DATA_SETTING.search(
-            _COMMENT.sub("", text)
-        ):
+        has_keyword = any(word in text for word in _DATA_WORDS)
+        if has_keyword and _DATA_SETTING.search(_COMMENT.sub("", text)):
             found[key] = set(_WORKLOAD_FIELDS.findall(text)) == {"apiVersion", "containers"}
     return found
 

@@ -184,10 +184,8 @@ class RenderContext(NamedTuple):
         missing = target.missing_paths
         if missing and revision_doubts:
             # The object must keep naming the path that its revision has, even if the files move.
-            missing, facts = (
-                (),
-                facts.add_doubts(revision_doubts[0]._replace(kind=DoubtKind.UNKNOWN_INPUT)),
-            )
+            missing = ()
+            facts = facts.add_doubts(revision_doubts[0]._replace(kind=DoubtKind.UNKNOWN_INPUT))
         located = tuple((item.path, self._locate_path(item, target)) for item in missing)
         return replace(invalid, remote=remote, missing_paths=located, facts=facts)
 
@@ -268,8 +266,10 @@ class RenderContext(NamedTuple):
         self, target: RenderTarget | UnresolvedTarget, remote: RemoteDependency
     ) -> tuple[Cause, Facts]:
         failure = self.fetch_errors.get(remote.source.id) if remote.source else None
-        if failure is None or not failure.is_missing:
-            return Cause.FETCH_FAILED if failure else Cause.REMOTE, Facts(Fault.UNAVAILABLE)
+        if failure is None:
+            return Cause.REMOTE, Facts(Fault.UNAVAILABLE)
+        if not failure.is_missing:
+            return Cause.FETCH_FAILED, Facts(Fault.UNAVAILABLE)
         # The server has answered, so the real installer would not find the source either.
         if target.deployer or target.is_configured:
             doubts = select_doubts(target.doubts, DoubtKind.OTHER_REVISION)

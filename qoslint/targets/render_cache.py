@@ -11,6 +11,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import astuple
 from functools import lru_cache
+from itertools import chain
 
 from qoslint.core.cache import CachedJson
 from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_field, get_str
@@ -62,59 +63,57 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
     share a render.
     """
     spec = target.spec
-    spec_parts: list[object]
     try:
-        match spec:
-            case ChartSpec():
-                hidden = context.checkout.find_hidden_files(spec)
-                spec_parts = [
-                    "chart",
-                    list_builtin_apis(spec.kubernetes),
-                    spec._replace(layers=()),
-                    [_identify_layer(item) for item in spec.layers],
-                    context.renderers.helm_fingerprint,
-                    context.checkout.hash_files(
-                        *context.checkout.list_chart_inputs(spec.directory, hidden),
-                        *_iter_values_files(spec),
-                    ),
-                ]
-            case Overlay():
-                inputs = context.checkout.find_inputs(spec)
-                chart_files = (
-                    file
-                    for item in inputs.charts
-                    for file in context.checkout.list_chart_inputs(item)
-                )
-                authored = (item.file for item in spec.addition_origins.values())
-                spec_parts = [
-                    "overlay",
-                    spec._replace(
-                        additions=dict(spec.additions), addition_origins=dict(spec.addition_origins)
-                    ),
-                    [(error.message, error.file, error.line) for error in inputs.errors],
-                    context.renderers.kustomize_fingerprint,
-                    context.renderers.helm_fingerprint if inputs.charts else "",
-                    context.renderers.kubernetes if inputs.charts else "",
-                    context.checkout.hash_files(*chart_files, *inputs.files, *authored),
-                ]
-            case _:
-                return None
+        if isinstance(spec, ChartSpec):
+            spec_parts = _identify_chart(spec, context)
+        elif isinstance(spec, Overlay):
+            spec_parts = _identify_overlay(spec, context)
+        else:
+            return None
     except CopyLimitError:
         return None
     # Fields that a post renderer sets are reported at the target's line.
     post_renderers = [target.id, target.post_renderers] if target.post_renderers else []
     renderer = context.renderers.kustomize_fingerprint if target.post_renderers else ""
-    variables = (
-        None if target.substitution.variables is None else dict(target.substitution.variables)
-    )
     key_parts = [
         hash_own_code(),
         _hash_kind_filter(context.kind_filter),
         spec_parts,
         [post_renderers, renderer],
-        [variables, target.substitution.is_complete, target.substitution.uses_defaults],
+        target.substitution,
     ]
     return hashlib.sha256(json.dumps(key_parts, default=_encode_key_part).encode()).hexdigest()
+
+
+def _identify_chart(spec: ChartSpec, context: RenderContext) -> list[object]:
+    checkout = context.checkout
+    hidden = checkout.find_hidden_files(spec)
+    return [
+        "chart",
+        list_builtin_apis(spec.kubernetes),
+        spec._replace(layers=()),
+        [_identify_layer(layer) for layer in spec.layers],
+        context.renderers.helm_fingerprint,
+        checkout.hash_files(
+            *checkout.list_chart_inputs(spec.directory, hidden), *_iter_values_files(spec)
+        ),
+    ]
+
+
+def _identify_overlay(spec: Overlay, context: RenderContext) -> list[object]:
+    checkout = context.checkout
+    inputs = checkout.find_inputs(spec)
+    chart_files = chain.from_iterable(map(checkout.list_chart_inputs, inputs.charts))
+    authored = (origin.file for origin in spec.addition_origins.values())
+    return [
+        "overlay",
+        spec._replace(additions=dict(spec.additions), addition_origins=dict(spec.addition_origins)),
+        [(error.message, error.file, error.line) for error in inputs.errors],
+        context.renderers.kustomize_fingerprint,
+        context.renderers.helm_fingerprint if inputs.charts else "",
+        context.renderers.kubernetes if inputs.charts else "",
+        checkout.hash_files(*chart_files, *inputs.files, *authored),
+    ]
 
 
 def _encode_key_part(value: Location | Mapping[str, object]) -> object:
@@ -272,7 +271,7 @@ def _redact_text(
         documents.append(document if is_separated else f"---\n{document}")
     joined = "".join(documents)
     if [piece.text for piece in split_documents(joined)] != documents:
-        raise _UncacheableError
+        raise _UncacheableError  # The documents would get other numbers when they are read.
     return joined
 
 
@@ -289,11 +288,10 @@ def _redact_document(
         if item.kind != CRD_KIND:
             return f"kind: {item.kind}\nmetadata: {{}}\n"
         content = strip_crd_schemas(content)
-    data = (
-        item.data
-        if isinstance(item, Document) and item.text == content
-        else load_yaml_cached(content)
-    )
+    if isinstance(item, Document) and item.text == content:
+        data = item.data
+    else:  # A CRD was not parsed, and a parsed document has its Flux variables substituted.
+        data = load_yaml_cached(content)
     data_objects = list(_iter_data_objects(data))
     if not data_objects:
         return content

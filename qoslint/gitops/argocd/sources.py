@@ -187,6 +187,7 @@ def _add_available_layers(
             if not is_true(helm, "ignoreMissingValueFiles"):
                 failures.append(undefined)
         elif _HELM_SECRETS.sub("", name, count=1).startswith("$"):
+            # The padding keeps the index of the entry, at which an error is located.
             only_this = {**helm, "valueFiles": [*[None] * number, name]}
             try:
                 layers += collect_layers(files.iter_layers(only_this))
@@ -317,6 +318,7 @@ class _ValueFileResolver:
                 paths += [file for file in matched if file not in explicit]
             elif repository.read(path) is not None:
                 paths.append(path)
+            # `ignoreMissingValueFiles` does not excuse a file that exists, but cannot be read.
             elif (repository.is_file(path) or not ignore_missing) and not _is_optional_secret(name):
                 message = f"values file '{name}' ({path}) does not exist or cannot be read"
                 yield self._build_missing_file(name, path, message, field_path)
@@ -520,7 +522,7 @@ def _list_new_components(options: Fields, directory: str, repository: LocalRepos
     """Leave out the components that are already listed, as `kustomize edit add component` does."""
     components = dict.fromkeys(repository.list_components(options, directory))
     if not components:
-        return list(components)
+        return []
     for name in KUSTOMIZATION_FILE_NAMES:
         file = posixpath.join(directory, name)
         for document in parse_valid_documents(file, repository.read(file) or ""):
@@ -595,9 +597,8 @@ def resolve_application(
     owner, spec = application.object, application.data.get("spec")
     problems = list(check_fields(owner, "Application", spec, *application.root, "spec"))
     namespace = iter_namespace_targets(application)
-    for resolution in drop_consequences(
-        problems, chain(_resolve_sources(application, context), namespace)
-    ):
+    resolutions = chain(_resolve_sources(application, context), namespace)
+    for resolution in drop_consequences(problems, resolutions):
         yield add_destination(resolution, application.object, application.data)
 
 

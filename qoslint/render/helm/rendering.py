@@ -148,8 +148,7 @@ def _parse_template_error(prepared: PreparedChart, text: str) -> RenderError:
 
 
 def _format_message(prepared: PreparedChart, cause: HelmCause) -> str:
-    summary = str(cause)
-    summary = truncate(summary, _MAX_MESSAGE_LENGTH)
+    summary = truncate(str(cause), _MAX_MESSAGE_LENGTH)
     return f"chart {prepared.tree.name}: {summary}"
 
 
@@ -208,12 +207,13 @@ def _locate_error(prepared: PreparedChart, text: str) -> tuple[FileLine, bytes]:
 
 def _extract_cause(text: str) -> HelmCause:
     match = _ERROR_CAUSE.match(text)
-    message = text if match is None else match["message"] or match["cause"] or match["yaml"] or text
-    expression = (match and match["expression"]) or ""
+    parts = match.groupdict(default="") if match else {}
+    message = parts.get("message") or parts.get("cause") or parts.get("yaml") or text
+    expression = parts.get("expression", "")
     return HelmCause(
         text=" ".join(message.split()).rstrip("."),
         expression="" if "include" in expression else expression,
-        is_invalid_output=bool(match and match["yaml"]),
+        is_invalid_output=bool(parts.get("yaml")),
     )
 
 

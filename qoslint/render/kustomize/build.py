@@ -144,6 +144,7 @@ def _parse_build_error(
     )
     missing = _MISSING_FILE.search(stderr)
     message = f"'{missing[1]}' does not exist" if missing else stderr
+    # A crash or a full disk may not recur with the same inputs.
     cacheable = result.status == 1 and "no space left" not in stderr.lower()
     # What follows this phrase was written by the author of a chart under `helmCharts`.
     own_words = stderr.partition("execution error at (")[0]
@@ -300,15 +301,13 @@ def _find_error_line(stderr: str, checkout: Path, file: str) -> int:
 
 def _find_patch_line(error: RenderError, patches: Iterable[Patch]) -> int:
     """Return the line of the only patch that an error can be about, or else the error's own."""
+    if error.line:
+        return error.line
     lines = set()
-    if not error.line:
-        for patch in patches:
-            if (
-                patch.owner
-                and patch.owner.source.path == error.file
-                and patch.is_named_in(error.message)
-            ):
-                lines.add(find_value_line(patch.owner, patch.field))
+    for patch in patches:
+        owner = patch.owner
+        if owner and owner.source.path == error.file and patch.is_named_in(error.message):
+            lines.add(find_value_line(owner, patch.field))
     return lines.pop() if len(lines) == 1 else error.line
 
 
@@ -373,19 +372,21 @@ def build_overlay(
             output, has_markers = _build_with_markers(marked, build)
             texts = [item.text for item in kustomize_documents.split_build_output(output.text)]
             origins = match_declared_objects(texts, index, read_objects)
-        if origins is None:
+        if origins is None:  # Only Kustomize can tell where the objects come from.
             annotate = partial(build, with_origins=overlay.needs_origins)
             output, has_markers = _build_with_markers(marked, annotate)
             texts, origins, chart_objects = _resolve_output(sandbox.root, overlay, inputs, output)
 
         found = set(find_markers(output.text))
+        # Whether each patch selects an object, or None if this build cannot show that.
         verdicts: dict[int, bool | None] = {
             number: number in found for number, item in enumerate(marked) if is_reportable(item)
         }
         missing = {number: marked[number] for number in verdicts if number not in found}
         # A build without an index may change the kind of an object.
         kinds = {patch.kind if index else "" for patch in missing.values()}
-        if not has_markers or not all(item.is_secret for item in inputs.omissions):
+        is_partial = any(not omission.is_secret for omission in inputs.omissions)
+        if is_partial or not has_markers:
             verdicts |= dict.fromkeys(missing)
         elif missing and may_lose_markers(kinds, patches, inputs, read):
             verdicts |= run_tripwires(missing, build)

@@ -261,15 +261,7 @@ class _InputCollector:
             else:
                 self._visit_reference(directory, reference, locate)
                 if can_omit and self._is_missing_manifest(directory, reference):
-                    message = f"resource {reference.value} does not exist or cannot be read"
-                    self.omissions.append(
-                        Omission(
-                            message,
-                            *locate(reference.field),
-                            reference.field,
-                            missing_file=join_path(directory, reference.value),
-                        )
-                    )
+                    self._omit_missing_manifest(directory, reference, locate)
         for chart in parsed.charts:
             self._visit_chart(directory, chart, locate, can_omit)
         for field, text in parsed.inline_configs:
@@ -290,6 +282,14 @@ class _InputCollector:
             and path.endswith(MANIFEST_SUFFIXES)
             and not self._is_readable(path)
         )
+
+    def _omit_missing_manifest(
+        self, directory: str, reference: PathReference, locate: _Locator
+    ) -> None:
+        message = f"resource {reference.value} does not exist or cannot be read"
+        file, line = locate(reference.field)
+        path = join_path(directory, reference.value)
+        self.omissions.append(Omission(message, file, line, reference.field, missing_file=path))
 
     def _visit_url(
         self, directory: str, reference: PathReference, locate: _Locator, can_edit: bool
@@ -346,10 +346,8 @@ class _InputCollector:
 
     def _visit_include(self, path: str, reference: PathReference, locate: _Locator) -> None:
         if path in self._ancestors:
-            cycle = " -> ".join(
-                f"'{directory or '.'}'"
-                for directory in (*self._ancestors[self._ancestors.index(path) :], path)
-            )
+            members = (*self._ancestors[self._ancestors.index(path) :], path)
+            cycle = " -> ".join(f"'{directory or '.'}'" for directory in members)
             self._add_error(f"kustomizations include each other: {cycle}", locate(reference.field))
         elif len(self._ancestors) >= _MAX_DEPTH:
             self._add_error(

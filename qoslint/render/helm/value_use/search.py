@@ -156,6 +156,7 @@ def _find_unread(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[SearchR
     [output] = yield from prober.render([replacements])
     results: list[tuple[Sequence[sentinels.ValueSentinel], TrialOutput]] = [(replacements, output)]
     if not baseline.matches(output):
+        # A block with a sentinel in the output is read, so only the others are divided.
         tokens = sentinels.find_tokens(output)
         blocks = {find_block(item.key) for item in replacements if item.token in tokens}
         if rest := [item for item in replacements if find_block(item.key) not in blocks]:
@@ -169,7 +170,8 @@ def _find_unread(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[SearchR
             unread += group_keys
         if not output:
             failed += group_keys
-    return SearchResult((yield from _add_suggestions(prober, unread)), failed)
+    described = yield from _add_suggestions(prober, unread)
+    return SearchResult(described, failed)
 
 
 class _Baseline:
@@ -206,7 +208,9 @@ def _count_lines(templates: Iterable[RenderedTemplate]) -> Counter[tuple[str, st
 def _add_suggestions(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[list[UnreadKey]]:
     if not keys:
         return []
-    probes = [*(yield from prober.probe_resource_keys()), *(yield from prober.probe_item_keys())]
+    resource_probes = yield from prober.probe_resource_keys()
+    item_probes = yield from prober.probe_item_keys()
+    probes = [*resource_probes, *item_probes]
     effective = [item.key for probe in probes for item in probe.sentinels.values()]
     effective += _iter_read_presets(prober)
     containers = ContainerIndex(prober.release.rendered.templates, probes)
@@ -260,13 +264,18 @@ class _Suggester:
             candidates = siblings or candidates
 
         has_own_templates = scope in self._own_charts and has_manifests(chart)
-        is_documented = not has_own_templates and _has_key(
-            load_chart_defaults(chart), name[len(scope) :]
-        )
+        own_name = name[len(scope) :]
+        is_documented = not has_own_templates and _has_key(load_chart_defaults(chart), own_name)
         template = ""
         if has_own_templates or is_documented:
             template = _find_intended_template(chart, scope, name, self._steps)
-        unread = UnreadKey(key, name, (), (), (), has_own_templates, is_documented, template)
+        unread = UnreadKey(
+            key,
+            name,
+            has_own_templates=has_own_templates,
+            is_documented=is_documented,
+            template=template,
+        )
         if aliased := self._list_aliased_keys(scope, name):
             return unread._replace(suggestions=tuple(aliased))
         return self._add_destinations(unread, candidates)
@@ -369,9 +378,8 @@ def _find_intended_template(
         if is_for_pod:
             fits = _has_container(name, content.decode(errors="replace"), own_key, own_reads)
         else:
-            fits = len(own_key) > 1 and any(
-                is_under_any_key(item, [own_key[:-1]]) for item in own_reads
-            )
+            parent = own_key[:-1]
+            fits = bool(parent) and any(is_under_any_key(item, [parent]) for item in own_reads)
         if fits:
             fitting.append(name)
     if len(fitting) != 1:

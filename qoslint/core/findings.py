@@ -483,7 +483,5 @@ class Report:
 def fold_chart_defaults(findings: Sequence[Finding]) -> tuple[Finding, ...]:
     """Keep only one of the notes on chart defaults, because text output prints them as one."""
     defaults = [finding for finding in findings if finding.listing.is_chart_default]
-    return (
-        *(finding for finding in findings if not finding.listing.is_chart_default),
-        *defaults[:1],
-    )
+    others = [finding for finding in findings if not finding.listing.is_chart_default]
+    return (*others, *defaults[:1])

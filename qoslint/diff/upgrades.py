@@ -108,9 +108,8 @@ def _summarize(
         kept = [(old, new) for old, new in pairs if old and new]
         for limit, alike in group_by(kept, _describe_lowered_limit).items():
             if limit:
-                lowered.append(
-                    f"{limit} for {_name_containers(new for _, new in alike)} of {label}"
-                )
+                containers = _name_containers(new for _, new in alike)
+                lowered.append(f"{limit} for {containers} of {label}")
         for alike in group_by(kept, _identify_change).values():
             clauses += _describe_container_change(alike, is_renamed)
         for added in _group_equal(new for old, new in pairs if new and not old):

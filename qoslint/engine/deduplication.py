@@ -182,9 +182,9 @@ def _build_finding(
 
 def _build_wording(violation: Violation) -> Wording:
     label = violation.affected.label
-    # A check of a whole cluster or change can spell out the label instead of using `OBJECT`.
     return Wording(
         template=violation.template,
+        # A check of a whole cluster or change can spell out the label instead of using `OBJECT`.
         subject=label if label in violation.message else "",
         heading=violation.heading,
         entry_text=violation.entry_text,

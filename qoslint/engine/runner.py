@@ -321,8 +321,9 @@ def _build_violation(
     severity = _resolve_severity(rule, problem, affected, location)
     if location.cause:
         # The usual advice is to set what is set already, but an error must name its assumptions.
-        advice = f"{location.cause} {advice if severity is Severity.ERROR else ''}".rstrip()
-        keys = keys[1:]
+        kept_advice = advice if severity is Severity.ERROR else ""
+        advice = f"{location.cause} {kept_advice}".rstrip()
+        keys = keys[1:]  # The first is the key of `location`, which is set already.
     if rule.page.advice == "sizing" and location.remote_file and not (keys or advice):
         advice = f"{rule.describe().help} No setting for that was found, so patch the output."
     return Violation(

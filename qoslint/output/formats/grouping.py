@@ -106,7 +106,7 @@ def group_findings(findings: Sequence[Finding], report: Report) -> list[ReportIt
     others = [item for item in findings if item.severity is not Severity.ERROR]
     items = list(_group_errors(errors, report))
     lists = group_by(others, _identify_list).values()
-    sharing = sum(_shares_entries(members[0]) for members in lists)
+    warning_list_count = sum(_shares_entries(members[0]) for members in lists)
     missing_room = LISTED_MISSING_REQUESTS
     for members in lists:
         first = members[0]
@@ -114,11 +114,11 @@ def group_findings(findings: Sequence[Finding], report: Report) -> list[ReportIt
         if has_details or (len(members) == 1 and first.listing.is_traced):
             items += members
         elif _shares_entries(first):
-            limit = max(_MAX_WARNING_ENTRIES // sharing, _MIN_ENTRIES)
+            limit = max(_MAX_WARNING_ENTRIES // warning_list_count, _MIN_ENTRIES)
             items.append(_build_list(members, _choose_entries(members, limit), report))
         elif first.severity is Severity.NOTE:
             items.append(_build_list(members, _choose_entries(members, _MIN_ENTRIES), report))
-        else:
+        else:  # The lists of missing requests share a limit of their own.
             entries = _choose_entries(members, max(missing_room, 1))
             missing_room -= len(entries)
             items.append(_build_list(members, entries, report))
@@ -179,9 +179,8 @@ def _is_named_by_keys(finding: Finding) -> bool:
 def _choose_entries(findings: Sequence[Finding], limit: int) -> list[_Alike]:
     entries: list[_Alike] = []
     per_line: Counter[str] = Counter()
-    for alike in group_by(
-        (item for item in findings if item.listing.is_traced), _identify_entry
-    ).values():
+    traced = [finding for finding in findings if finding.listing.is_traced]
+    for alike in group_by(traced, _identify_entry).values():
         place = format_location(alike[0].location)
         per_line[place] += 1
         if per_line[place] <= _MAX_ENTRIES_PER_LINE:
@@ -271,13 +270,13 @@ def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> st
 
 def summarize_notes(notes: Iterable[Finding], report: Report) -> Iterator[NoteSummary]:
     """Yield one line for the notes of each rule."""
-    is_minor = any(item.severity > Severity.NOTE for item in report.findings)
+    has_worse_findings = any(item.severity > Severity.NOTE for item in report.findings)
     for code, findings in group_by(notes, lambda finding: finding.rule).items():
         first = findings[0]
         # A note on a chart's defaults is not traced to its line for this format.
         if len(findings) == 1 and not first.listing.is_chart_default:
             title = f"{format_location(first.location)}: {first.message}"
-            advice = "" if is_minor and not report.is_change else first.help
+            advice = "" if has_worse_findings and not report.is_change else first.help
             yield NoteSummary(rule=code, title=title, help=advice)
         else:
             rule = _find_rule(first, report)

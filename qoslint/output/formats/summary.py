@@ -69,9 +69,10 @@ def format_summary(
     if style.verbosity >= 0:
         yield from _format_checked(report)
     groups = list_unreported_groups(report, style)
-    entries = (
-        summarize_groups(groups, len(groups)) if is_published else _list_entries(groups, style)
-    )
+    if is_published:
+        entries = summarize_groups(groups, len(groups))
+    else:
+        entries = _list_entries(groups, style)
     yield from _format_gaps(entries)
     yield from _format_notices(report, style)
     for line in report.failed_checks:
@@ -88,6 +89,8 @@ def format_summary(
 def _format_checked(report: Report) -> Iterator[Cell | Table]:
     """Say what was checked: a row for each cluster or variant, and the pods of all."""
     rows = _merge_standalone([row for row in report.checked if any(row.pods.values())])
+    # A project without clusters and variants has nothing to name.
+    has_names = len(rows) > 1 or any(row.variant != "" for row in rows)
     if len(rows) > 1:
         yield _build_cluster_table(rows[:_MAX_ROWS])
     if rest := rows[_MAX_ROWS:]:
@@ -99,15 +102,14 @@ def _format_checked(report: Report) -> Iterator[Cell | Table]:
         total = format_count(sum(pods.values()), "pod")
         if report.coverage.test_pods:
             total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
-        # A project without clusters and variants has nothing to name.
-        if len(rows) == 1 and rows[0].variant != "":
+        if has_names and len(rows) == 1:
             noun = "cluster" if rows[0].variant is None else "variant"
             yield f"{total}: {counts} in {noun} {_name_cluster(rows[0])}"
         elif len(rows) > 1:
             yield f"{total}: {counts}"
         else:
             yield join(f"{total}: {counts}. ", styled("Run `qoslint pods` for the list.", "faint"))
-    if any(row.is_guessed and (len(rows) > 1 or row.variant != "") for row in rows):
+    if has_names and any(row.is_guessed for row in rows):
         if report.has_config:
             yield "To correct a guess, run `qoslint init`, which prints the entries to copy."
         else:

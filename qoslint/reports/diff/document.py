@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Annotated, Final, Literal, NamedTuple, TypedDict
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -316,9 +317,8 @@ def _serialize_workload(
 ) -> WorkloadChangeJson:
     subject, before = change.subject, change.before
     obj = subject.workload.object
-    edits = [
-        edit for cause in change.causes if cause.kind is CauseKind.TEMPLATE for edit in cause.edits
-    ]
+    template_causes = [cause for cause in change.causes if cause.kind is CauseKind.TEMPLATE]
+    edits = chain.from_iterable(cause.edits for cause in template_causes)
     return {
         "cluster": subject.cluster,
         "namespace": subject.namespace,

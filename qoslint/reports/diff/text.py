@@ -50,6 +50,7 @@ _CAUSE_PREFIXES = {
 }
 _CLASSES = ("BestEffort", "Burstable", "Guaranteed")
 _UNSET_AMOUNTS = {"requests": 0, "limits": math.inf}
+"""What an absent or zero amount counts as, so that adding a limit lowers it."""
 _MAX_TABLE_LENGTH = 40_000
 _MAX_CAUSES_LENGTH = 15_000
 _MAX_CELL_LENGTH = 4000

@@ -173,7 +173,8 @@ def _explain_class(evaluation: PodEvaluation) -> str:
     if len(list(evaluation.effective.pod.containers_with_paths())) == 1:
         return reason
     others = len({obstacle.path for obstacle in evaluation.obstacles}) - 1
-    return f"{reason} ({first.container.name}{f' and {others} more' if others else ''})"
+    more = f" and {others} more" if others else ""
+    return f"{reason} ({first.container.name}{more})"
 
 
 def _explain_unknown(evaluated: EvaluatedWorkload) -> str:

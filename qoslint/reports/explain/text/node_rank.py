@@ -57,7 +57,8 @@ def list_rank_values(rank: WorkloadRankJson | None, verbose: bool) -> Iterator[t
     """Yield (title, ranks) for the selected signal, or for all signals if `verbose`."""
     if not rank:
         return
-    for ranking in rank["signals"][: None if verbose else 1]:
+    rankings = rank["signals"] if verbose else rank["signals"][:1]
+    for ranking in rankings:
         for title, value in zip(_RANK_TITLES, _format_ranks(ranking), strict=True):
             yield f"{title} for {ranking['signal']}", value
 

@@ -154,10 +154,10 @@ class Plan:
             for layer in target.values_layers:
                 if layer.document:  # Its `file` is the id of a rendered text.
                     users[layer.file].append(target)
+        if not users:
+            return []
         pending = list(providers)
         count, seen = len(pending), set(map(id, pending))
-        if not users:
-            return pending[count:]
         for provider in pending:
             definition = provider.definition
             if definition is None:

@@ -365,9 +365,9 @@ def _split_actions(template: str, dialect: Dialect) -> Iterator[str | list[re.Ma
 @lru_cache(maxsize=1024)  # A template is rendered for each parameter set.
 def _check_functions(template: str, dialect: Dialect) -> None:
     """Raise TemplateError for a function that the controller lacks, even in a dead branch."""
-    known = {*dialect.function_names, *_GO_WORDS.split()}
     if not dialect.function_names:
         return
+    known = {*dialect.function_names, *_GO_WORDS.split()}
     for part in _split_actions(template, dialect):
         if isinstance(part, str):
             continue

@@ -252,9 +252,9 @@ class Guards:
         mounted: set[str] = set()
         for container in self._iter_containers():
             mounted.update(get_str(item, "name") for item in as_list(container.get("volumeMounts")))
-        total = 0
         if not self.evaluated.effective:
-            return total
+            return 0
+        total = 0
         for volume in self.evaluated.effective.pod.volumes:
             if volume.medium == "Memory" and volume.name in mounted:
                 size = volume.size_limit.value() if volume.size_limit else 0

@@ -31,10 +31,12 @@ def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
     cluster = evaluated.cluster
     checked = {obj.id: f"{obj.kind} {cluster.qualified_name(obj)}" for obj in cluster.objects}
     for scope in probe_limit_ranges(cluster):
-        rejected = (
-            _report_rejected_default(scope, default) for default in find_rejected_defaults(scope)
-        )
-        for problem in rejected if scope.always_rejected else _check_conflicting_defaults(scope):
+        if scope.always_rejected:
+            defaults = find_rejected_defaults(scope)
+            problems = [_report_rejected_default(scope, default) for default in defaults]
+        else:
+            problems = list(_check_conflicting_defaults(scope))
+        for problem in problems:
             yield from _move_to_checked_object(problem, checked)
 
 

@@ -25,11 +25,12 @@ def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
         for obj in cluster.cluster.objects
         if (obj.group, obj.kind) == (VPA_GROUP, VPA_KIND)
     }
+    if not problems:
+        return
     namespaces = frozenset(map(cluster.cluster.resolve_namespace, problems))
-    if problems:
-        for evaluated in include_context(cluster, namespaces).workloads:
-            if evaluated.scaled and (obj := evaluated.scaled[0].autoscaler.object) in problems:
-                problems[obj] += _check_qos_change(evaluated.scaled[0].autoscaler, evaluated)
+    for evaluated in include_context(cluster, namespaces).workloads:
+        if evaluated.scaled and (obj := evaluated.scaled[0].autoscaler.object) in problems:
+            problems[obj] += _check_qos_change(evaluated.scaled[0].autoscaler, evaluated)
     for obj, own in problems.items():
         label = f"{VPA_KIND} {cluster.cluster.qualified_name(obj)}"
         yield from (replace(problem, object_label=label) for problem in own)

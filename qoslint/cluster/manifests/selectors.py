@@ -101,17 +101,14 @@ def parse_label_requirement(expression: str) -> LabelSelectorRequirement:
 
 def parse_selector_argument(text: str) -> LabelRequirements:
     """Parse the argument of kubectl's -l; raise UsageError if it is malformed."""
+    if not text.strip():
+        return ()
     requirements = []
-    if text.strip():
-        for part in re.split(",(?![^(]*\\))", text):
-            compact = re.sub(r" ?([!=(),]) ?", r"\1", " ".join(part.split()))
-            if not re.fullmatch(
-                r"![\w./-]+|[\w./-]+([!=]?=[\w.-]*| (not)?in\([\w.,-]+\))?", compact
-            ):
-                raise UsageError(f"invalid label selector {part!r}; use app=web or 'app in (a,b)'")
-            requirements.append(
-                parse_label_requirement(compact.replace("==", "=").replace("(", " ("))
-            )
+    for part in re.split(r",(?![^(]*\))", text):  # The commas of `in (a,b)` do not split.
+        compact = re.sub(r" ?([!=(),]) ?", r"\1", " ".join(part.split()))
+        if not re.fullmatch(r"![\w./-]+|[\w./-]+([!=]?=[\w.-]*| (not)?in\([\w.,-]+\))?", compact):
+            raise UsageError(f"invalid label selector {part!r}; use app=web or 'app in (a,b)'")
+        requirements.append(parse_label_requirement(compact.replace("==", "=").replace("(", " (")))
     return tuple(requirements)
 
 

@@ -161,12 +161,10 @@ def build_kubelet(node: NodeProfile, features: Features) -> Kubelet:
     resources = compute_node_resources(
         effective, _build_capacity(node), features, node.os, node.filesystems
     )
-    if node.kubelet:
-        # A node too small for the defaults is not a config error, and its OOM scores are valid.
-        for failure in resources.failures:
-            raise _build_startup_error(
-                node, _FIELDS_BY_STEP.get(failure.step, ()), failure.messages
-            )
+    # A node too small for the defaults is not a config error, and its OOM scores are valid.
+    if node.kubelet and resources.failures:
+        failure = resources.failures[0]
+        raise _build_startup_error(node, _FIELDS_BY_STEP.get(failure.step, ()), failure.messages)
     return Kubelet(node, gates, effective, resources)
 
 

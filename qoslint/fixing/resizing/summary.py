@@ -148,10 +148,10 @@ def _iter_unmatched(last: ResizePass) -> Iterator[tuple[EvaluatedWorkload, str]]
     matched = {item.evaluated for item in last.planner.bounds.measured.values()}
     for cluster in last.state.clusters:
         snapshot = last.state.config.snapshots.get(cluster.cluster.snapshot.file)
-        others = {build_pod_owner(item): item for item in cluster.workloads if item not in matched}
-        index = PodOwnerIndex(others)
         if not snapshot:
             continue
+        others = {build_pod_owner(item): item for item in cluster.workloads if item not in matched}
+        index = PodOwnerIndex(others)
         for usage in snapshot.usages:
             for owner in find_owners(index, usage):
                 if others[owner].is_known(Fact.AMOUNTS):

@@ -109,11 +109,10 @@ class ComparedRevisions:
         for target, old in _iter_siblings(self.base, use, origin):
             is_retargeted = old.digest == patch.digest and (old.target, old.digest) not in kept
             is_same = old.target == patch.target or is_retargeted
-            if (
-                old.selects
-                and is_same
-                and (old.has_name or self._has_unpatched_object(target, old))
-            ):
+            if not (old.selects and is_same):
+                continue
+            # A patch for a kind or label has done no harm if its objects were merely deleted.
+            if old.has_name or self._has_unpatched_object(target, old):
                 return True
         return False
 

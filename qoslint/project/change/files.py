@@ -109,11 +109,12 @@ class ChangedFiles:
         if new is None:
             return None
         changes = find_changed_lines(normalize(old or ""), normalize(new))
+        if not changes.edited:
+            return changes
         moved: set[int] = set()
-        if changes.edited:
-            for chunk in split_documents(new):
-                if normalize(_strip_markers(chunk.text)) in self._list_old_documents(normalize):
-                    moved.update(range(chunk.line, chunk.line + len(chunk.text.splitlines())))
+        for chunk in split_documents(new):
+            if normalize(_strip_markers(chunk.text)) in self._list_old_documents(normalize):
+                moved.update(range(chunk.line, chunk.line + len(chunk.text.splitlines())))
         return changes._replace(edited=changes.edited - moved)
 
     def _find_origin(self, file: str) -> str:

@@ -167,18 +167,19 @@ def find_upgrades(
     head: ProjectState,
 ) -> Iterator[Upgrade]:
     """Yield an upgrade for each target, cluster and set of versions that changes pods."""
+    if not targets:
+        return
     groups: dict[tuple[TargetName, str, tuple[_SourceChange, ...]], list[WorkloadChange]]
     groups = defaultdict(list)
     new_names = {(item.before.name, item.before.route): name for name, item in targets.items()}
-    if targets:
-        for change in _iter_template_changes(comparison, base, head):
-            workload = change.subject.workload
-            name = name_target(workload.object.document)
-            name = name if change.after else new_names.get(name, name)
-            if name in targets and "test" not in workload.tags:
-                sources = _select_sources(targets[name], change.subject)
-                if sources:
-                    groups[name, change.subject.cluster, sources].append(change)
+    for change in _iter_template_changes(comparison, base, head):
+        workload = change.subject.workload
+        name = name_target(workload.object.document)
+        name = name if change.after else new_names.get(name, name)
+        if name in targets and "test" not in workload.tags:
+            sources = _select_sources(targets[name], change.subject)
+            if sources:
+                groups[name, change.subject.cluster, sources].append(change)
     for (name, cluster, sources), changes in groups.items():
         target = targets[name].after
         upgrade = Upgrade(

@@ -228,6 +228,8 @@ def _iter_list(key: str, hints: Sequence[Hint], indent: str) -> Iterator[Annotat
     unique = [*{hint.value: hint for hint in hints if hint.key == key}.values()]
     if unique:
         yield f"{indent}{key}:"
-    for hint in unique[:_MAX_NODES] if key == "nodes" else unique:
+    if key == "nodes":
+        unique = unique[:_MAX_NODES]
+    for hint in unique:
         line = f"{indent}  - {format_flow_value(hint.value)}"
         yield line if hint.is_path else AnnotatedLine(line, f"from {hint.route.file}")

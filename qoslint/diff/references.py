@@ -328,10 +328,8 @@ class ReferenceReader:
             # Several Kustomizations may deploy one manifest, each under another name.
             label = target.name if "${" in title else truncate_label(title)
             for name, path, is_supplied, is_assumed in iter_variable_uses(data, target):
-                is_kept_in_git = (
-                    name in (target.substitution.variables or ())
-                    and not target.substitution.is_complete
-                )
+                is_defined = name in (target.substitution.variables or ())
+                is_kept_in_git = is_defined and not target.substitution.is_complete
                 provider = Provider(target.declared_at.file, target.name) if is_supplied else None
                 ref = FieldRef(ObjectId(source.id, document.number, ()), path)
                 for cluster in sorted(self.router.find_names(source.route)):

@@ -38,9 +38,8 @@ def suggest_error_exclusion(
     paths = set(map(state.discovery.plan.graph.variants.to_project_path, paths)) - {"", "/"}
     if not paths or state.config.directory is None:
         return
-    patterns = json.dumps(
-        [*map(format_exclude_pattern, sorted(paths)[:_MAX_PATTERNS])], ensure_ascii=False
-    )
+    listed = [format_exclude_pattern(path) for path in sorted(paths)[:_MAX_PATTERNS]]
+    patterns = json.dumps(listed, ensure_ascii=False)
     message = f"If the files with errors are not deployed, configure `exclude: {patterns}`."
     if len(paths) > _MAX_PATTERNS:
         message += f" Run again for the other {len(paths) - _MAX_PATTERNS}."

@@ -111,6 +111,11 @@ class ApplicationPart(NamedTuple):
     source_number: int = 0
     """It starts at 1, and is 0 for any other target."""
 
+    @property
+    def source_index(self) -> int:
+        """The index in `spec.sources`, which is 0 for an only source."""
+        return max(0, self.source_number - 1)
+
 
 class RenderTarget(NamedTuple):
     """A chart, kustomization or directory to render.

@@ -374,7 +374,7 @@ def get_document_target(document: Document | InvalidDocument) -> RenderTarget | 
 
 def _find_source_path(application: object, target: RenderTarget) -> FieldPath:
     if get_field(application, "spec", "sources"):
-        return "spec", "sources", max(0, target.application.source_number - 1)
+        return "spec", "sources", target.application.source_index
     return "spec", "source"
 
 

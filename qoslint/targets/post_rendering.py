@@ -100,6 +100,7 @@ def _describe_render(
 ) -> RenderInfo:
     link_targets = filter(None, map(context.tree.resolve, output.inputs))
     has_encrypted_variables = None in (target.substitution.variables or {}).values()
+    has_placeholders = any(doubt.kind is DoubtKind.PLACEHOLDER for doubt in target.doubts)
     has_post_build = target.deployer == "Kustomization"
     return RenderInfo(
         target=target.name,
@@ -119,8 +120,7 @@ def _describe_render(
         is_standalone_chart=target.is_standalone_chart,
         assumed_release=target.assumed_release,
         is_partial=bool(output.omitted),
-        has_placeholder_values=bool(output.missing_values)
-        or any(doubt.kind is DoubtKind.PLACEHOLDER for doubt in target.doubts),
+        has_placeholder_values=bool(output.missing_values) or has_placeholders,
         fleet_reason=target.fleet_reason,
         unsubstituted="".join(item.text for item in output.texts) if has_post_build else "",
     )

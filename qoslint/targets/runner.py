@@ -121,9 +121,8 @@ class RenderRunner:
             if not self._load_entry(key.id):
                 continue
             for _, text in self._entries[key.id].texts:
-                if (
-                    target.substitution.variables is None or "$" not in text
-                ):  # Otherwise the text changes.
+                is_parsed_as_stored = target.substitution.variables is None or "$" not in text
+                if is_parsed_as_stored:
                     texts.append(text)
         preload_texts(texts)
 

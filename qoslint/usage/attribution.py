@@ -65,9 +65,8 @@ class ProjectWorkloads:
         if not unnamed:
             return snapshot.usages, []
         kept, problem = self.drop_ambiguous(snapshot.usages)
-        if unnamed[0].snapshot.has_other_clusters and (
-            snapshot.objects or "nodes" in snapshot.file.data
-        ):
+        has_policies_or_nodes = bool(snapshot.objects) or "nodes" in snapshot.file.data
+        if has_policies_or_nodes and unnamed[0].snapshot.has_other_clusters:
             names = join_truncated(cluster.name for cluster in unnamed)
             alone = f"Ignored the policies and nodes, which may not be those of {names}"
             problem = f"{problem}, and the policies and nodes" if problem else alone

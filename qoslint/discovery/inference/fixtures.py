@@ -59,10 +59,11 @@ def find_sample_directories(
         for role in _iter_candidates(files, options.project_directory)
         if not _is_configured(role.path, options)
     }
+    if not candidates:
+        return SampleDirectories({}, {})
+    # One file is searched at a time, because the first workload settles it.
     others = (file for file in files if find_enclosing(file, candidates) is None)
-    if not candidates or not any(
-        tree.search_texts("workload", [file], _has_workload) for file in others
-    ):
+    if not any(tree.search_texts("workload", [file], _has_workload) for file in others):
         return SampleDirectories({}, {})
 
     # An entry point must be read, so that `entry_points` can decide whether someone applies it.

@@ -150,12 +150,10 @@ def _find_flux_directories(entries: Entries, variants: VariantIndex) -> tuple[se
                 tops[directory] = match[0]
         elif find_enclosing(directory, outermost) is None:
             top = variants.find_directory(directory)
+            if not top or top == directory:
+                continue
             # An environment with a bootstrap in it has a directory for each cluster.
-            if (
-                top
-                and top != directory
-                and not any(is_under_any([top], item) for item in bootstrapped)
-            ):
+            if not any(is_under_any([top], item) for item in bootstrapped):
                 tops[directory] = top
     assumed = _merge_layers(outermost, tops, entries)
 

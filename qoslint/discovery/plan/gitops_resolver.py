@@ -229,9 +229,9 @@ def drop_overridden_objects(results: Sequence[RenderResult]) -> list[RenderResul
     """
     later: defaultdict[object, set[object]] = defaultdict(set)
     kept = list(results)
-    for index, result in sorted(
-        enumerate(results), key=lambda item: -item[1].target.application.source_number
-    ):
+    source_numbers = [result.target.application.source_number for result in results]
+    for index in sorted(range(len(results)), key=lambda index: -source_numbers[index]):
+        result = results[index]
         target = result.target
         if not (target.application.title and result.parsed_files):
             continue

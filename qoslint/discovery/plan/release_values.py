@@ -66,10 +66,17 @@ def list_releases(spec: TargetSpec, inputs: Iterable[str], read: ReadText) -> li
 
 def describe_remote_release(target: UnresolvedTarget) -> Release:
     """Return the release of a chart that is not available."""
-    spec = ChartSpec("", "", "", "", target.release.layers, target.release.parameters)
-    return Release(
-        target.release.chart, spec._replace(unread_after=target.release.unread_after), {}
+    release = target.release
+    spec = ChartSpec(
+        directory="",
+        release="",
+        namespace="",
+        kubernetes="",
+        layers=release.layers,
+        parameters=release.parameters,
+        unread_after=release.unread_after,
     )
+    return Release(release.chart, spec, {})
 
 
 def add_values_kinds(

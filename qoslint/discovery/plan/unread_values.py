@@ -317,9 +317,9 @@ class UnreadValueSearch:
             and parameter.name in (get_str(entry, "name"), get_str(entry, "targetPath"))
         ]
         if target.application.source_number:
-            paths = [
-                path for path in paths if target.application.source_number - 1 in path[:-3]
-            ] or paths
+            # Other sources may have the same parameter. A path ends in `parameters[N].value`.
+            own_paths = [path for path in paths if target.application.source_index in path[:-3]]
+            paths = own_paths or paths
         if document and paths:
             return LocationQuery(document, paths[-1])
         if parameter.location:

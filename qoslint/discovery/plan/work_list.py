@@ -533,10 +533,8 @@ class WorkList:
                 summary = add_values_kinds(part.summary, part.build.inputs.charts, kind_filter)
                 yield Part(part.key, status, digest, summary, part.is_loaded)
         for target, status in zip(unresolved, statuses[len(results) :], strict=True):
-            data: object = target.digest or (
-                target.message,
-                [item.text for item in target.release.layers],
-            )
+            values = [layer.text for layer in target.release.layers]
+            data: object = target.digest or (target.message, values)
             # An edit to any input of an unchecked target must report the target.
             inputs = list_unresolved_inputs(target, self._runner.context.checkout)
             data = data, [*map(self._runner.context.tree.identify, inputs)]
@@ -570,9 +568,8 @@ class WorkList:
                 status = status._replace(definition=definition)
             elif status.is_skipped:
                 outline = unresolved[status.name, status.route, status.layers]
-                status = status._replace(
-                    layers=self._gitops.rows.complete([outline])[0].release.layers
-                )
+                release = self._gitops.rows.complete([outline])[0].release
+                status = status._replace(layers=release.layers)
             completed.append(status)
         return completed
 

@@ -221,7 +221,7 @@ def _move_to_argo_source(patch: NewPatch, files: SourceFiles, project: ProjectSi
     declaration = project.documents.get(target.declared_by) if target.declared_by else None
     source = "source"
     if isinstance(declaration, Document) and get_field(declaration.data, *root, "sources"):
-        source = f"sources[{max(0, target.application.source_number - 1)}]"
+        source = f"sources[{target.application.source_index}]"
     field = f"`{format_field_path(root)}.{source}.kustomize`"
     if target.deployer == "Application":
         return replace(patch, place=f"{field} of {target.name} in {file}")

@@ -59,9 +59,8 @@ def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableU
         for match in _EXPRESSION.finditer(text):
             name, has_default = match["name"], bool(match["default"])
             is_in_git = name in (variables or ()) or has_default
-            is_supplied = variables is not None and (
-                is_in_git or not target.substitution.is_complete
-            )
+            may_be_defined = is_in_git or not target.substitution.is_complete
+            is_supplied = variables is not None and may_be_defined
             yield VariableUse(name, path, is_supplied, is_assumed=is_supplied and not is_in_git)
 
 

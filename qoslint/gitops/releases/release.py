@@ -169,11 +169,9 @@ def label_targets(
     except UnresolvedTargetError as error:
         failed = error.unresolved._replace(directory=chart if isinstance(chart, str) else None)
         if isinstance(chart, RemoteChart):
-            failed = failed._replace(
-                release=failed.release._replace(
-                    chart=chart.name, unread_after=len(failed.release.layers)
-                )
-            )
+            known = failed.release
+            known = known._replace(chart=chart.name, unread_after=len(known.layers))
+            failed = failed._replace(release=known)
         items = [failed]
     title = f"{deployer} {name} ({variant})" if variant else f"{deployer} {name}"
     for item in items:

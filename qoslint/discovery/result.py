@@ -14,6 +14,7 @@ from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, ObjectId, Remark
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.span import FileLine
+from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.left_out import LeftOut, report_left_out
 from qoslint.discovery.inference.other_tools import ToolFile
@@ -85,6 +86,10 @@ class PatchUse(NamedTuple):
     def settings(self) -> tuple[PatchSetting, ...]:
         """The settings that are not in force, such as `limits.memory 2Gi`."""
         return (self.dropped or self.patch).settings
+
+    def describe_settings(self) -> str:
+        """Name the settings for a message, even if the patch does not spell them out."""
+        return join_truncated(map(str, self.settings)) if self.settings else "its settings"
 
 
 class PatchAudit(NamedTuple):

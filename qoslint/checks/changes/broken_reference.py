@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import OBJECT, Problem
-from qoslint.core.text import join_truncated
 from qoslint.diff.references import PATH, VARIABLE, BrokenReference
 from qoslint.discovery.result import PatchUse
 from qoslint.source.remote import strip_mounts
@@ -18,7 +17,7 @@ def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Probl
     """Report the reference. The users of one missing object share a finding."""
     if isinstance(broken, PatchUse):
         target = broken.patch.target
-        settings = join_truncated(map(str, broken.settings)) if broken.settings else "its settings"
+        settings = broken.describe_settings()
         message = (
             f"This patch no longer selects an object ({target}), so it does not apply {settings}."
         )

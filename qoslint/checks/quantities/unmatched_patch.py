@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.text import join_truncated
 from qoslint.discovery.result import PatchUse
 from qoslint.plugin import Problem, Severity
 
@@ -12,7 +11,7 @@ from qoslint.plugin import Problem, Severity
 def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
     """Report the `target`, with the nearest object. All builds share one finding."""
     target = use.patch.target
-    settings = join_truncated(map(str, use.settings)) if use.settings else "its settings"
+    settings = use.describe_settings()
     message = f"This patch selects no object ({target}), so it does not apply {settings}."
     advice = f"{use.patch.advice} Review the settings first, and delete an obsolete patch."
     # A patch for a kind or a label may be there for objects that come later.

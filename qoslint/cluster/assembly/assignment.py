@@ -218,7 +218,7 @@ def assign_members(
     names = [members.name for _, members in groups]
     for name, spec in router.declared.items():
         # An entry for leftovers may be empty.
-        if not spec.paths and spec.name not in names and name.partition("/")[0] != STANDALONE:
+        if not spec.paths and spec.name not in names and not is_standalone_name(name):
             hint = format_suggestion(name, names) or "."
             message = f"Nothing is deployed to the configured cluster {name!r}{hint}"
             notices = (Gap(Cause.EMPTY_CLUSTER, f"cluster {name}", message=message),)
@@ -370,9 +370,14 @@ def _is_default_render(route: Route) -> bool:
     return route == Route(route.file) and posixpath.basename(route.file) == "Chart.yaml"
 
 
+def is_standalone_name(name: str) -> bool:
+    """Return whether a cluster's name is `standalone` or `standalone/VARIANT`."""
+    return name.partition("/")[0] == STANDALONE
+
+
 def rank_environment(name: str) -> int:
     """Put a name that says nothing, such as `default`, between production and the other stages."""
-    if name.partition("/")[0] == STANDALONE:
+    if is_standalone_name(name):
         return 3  # The project has clusters, and none of them deploys this.
     if is_production(name):
         return 0

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from qoslint.cluster.assembly.assignment import STANDALONE
+from qoslint.cluster.assembly.assignment import STANDALONE, is_standalone_name
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import (
     ClusterSummary,
@@ -121,7 +121,7 @@ def _merge_standalone(rows: Sequence[ClusterSummary]) -> list[ClusterSummary]:
     merged = []
     pods: Counter[str] = Counter()
     for row in rows:
-        if row.variant is not None and row.name.partition("/")[0] == STANDALONE:
+        if row.variant is not None and is_standalone_name(row.name):
             pods.update(row.pods)
         else:
             merged.append(row)

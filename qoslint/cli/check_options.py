@@ -104,9 +104,12 @@ class CheckOptions(NamedTuple):
                 return ""
         if _STDIN in self.paths:
             return ""
-        words = ["qoslint", "check", *self.paths, *["--staged"] * self.staged]
+        words = ["qoslint", "check", *self.paths]
+        if self.staged:
+            words.append("--staged")
         for option, value in (("--since", self.since), ("--cluster", self.cluster)):
-            words += [option, value] if value else []
+            if value:
+                words += [option, value]
         return shlex.join(words)
 
     @property
@@ -123,7 +126,8 @@ class CheckOptions(NamedTuple):
             if not value or parameter.name not in _INPUT_PARAMETERS:
                 continue
             option = max(parameter.opts, key=len)
-            for item in value if parameter.multiple else [value]:
+            items = value if parameter.multiple else [value]
+            for item in items:
                 words += [option] if item is True else [option, str(item)]
         return shlex.join(words)
 

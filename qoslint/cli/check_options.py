@@ -25,6 +25,8 @@ from qoslint.core.errors import UsageError
 from qoslint.output.formats.registry import FORMATS
 from qoslint.project.api import Project, load
 from qoslint.project.request import Needs
+from qoslint.remote.context import is_git_url
+from qoslint.source.remote import redact_url
 
 _STDIN = "-"
 _REPEATABLE_PARAMETERS = {
@@ -36,7 +38,7 @@ _INPUT_PARAMETERS = {
     *("config", "isolated", "context", "exclude", "values", "release_namespace"),
     *("kube_version", "allow_exec"),
 }
-"""The parameters that decide which pods there are, and that cannot hold a secret."""
+"""The parameters that decide which pods there are, other than `--set`."""
 _FAIL_LEVELS = ("error", "warning", "note", "never")
 
 
@@ -115,8 +117,9 @@ class CheckOptions(NamedTuple):
     @property
     def sizing_command(self) -> str:
         """A command that loads the same pods, or "" if it cannot be printed or has usage."""
-        # The report may be published, and `--set` or a chart's URL can hold a password.
-        is_private = self.overrides.get("set") or self.overrides.get("chart_url")
+        # The report may be published, and `--set` or a URL can hold a password.
+        has_login = any(redact_url(url) != url for url in filter(is_git_url, self.context))
+        is_private = has_login or self.overrides.get("set") or self.overrides.get("chart_url")
         if is_private or self.overrides.get("usage") or _STDIN in self.paths:
             return ""
         context = click.get_current_context()

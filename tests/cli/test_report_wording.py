@@ -58,6 +58,23 @@ def test_printed_command_writes_the_missing_requests(qoslint, repository, others
     assert [item["at"]["file"] for item in find(qoslint, "QOS103")] == list(others)
 
 
+@pytest.mark.parametrize(
+    ("url", "is_printed"),
+    [
+        ("https://example.com/team/platform.git//limits?ref=main", True),
+        ("https://ci:hunter2@example.com/team/platform.git//limits?ref=main", False),
+        ("git::https://ci:hunter2@example.com/team/platform.git//limits", False),
+        ("https://example.com/team/platform.git//limits?ref=main&token=hunter2", False),
+    ],
+)
+def test_printed_command_has_no_credentials(qoslint, repository, url, is_printed):
+    repository.write({"web.yaml": pod("web")})
+    output = qoslint("check", "-o", "markdown", "--context", url).stdout
+    assert "QOS103" in output
+    assert "hunter2" not in output
+    assert ("--unsafe-fixes" in output) is is_printed
+
+
 def test_services_come_before_jobs(qoslint, repository):
     repository.write({f"{name}.yaml": pod(name) + "  restartPolicy: Never\n" for name in "abcde"})
     repository.write({"web.yaml": pod("web")})

@@ -13,6 +13,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import TypeAlias
 
+from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.core.findings import (
     LISTED_MISSING_REQUESTS,
     OBJECT,
@@ -236,7 +237,15 @@ def _list_targets(items: Sequence[Violation], documents: DocumentIndex) -> tuple
 
 
 def _pick_primary(items: Sequence[Violation]) -> Violation:
-    return min(items, key=lambda item: (-item.severity, *_location_sort_key(item.location)))
+    """Choose the violation that the message describes. At one line, production comes first."""
+    return min(
+        items,
+        key=lambda item: (
+            -item.severity,
+            *_location_sort_key(item.location),
+            rank_environment(item.affected.cluster),
+        ),
+    )
 
 
 def _group_sort_key(items: Sequence[Violation]) -> tuple[object, ...]:

@@ -75,6 +75,45 @@ def test_printed_command_has_no_credentials(qoslint, repository, url, is_printed
     assert ("--unsafe-fixes" in output) is is_printed
 
 
+def test_usage_of_an_unknown_cluster_lists_the_clusters(qoslint, repository):
+    repository.write({"dev/web.yaml": pod("web"), "prod/web.yaml": pod("web"), "top.txt": TOP})
+    result = qoslint("check", "--usage", "live=top.txt")
+    assert result.returncode == 2
+    assert "unknown cluster 'live'; the project has dev and prod" in result.stderr
+
+
+@pytest.mark.parametrize("selection", ["--cluster=dev", "dev"])
+def test_usage_of_an_unselected_cluster_is_accepted(qoslint, repository, selection):
+    repository.write({"dev/web.yaml": pod("web"), "prod/web.yaml": pod("web"), "top.txt": TOP})
+    repository.write({".qoslint.yaml": "{}"})
+    result = qoslint("check", selection, "--usage", "prod=top.txt")
+    assert result.returncode == 0, result.stderr
+    assert "QOS412" not in result.stdout
+
+
+@pytest.mark.slow
+def test_finding_in_a_shared_base_names_the_production_workload(qoslint, repository):
+    files = {"base/web.yaml": pod("web"), "base/kustomization.yaml": "resources: [web.yaml]"}
+    for stage in ("dev", "prod"):
+        files[f"envs/{stage}/kustomization.yaml"] = f"resources: [../../base]\nnamespace: {stage}"
+    repository.write(files)
+    [finding] = find(qoslint, "QOS103")
+    assert finding["message"].startswith("Pod prod/web is BestEffort")
+
+
+@pytest.mark.slow
+def test_diff_names_an_edited_workload_and_its_line_once(qoslint, repository):
+    before = DEPLOYMENT % ("web", "requests: {cpu: 2, memory: 2Gi}")
+    repository.write({"dev/web.yaml": before, "prod/web.yaml": before})
+    repository.commit()
+    repository.write({"prod/web.yaml": before.replace("2", "1")})
+    assert qoslint("diff").stdout.split("\n\n")[1].splitlines() == [
+        "Deployment shop/web in cluster prod (prod/web.yaml:14)",
+        "  container 'app' requests.cpu: 2 → 1",
+        "  container 'app' requests.memory: 2Gi → 1Gi",
+    ]
+
+
 def test_services_come_before_jobs(qoslint, repository):
     repository.write({f"{name}.yaml": pod(name) + "  restartPolicy: Never\n" for name in "abcde"})
     repository.write({"web.yaml": pod("web")})

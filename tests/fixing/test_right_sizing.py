@@ -453,6 +453,16 @@ class TestHelm:
         changed, _ = resize(chart(), {"shop/web": PEAK})
         assert changed == {"web/values.yaml": ADDED.replace("resources:", "resources: # none")}
 
+    def test_shared_template_gets_a_new_value_instead_of_a_copy(self, resize):
+        files = chart(memory(100))
+        files |= {
+            f"web/values-{stage}.yaml": f"app: {{stage: {stage}}}" for stage in ("dev", "prod")
+        }
+        changed, output = resize(files, {"shop/web": PEAK}, cluster="prod")
+        assert not changed
+        assert "merge this into a new Helm value for this environment alone" in output
+        assert "the container at web/templates/app.yaml:" in output
+
     def test_literal_in_a_template(self, resize):
         files, name = chart(memory(100)), "web/templates/app.yaml"
         files[name] += "{{- if .Values.paused }}\n  paused: true\n{{- end }}\n"

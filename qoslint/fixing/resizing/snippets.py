@@ -155,7 +155,14 @@ def _draft_snippet(
     elif is_generated(files.read_text(location.file)):
         place = f"the input of the tool that generates {location.file}"
     elif target and project.is_shared(location.file, target):
-        place = f"a copy of {place} for this environment alone"
+        if isinstance(target.spec, ChartSpec) and "templates" in location.file.split("/"):
+            # Helm would render a copy of the template as a second workload, in every release.
+            place = (
+                f"a new Helm value for this environment alone, and make the container at {place} "
+                "use that value if it is set"
+            )
+        else:
+            place = f"a copy of {place} for this environment alone"
     return Snippet(place, tuple(format_block({str(block_query.path[-1]): block}, 0, 2)))
 
 

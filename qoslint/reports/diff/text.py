@@ -125,6 +125,9 @@ def _describe_workloads(
     for numbers, workloads in groups.items():
         yield ""
         causes = [document["causes"][number] for number in numbers]
+        if not verbosity and _is_own_edit(causes, workloads):
+            yield from _describe_own_edit(causes[0], workloads[0], show_cluster)
+            continue
         yield from _describe_causes(causes)
         if not causes:
             yield styled("Other workloads" if has_causes else "Workloads", "strong")
@@ -134,6 +137,25 @@ def _describe_workloads(
             for line in _describe_copies(copies, verbosity > 0):
                 if verbosity > 0 or len(workloads) > 1 or line not in printed:
                     yield f"    {line}"
+
+
+def _is_own_edit(causes: Sequence[CauseJson], workloads: Sequence[_Copies]) -> bool:
+    """Return whether the only cause is an edit to the pod spec of the only workload."""
+    has_one_workload = sum(map(len, workloads)) == 1
+    if len(causes) != 1 or not has_one_workload:
+        return False
+    return causes[0]["kind"] == "template" and len(causes[0]["workloads"]) == 1
+
+
+def _describe_own_edit(cause: CauseJson, copies: _Copies, show_cluster: bool) -> Iterator[Cell]:
+    """Name the workload once, above both the edits and their effects."""
+    location = _format_location(cause["edits"][0]["at"])
+    yield styled(f"{_format_names(copies, show_cluster)} ({location})", "strong")
+    yield from (f"  {line}" for line in _describe_edits(cause["edits"]))
+    printed = set(map(_format_edit, cause["edits"]))
+    for line in _describe_copies(copies, verbose=False):
+        if line not in printed:
+            yield f"  {line}"
 
 
 def _build_markdown(
@@ -431,8 +453,9 @@ def _describe_cause(cause: CauseJson) -> Iterator[str]:
 def _describe_edits(edits: Sequence[EditJson]) -> Iterator[str]:
     for edit in edits:
         if edit["field"] and (edit["before"], edit["after"]) != (None, None):
-            is_in_title = edit["at"] == edits[0]["at"]
-            yield _format_edit(edit) + ("" if is_in_title else f" ({_format_location(edit['at'])})")
+            location = _format_location(edit["at"])
+            is_in_title = location == _format_location(edits[0]["at"])
+            yield _format_edit(edit) + ("" if is_in_title else f" ({location})")
 
 
 def _format_edit(edit: EditJson | ValueChangeJson) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import posixpath
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -70,6 +71,10 @@ def read_usage(path: Path, name: str) -> UsageFile:
 
 def parse_usage(text: str, name: str) -> UsageFile:
     """Parse the text of a usage file; see `read_usage`."""
+    if not text.strip():  # The shell creates the file even if `kubectl top` fails.
+        raise ConfigError(
+            f"{name}: the file is empty; check that the command that wrote it succeeded"
+        )
     if kubectl_top.is_table(text):
         usages = tuple(kubectl_top.parse_table(name, text))
         return UsageFile(name, usages, (), _find_table_line)
@@ -203,6 +208,11 @@ def _read_arguments(
             files[name] = files.get(name) or read_usage(Path(name), name)
             targets.setdefault(name, set()).add(cluster)
             continue
+        if name and os.path.lexists(name) and not os.path.lexists(argument):
+            known = join_truncated(sorted(names), limit=len(names)) if names else "none"
+            raise ConfigError(
+                f"--usage {argument}: unknown cluster {cluster!r}; the project has {known}"
+            )
         file = read_usage(Path(argument), argument)
         kept, ambiguous = workloads.drop_ambiguous(file.usages)
         files[argument], targets[argument] = file._replace(usages=kept), set(names)

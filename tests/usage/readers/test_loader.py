@@ -12,9 +12,13 @@ UNKNOWN_FORMAT_ERROR = (
 )
 
 
-@pytest.mark.parametrize("text", ["", "hello", "[1]", "kind: Deployment\n", "a b\n", "1m 2Mi\n"])
+@pytest.mark.parametrize("text", ["hello", "[1]", "kind: Deployment\n", "a b\n", "1m 2Mi\n"])
 def test_unknown_format_error_lists_supported_formats(usage, text):
     assert usage.error(text) == UNKNOWN_FORMAT_ERROR
+
+
+def test_empty_file_is_not_called_an_unknown_format(usage):
+    assert usage.error("").startswith("u: the file is empty;")
 
 
 def test_misspelled_key_gets_suggestion(usage):

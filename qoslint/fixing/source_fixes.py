@@ -22,6 +22,7 @@ from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_c
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet
+from qoslint.usage.guards import is_generated
 
 Rerender: TypeAlias = Callable[[Mapping[str, str]], DocumentIndex]
 """A function that loads the project again with new texts for some files."""
@@ -55,6 +56,8 @@ def plan_fixes(
             plan.skipped[finding] = "the file is outside the paths being checked"
         elif any(is_sops_encrypted(texts.get(file, "")) for file in files):
             plan.skipped[finding] = "an edit would break the file's SOPS checksum"
+        elif any(is_generated(texts.get(file, "")) for file in files):
+            plan.skipped[finding] = "the file is generated, so its tool would undo an edit"
         elif finding.fixes:
             plan.fixable.append(finding)
         else:

@@ -42,7 +42,10 @@ def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:
     if path in (("apiVersion",), ("kind",)):
         return suggest_served_type(workload.evaluated.workload.object)
     if path[-3:-2] == ("env",):
-        return "An `env` value is always a string. In a Helm template, pass it through `quote`."
+        return (
+            "An `env` value is always a string. In a Helm template, pass it through `quote`. "
+            "Kustomize drops the quotes around a Flux variable, so put them in its value."
+        )
     if path[-1:] == ("image",):
         return _suggest_container(workload.evaluated.workload.object, path[:-1])
     if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in COMPUTE_RESOURCES:

@@ -15,10 +15,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from qoslint.discovery.inference.variants import (
-    ENVIRONMENT_WORD,
     VARIANT_PARENTS,
-    is_production,
-    split_variant,
+    is_stage,
 )
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.render.options import RenderOptions
@@ -39,8 +37,9 @@ _WORKLOAD_KINDS = frozenset(
         "StatefulSet",
     }
 )
-_TEST_WORDS = frozenset({"test", "integration"})
-"""The environment words that name test suites just as often."""
+_BASE_NAMES = frozenset({"base", "bases", "_base"})
+_ENVIRONMENT_PARENTS = VARIANT_PARENTS | {"env", "environment", "overlay", "stages"}
+"""More names than those that give a variant, since a wrong guess here only checks more files."""
 
 
 class SampleDirectories(NamedTuple):
@@ -85,7 +84,7 @@ def _iter_candidates(files: Iterable[str], project: str) -> Iterator[PathRole]:
     directories = {parent for file in files for parent in iter_parents(file)}
     environment_parents = set()
     for parent, name in map(posixpath.split, directories):
-        if name == "base" or _is_stage(name):
+        if name in _BASE_NAMES or is_stage(name):
             environment_parents.add(parent)
 
     for directory in sorted(directories):
@@ -93,19 +92,13 @@ def _iter_candidates(files: Iterable[str], project: str) -> Iterator[PathRole]:
         if role is None or not directory.startswith(prefix):
             continue
         ancestors = directory.removeprefix(prefix).split("/")[:-1]
-        is_in_environment = any(name in VARIANT_PARENTS or _is_stage(name) for name in ancestors)
+        is_in_environment = any(
+            name in _ENVIRONMENT_PARENTS or is_stage(name) for name in ancestors
+        )
         is_beside_environment = posixpath.dirname(directory) in environment_parents
         # Helm renders everything under `templates`.
         if not (is_in_environment or is_beside_environment or "templates" in ancestors):
             yield role
-
-
-def _is_stage(name: str) -> bool:
-    """Return whether a name is that of an environment: `dev` or `prod-eu`, but not `dev-tools`."""
-    words = split_variant(name)
-    if is_production(name) or "staging" in words:
-        return True
-    return ENVIRONMENT_WORD.fullmatch(name) is not None and words.isdisjoint(_TEST_WORDS)
 
 
 def _is_configured(directory: str, options: RenderOptions) -> bool:

@@ -180,7 +180,7 @@ def _merge_layers(directories: set[str], tops: Mapping[str, str], entries: Entri
     """Merge each layer into its directory in `tops`, unless two declare the same object.
 
     `clusters/prod/{apps,infra}` is one cluster, and so is `deploy/prod/{cart,search}`. But
-    `clusters/prod/{eu,us}` are two.
+    `clusters/prod/{eu,us}` are two, and so are `clusters/prod/{eu,us}/{apps,infra}`.
     """
     declared_in: dict[tuple[str, str], set[str]] = defaultdict(set)
     for entry, targets in entries.items():
@@ -190,11 +190,19 @@ def _merge_layers(directories: set[str], tops: Mapping[str, str], entries: Entri
     conflicting = {top for (top, _), layers in declared_in.items() if len(layers) > 1}
 
     merged = set(directories)
+    inner_tops = {}
     for layer, top in tops.items():
         if top not in conflicting:
             merged.discard(layer)
             merged.add(top)
-    return merged
+        elif layer != top:
+            child = layer.removeprefix(f"{top}/").partition("/")[0]
+            inner_tops[layer] = f"{top}/{child}"
+
+    # A directory with several clusters may have the layers of each one in a subdirectory.
+    layer_counts = Counter(inner_tops.values())
+    shared_tops = {layer: top for layer, top in inner_tops.items() if layer_counts[top] > 1}
+    return _merge_layers(merged, shared_tops, entries) if shared_tops else merged
 
 
 def _name_directories(directories: Iterable[str]) -> dict[str, str]:

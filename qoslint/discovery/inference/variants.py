@@ -36,6 +36,8 @@ DEFAULT_VARIANT = "default"
 VARIANT_PARENTS = frozenset({"clusters", "environments", "envs", "overlays"})
 """Directories in which each subdirectory is an environment."""
 
+_TEST_WORDS = frozenset({"test", "integration"})
+"""The environment words that name test suites just as often."""
 _WORD = re.compile(r"[^._-]+")
 _SYNONYMS = {
     "develop": "dev",
@@ -57,6 +59,15 @@ def split_variant(variant: str) -> frozenset[str]:
 def is_production(variant: str) -> bool:
     """Return whether a variant names production, as `prod-eu` does and `pre-prod` does not."""
     return any(word.startswith(("prod", "prd")) for word in ENVIRONMENT_WORD.findall(variant))
+
+
+def is_stage(name: str) -> bool:
+    """Return whether a name is that of an environment: `Dev` or `prod-eu`, but not `dev-tools`."""
+    name = name.lower()
+    words = split_variant(name)
+    if is_production(name) or "staging" in words or name == "live":
+        return True
+    return ENVIRONMENT_WORD.fullmatch(name) is not None and words.isdisjoint(_TEST_WORDS)
 
 
 class VariantIndex:
@@ -104,13 +115,18 @@ class VariantIndex:
                     yield directory
 
     def find_directory(self, directory: str) -> str | None:
-        """Return the directory, or its parent at any depth, that is named after its variant."""
+        """Return the directory, or its parent at any depth, that is named after an environment."""
         file = posixpath.join(directory, "kustomization.yaml")
         variant = self.find(Route(file))
         for parent in iter_parents(file):
             name = posixpath.basename(parent)
             if variant and variant in (name, *ENVIRONMENT_WORD.findall(name)):
                 return parent
+        # `prod-eu` beside `prod-us` names no variant, but is an environment all the same.
+        relative = self.to_project_path(file)
+        for parent in iter_parents(relative):
+            if is_stage(posixpath.basename(parent)):
+                return file.removesuffix(relative) + parent
         return None
 
     def find_sample_role(

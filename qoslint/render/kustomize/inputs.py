@@ -33,7 +33,7 @@ from qoslint.render.kustomize.plugin_configs import (
 from qoslint.render.kustomize.references import is_kustomization, walk_paths
 from qoslint.render.kustomize.spelling import normalize_document, normalize_fields
 from qoslint.render.records import build_chart_remote
-from qoslint.source.document import Document, RemoteDependency, parse_all_documents
+from qoslint.source.document import Document, RemoteDependency, Source, parse_all_documents
 from qoslint.source.locations import locate_field
 from qoslint.source.paths import join_path
 from qoslint.source.remote import MOUNT_ROOT, redact_url
@@ -453,6 +453,9 @@ class _InputCollector:
 def _parse_first_document(path: str, text: str) -> Document | None:
     """Parse a kustomization file. Cached because compared revisions share most files."""
     first = next(parse_all_documents(path, text), None)
+    if first is None:
+        # A file with only comments has no fields, but a GitOps controller may add some.
+        return Document(Source(path, path, text), 0, 1, {})
     if isinstance(first, Document) and is_kustomization(first.data):
         return normalize_document(first)
     return None

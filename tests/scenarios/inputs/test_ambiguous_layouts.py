@@ -45,6 +45,11 @@ def test_error_in_example_is_a_warning_unless_a_path_enters_it(repository, direc
     [
         {"deploy/test/bad.yaml": BAD, "deploy/prod/web.yaml": pod("web")},
         {"deploy/demo/bad.yaml": BAD, "deploy/dev/web.yaml": pod("web")},
+        {"deploy/test/bad.yaml": BAD, "deploy/Production/db.yaml": pod("db")},
+        {"deploy/test/bad.yaml": BAD, "deploy/live/db.yaml": pod("db")},
+        {"deploy/test/bad.yaml": BAD, "deploy/bases/db.yaml": pod("db")},
+        {"env/test/bad.yaml": BAD},
+        {"stages/test/bad.yaml": BAD},
         {"overlays/e2e/bad.yaml": BAD},
         {"test/bad.yaml": BAD, "k8s/web.yaml": LIMITS},
         {"demo/bad.yaml": BAD, "k8s/web.yaml": LIMITS},
@@ -120,8 +125,17 @@ def test_flux_entry_points_of_one_environment(repository, first, second, cluster
 
 
 @slow
-def test_flux_builds_an_empty_kustomization(repository):
-    files = {"clusters/prod/a.yaml": flux("a", "a"), "a/kustomization.yaml": "kind: Kustomization"}
+@pytest.mark.parametrize("prefix", ["clusters/prod/", "deploy/prod/", "deploy/prod-"])
+def test_flux_entry_points_of_one_region(repository, prefix):
+    for region in ("eu", "us"):
+        repository.write({f"{prefix}{region}/{name}/sync.yaml": flux(name, name) for name in "ab"})
+    assert list(list_pods(repository.write(PODS)).values()) == ["a b", "a b"]
+
+
+@slow
+@pytest.mark.parametrize("text", ["kind: Kustomization", "", "---\n# resources: [web.yaml]\n"])
+def test_flux_builds_an_empty_kustomization(repository, text):
+    files = {"clusters/prod/a.yaml": flux("a", "a"), "a/kustomization.yaml": text}
     report = repository.write(files).check()
     assert not report.findings
     assert not report.coverage.gaps

@@ -64,6 +64,17 @@ def inspect_installation_once():
         yield
 
 
+def pytest_collection_finish():
+    gc.freeze()  # The modules and the tests stay, so later collections can skip them.
+
+
+@pytest.fixture(scope="module", autouse=True)
+def close_directories():
+    """Each run keeps a directory open until it is collected, and `select` fails above 1,024."""
+    yield
+    gc.collect()
+
+
 @pytest.fixture(autouse=True)
 def scrubbed_environment(monkeypatch, tmp_path_factory):
     for name in (*_SCRUBBED_VARIABLES, *CI_REVISION_VARIABLES):

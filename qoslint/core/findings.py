@@ -332,6 +332,8 @@ class Notice:
     kind: NoticeKind = NoticeKind.INFO
     may_hide_pods: bool = False
     """Whether it answers a template's condition. A change that adds such a condition has a gap."""
+    assumed_remote: tuple[str, str] | None = None
+    """The URL that it assumes to be this repository, and its directory, as in `remotes`."""
 
 
 Remark: TypeAlias = Notice | Gap

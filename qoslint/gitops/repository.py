@@ -376,6 +376,7 @@ def _report_assumed_root(url: str, root: str) -> Notice:
         f"'{url}' is assumed to be {place} because its paths exist here. "
         f'To confirm, configure `remotes: {{"{url}": {root or "."}}}`.',
         kind=NoticeKind.ASSUMPTION,
+        assumed_remote=(url, root or "."),
     )
 
 

@@ -228,7 +228,7 @@ def _fold_cell(cell: Text, width: int) -> Iterator[Text]:
     for part in _wrap(cell, Style(width=width, is_terminal=True)):
         part.rstrip()
         # A name that is wider than the column continues after a hyphen.
-        pieces = textwrap.wrap(part.plain, width, drop_whitespace=False)
+        pieces = textwrap.wrap(part.plain, width, drop_whitespace=False, break_long_words=False)
         yield from part.divide(accumulate(map(len, pieces[:-1])))
 
 

@@ -51,6 +51,9 @@ def _load_revisions(
     while True:  # A fetched source can name more targets and sources.
         for loader in loaders:
             loader.discover()
+        if request.base:
+            base, head = loaders
+            head.keep_assumed_remotes(base.discovery)
         if _fetch_missing_sources(loaders):
             continue
         requests = _load_selection(loaders)

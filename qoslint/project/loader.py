@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 from qoslint.cluster.assembly.spec import build_kind_filter
 from qoslint.core.errors import UsageError
+from qoslint.core.findings import select_notices
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
@@ -37,6 +38,7 @@ class RevisionLoader:
         )
         self._wanted = wanted
         self._shared = shared
+        self._remotes = dict(config.rendering.remotes)
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
 
     def discover(self) -> Discovery:
@@ -46,13 +48,27 @@ class RevisionLoader:
         if config.directory is not None:
             project_paths = (config.directory, *config.rendering.cluster_paths)
             paths += (path for path in project_paths if os.path.lexists(self.tree.root / path))
-        options = config.rendering._replace(mounts=self.fetcher.mounts, wanted=self._wanted)
+        options = config.rendering._replace(
+            mounts=self.fetcher.mounts, wanted=self._wanted, remotes=self._remotes
+        )
         self.scanner = Scanner(
             self.tree, paths, self._kind_filter, options, self._shared, frozenset(named)
         )
         self._read_external_context()
         self._update(self.scanner.discover())
         return self.discovery
+
+    def keep_assumed_remotes(self, base: Discovery) -> None:
+        """Discover again if `base` took a URL for this repository, and this revision does not.
+
+        The evidence for such a URL is that its paths exist here. A change that deletes those paths
+        breaks their deployers, and does not make the URL another repository.
+        """
+        known = self._remotes | _find_assumed_remotes(self.discovery)
+        lost = {url: root for url, root in _find_assumed_remotes(base).items() if url not in known}
+        if lost:
+            self._remotes = self._remotes | lost
+            self.discover()
 
     def fetch_missing(self) -> bool:
         """Fetch what `discovery` lacks. If the result is True, call `discover` again.
@@ -90,3 +106,8 @@ class RevisionLoader:
         """Return what is loaded, with the `context` files from the revision of --config-from."""
         config = self.request.config
         return replace_with_trusted_context(self.discovery, config, self._kind_filter, self._shared)
+
+
+def _find_assumed_remotes(discovery: Discovery) -> dict[str, str]:
+    notices = select_notices(discovery.assumptions)
+    return dict(notice.assumed_remote for notice in notices if notice.assumed_remote)

@@ -189,7 +189,9 @@ def test_quiet_hook_counts_only_the_left_out_files_of_the_change(qoslint, reposi
     stage(repository.write({"tests/app.yaml": APPLICATION.replace("NAME", "db")}))
     result = qoslint("check", "--staged", "--quiet")
     assert result.returncode == 0
-    assert result.stdout.startswith("note: Left out 1 file that seems unused or for tests")
+    assert result.stdout.startswith(
+        "note: Left out tests/app.yaml, which seems unused or for tests"
+    )
 
 
 @pytest.mark.slow

@@ -6,6 +6,7 @@ from unittest import mock
 
 import pytest
 
+from qoslint.core.gaps import Cause
 from qoslint.render.kustomize import build
 from tests.cli.test_gate import gate
 
@@ -48,7 +49,8 @@ def list_findings(report, rule):
 
 
 def list_gaps(report):
-    return [item.file for item in report.notices if "no object is selected" in item.message]
+    groups = [item for item in report.coverage.unchecked if item.cause is Cause.UNDETERMINED_PATCH]
+    return [gap.file for group in groups for gap in group.gaps]
 
 
 def shared_component(name):

@@ -254,7 +254,7 @@ def test_release_is_one_entry_with_its_values_keys(qoslint, repository):
 
 @pytest.mark.slow
 def test_advice_about_an_example_is_a_note_unless_it_is_deployed(qoslint, severities):
-    assert severities({"examples/a.yaml": pod("a", REJECTED)}) == [("QOS201", "error")]
+    assert severities({"examples/a.yaml": pod("a", REJECTED)}) == [("QOS201", "warning")]
     assert severities({"examples/a.yaml": pod("a")}) == [("QOS103", "note")]
     assert "note: Assuming" not in qoslint("check").stdout
     config = {".qoslint.yaml": "clusters: [{name: demo, paths: [examples]}]"}

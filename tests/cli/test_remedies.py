@@ -316,7 +316,7 @@ def test_printed_command(read_remedy, repository, qoslint):
                 },
                 ".gitmodules": "path = size.yaml",
             },
-            "size.yaml' is not in the repository",
+            "size.yaml needs a submodule",
             {"size.yaml": VALUES % "1Gi"},
         ),
         (

@@ -175,6 +175,6 @@ def test_new_patch_or_test_input_is_no_manifest(attempt, reader, is_deployed, st
 
 
 def test_new_patch_whose_target_does_not_exist_fails(attempt):
-    patching = PATCHING.replace("kind: ConfigMap", "kind: Job")
+    patching = PATCHING.replace("kind: ConfigMap", "kind: Job, name: absent")
     status, output = attempt({"new/pod.yaml": NEW_BAD, "new/kustomization.yaml": patching})
     assert (status, "selects no object" in output) == (1, True), output

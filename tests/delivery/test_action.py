@@ -461,7 +461,7 @@ def test_fetches_and_caches_unless_disabled(runner, workspace, enabled):
     kustomization = "resources: [pod.yaml, 'https://127.0.0.1/remote.yaml']"
     write_files(workspace, {"pod.yaml": REJECTED, "kustomization.yaml": kustomization})
     result = runner.run() if enabled else runner.run(fetch="false", cache="false")
-    assert ("cannot fetch" in " ".join(result.log.split())) is enabled
+    assert ("refused address" in " ".join(result.log.split())) is enabled
     assert list(result.caches) == ["actions/cache/restore", "actions/cache/save"] * enabled
     assert all(any(Path(step["path"]).glob("*.json")) for step in result.caches.values())
 

@@ -121,9 +121,9 @@ def test_hooks_use_existing_options():
         ] == []
 
 
-@pytest.mark.parametrize("file", ["README.md", "docs/guides/ci.md"])
+@pytest.mark.parametrize("file", ["README.md", "docs/index.md"])
 def test_local_hook_matches_the_published_one(file):
-    blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / file).read_text("utf-8"), re.DOTALL)
+    blocks = re.findall(r"```yaml[^\n]*\n(.*?)```", (ROOT / file).read_text("utf-8"), re.DOTALL)
     (config,) = [load_yaml(block) for block in blocks if "repo: local" in block]
     (repository,) = config if isinstance(config, list) else config["repos"]
     (local,) = repository["hooks"]

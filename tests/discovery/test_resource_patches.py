@@ -52,22 +52,26 @@ def find_patched(repository):
     ],
 )
 def test_resource_patch_applies_to_included_files(base, content):
-    base.write("overlay/kustomization.yaml", f"resources: [../base]\n{content}\n")
+    base.write_documents("overlay/kustomization.yaml", f"resources: [../base]\n{content}\n")
     assert find_patched(base) == {("base/api.yaml", "Deployment", "api")}
 
 
 @pytest.mark.slow
 def test_component_patch_applies_to_parent_resources(base):
-    base.write("overlay/kustomization.yaml", "resources: [../base]\ncomponents: [../component]")
-    base.write("component/kustomization.yaml", "kind: Component\npatches: [{path: p.yaml}]")
-    base.write("component/p.yaml", PATCH)
+    base.write_documents(
+        "overlay/kustomization.yaml", "resources: [../base]\ncomponents: [../component]"
+    )
+    base.write_documents(
+        "component/kustomization.yaml", "kind: Component\npatches: [{path: p.yaml}]"
+    )
+    base.write_documents("component/p.yaml", PATCH)
     assert find_patched(base) == {("base/api.yaml", "Deployment", "api")}
 
 
 @pytest.mark.slow
 def test_name_pattern_matches_every_name(base):
     target = "{kind: Deployment, name: a.*}"
-    base.write(
+    base.write_documents(
         "overlay/kustomization.yaml",
         f"resources: [../base]\npatches: [{{path: json.yaml, target: {target}}}]",
     )
@@ -76,7 +80,7 @@ def test_name_pattern_matches_every_name(base):
 
 @pytest.mark.slow
 def test_patch_of_other_fields_is_ignored(base):
-    base.write(
+    base.write_documents(
         "overlay/kustomization.yaml",
         "resources: [../base]\npatches: [{patch: '[{op: remove, path: /spec/replicas}]', "
         "target: {kind: Deployment, name: api}}]",
@@ -86,7 +90,9 @@ def test_patch_of_other_fields_is_ignored(base):
 
 @pytest.mark.slow
 def test_patch_does_not_apply_to_excluded_file(base):
-    base.write("overlay/kustomization.yaml", "resources: []\npatches: [{path: patch.yaml}]")
+    base.write_documents(
+        "overlay/kustomization.yaml", "resources: []\npatches: [{path: patch.yaml}]"
+    )
     assert find_patched(base) == set()
 
 
@@ -94,5 +100,5 @@ def test_cyclic_kustomizations_terminate(base):
     base.write_documents(
         "overlay/kustomization.yaml", "resources: [../base]\npatches: [{path: patch.yaml}]"
     )
-    base.write("base/kustomization.yaml", "resources: [../overlay, api.yaml]")
+    base.write_documents("base/kustomization.yaml", "resources: [../overlay, api.yaml]")
     assert ("base/api.yaml", "Deployment", "api") in find_patched(base)

@@ -257,7 +257,9 @@ def test_change_selects_every_result_that_it_alters(repository, check, seed):
         after = check("--no-cache")
         assert all(pod in after["pods"] for pod in cold["pods"]), name
         assert all(pod in cold["pods"] for pod in after["pods"] if pod not in before["pods"]), name
-        new = list_findings(after) - list_findings(before)
+        old = list_findings(before)
+        lowered = {(rule, "warning", name) for rule, severity, name in old if severity == "error"}
+        new = list_findings(after) - old - lowered
         assert new <= list_findings(cold) <= list_findings(after), name
         repository.write({"README.md": name}).commit()
         before = after

@@ -45,7 +45,7 @@ VERSIONS = [
     "1.31.0",
     "2.0.0",
 ]
-TEMPLATE = "{{ range .Values.pairs }}{{ semverCompare (last .) (first .) }} {{ end }}"
+TEMPLATE = "# {{ range .Values.pairs }}{{ semverCompare (last .) (first .) }} {{ end }}"
 
 
 @pytest.mark.slow
@@ -57,7 +57,7 @@ def test_ranges_match_helm(tmp_path, embedded_helm):
     )
     layer = ValuesLayer("values", json.dumps({"pairs": pairs}))
     [output] = render_charts(tmp_path, [ChartSpec("", "r", "n", "1.36", (layer,))], embedded_helm)
-    answers = zip(pairs, output.templates[0].text.split(), strict=True)
+    answers = zip(pairs, output.templates[0].text.split()[1:], strict=True)
     assert [
         pair for pair, word in answers if is_version_in_range(*pair) is not (word == "true")
     ] == []

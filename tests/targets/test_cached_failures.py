@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.core.gaps import Cause
 from tests.render.cache_helpers import (
     CHART,
     OVERLAY,
@@ -73,13 +74,12 @@ def test_failed_kustomization_is_retried_when_input_appears(repository, run):
     assert not any("not rendered" in item for item in _get_messages(fixed))
 
 
-def test_stubbed_file_notice_is_cached(repository, run):
+def test_stubbed_file_gap_is_cached(repository, run):
     absent = OVERLAY["base/kustomization.yaml"].replace(
         "literals: [text", "files: [absent.txt]\n            literals: [text"
     )
     over = {f"over{n}/kustomization.yaml": "resources: [../base]\n" for n in range(2)}
     repository.write({**OVERLAY, **over, "base/kustomization.yaml": absent})
     first = assert_second_run_is_cached(run)
-    message = "Missing generator input is assumed to be empty: base/absent.txt."
-    reported = [item.file for item in first.report.notices if item.message == message]
-    assert reported == ["base/kustomization.yaml"]
+    [group] = first.report.coverage.unchecked
+    assert (group.cause, group.names) == (Cause.ASSUMED_EMPTY, ("base/absent.txt",))

@@ -9,7 +9,7 @@ from qoslint.gitops import go_templates
 from qoslint.gitops.go_templates import Dialect, GoTemplateEngine
 from qoslint.render.errors import TemplateError
 from qoslint.render.helm.sourcemap import trials
-from qoslint.render.kustomize.sourcemap import locations
+from qoslint.render.kustomize.sourcemap import trials as trial_builds
 from tests.scenarios.inputs.deployer_helpers import CHART, dump, make_application
 
 pytestmark = pytest.mark.slow
@@ -62,7 +62,7 @@ def test_overlay_is_rebuilt_only_if_ambiguous(repository, base, patch, file, cou
             "patch.yaml": POD % patch,
         }
     )
-    with count_calls(locations, "run_build") as builds:
+    with count_calls(trial_builds, "run_build") as builds:
         assert list_locations(repository) == {(file, 8)}
     assert builds.call_count == count
 

@@ -25,7 +25,7 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     if is_violated:
         severity = Severity.ERROR
     elif not is_weaker:
-        severity, advice = Severity.NOTE, "No action is needed: the new QoS class is no weaker."
+        severity, advice = Severity.NOTE, "The new QoS class is no weaker than the old one."
     expectation_clause = ", violating its expected QoS class" if is_violated else ""
     yield Problem(
         change.primary_ref,

@@ -10,7 +10,7 @@ A merge is checked against each parent, and a change to the configuration under 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -280,13 +280,24 @@ def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tup
     for finding in findings:
         if finding.rule in codes and finding.severity is Severity.ERROR:
             failing |= _list_fields(finding)
-    kept = []
+    kept, dropped = [], []
     for finding in findings:
         is_failed_target = not finding.field and finding.rule not in codes
         may_give_way = finding.severity is not Severity.ERROR or is_failed_target
-        if not (may_give_way and _list_fields(finding) <= failing):
+        if may_give_way and _list_fields(finding) <= failing:
+            dropped.append(finding)
+        else:
             kept.append(finding)
-    return tuple(kept)
+    return tuple(_inherit_gaps(item, dropped) if item.rule in codes else item for item in kept)
+
+
+def _inherit_gaps(finding: Finding, dropped: Iterable[Finding]) -> Finding:
+    """Let a finding report the gaps of those that it replaces, so that the text has each once."""
+    fields, gaps = _list_fields(finding), finding.gaps
+    for other in dropped:
+        if other.gaps and not fields.isdisjoint(_list_fields(other)):
+            gaps |= other.gaps
+    return replace(finding, gaps=gaps)
 
 
 def _list_fields(finding: Finding) -> set[tuple[str, str]]:

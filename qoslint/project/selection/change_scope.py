@@ -88,10 +88,13 @@ def _narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Re
     selects the affected objects elsewhere. The changed parts are loaded in both revisions.
     """
     request = after.request
+    # The first or last deployer changes the verdict on every target that it does not reach.
+    had_gitops, has_gitops = (bool(item.discovery.plan.graph.evidence) for item in (before, after))
     is_narrowed = (
         not request.needs.unchanged
         and request.find_extent() is not Extent.PROJECT
         and has_same_settings(before.request.config, request.config)
+        and had_gitops == has_gitops
     )
     if not is_narrowed and request.has_all_paths:
         return before.request, request

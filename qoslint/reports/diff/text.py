@@ -358,7 +358,8 @@ def _format_revision(revision: RevisionJson) -> str:
 
 
 def _format_location(at: RevisionLocationJson) -> str:
-    return f"{'base ' if at['revision'] == 'base' else ''}{format_file_line(at)}"
+    place = format_file_line(at)
+    return f"{place} before the change" if at["revision"] == "base" else place
 
 
 def _format_locations(copies: _Copies) -> str:

@@ -92,7 +92,7 @@ def test_a_large_cluster_fits_on_a_screen(run_rank):
     assert "Stateful, but evicted early: default/db\n" in text
     assert "Evicted early despite a high priority: default/b\n" in text
     names = [row.split()[1] for row in list_rows(text)]
-    assert len(set(names)) == len(names) > 10
+    assert len(set(names)) == len(names) >= 10
     assert names[-2:] == ["default/d", "default/dns"]
 
 

@@ -2,6 +2,8 @@
 
 import pytest
 
+from qoslint.core.gaps import Cause
+
 pytestmark = pytest.mark.slow
 
 POD = """
@@ -22,7 +24,6 @@ FILES = {
     "base/kustomization.yaml": BASE,
     "prod/kustomization.yaml": "resources: [../base]\nnamePrefix: p-\n",
 }
-NOTICE = "Missing generator input is assumed to be empty: base/certs/ca.crt."
 
 
 def check_pods(repository):
@@ -35,12 +36,13 @@ def get_render_errors(report):
     return [finding.message for finding in report.findings if finding.rule == "QOS901"]
 
 
-def test_build_succeeds_with_a_notice(repository):
+def test_build_succeeds_with_a_gap(repository):
     pods, report = check_pods(repository.write(FILES))
     assert pods == {"Pod default/p-web"}
     assert not get_render_errors(report)
-    notices = [(notice.message, notice.file) for notice in report.notices]
-    assert notices.count((NOTICE, "base/kustomization.yaml")) == 1
+    [group] = report.coverage.unchecked
+    assert group.cause is Cause.ASSUMED_EMPTY
+    assert sorted(group.names) == ["base/certs/ca.crt", "base/creds.env", "base/tls.key"]
 
 
 def test_findings_keep_their_source_location(repository):

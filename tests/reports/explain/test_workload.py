@@ -22,10 +22,6 @@ from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.text.workload import render_explanation
-from tests.builders import (
-    format_container,
-    format_pod,
-)
 
 GOLDENS = Path(__file__).parent / "goldens"
 SHOP = Path(__file__).parents[3] / "examples" / "shop"
@@ -201,9 +197,15 @@ def test_explains_int64_overflow(repository):
 
 
 def make_pod(resources, extra_spec="", name="p", namespace="default"):
-    return format_pod(
-        name, format_container(resources), namespace=namespace, spec=f"  {extra_spec}"
-    )
+    return f"""
+    apiVersion: v1
+    kind: Pod
+    metadata: {{name: {name}, namespace: {namespace}}}
+    spec:
+      {extra_spec or "restartPolicy: Always"}
+      containers:
+        - {{name: app, image: x, resources: {resources}}}
+"""
 
 
 CLASSES = """

@@ -54,7 +54,7 @@ def test_deleting_limit_range_changes_qos_classes(history):
         == """\
 2 workloads changed (2 with a new QoS class), 0 unchanged
 
-LimitRange shop/defaults deleted (base limits.yaml:3): affects 2 workloads
+LimitRange shop/defaults deleted (limits.yaml:3 before the change): affects 2 workloads
   Deployment shop/api (api.yaml:3)
     QoS class: Burstable → BestEffort
     container 'app' requests.cpu: 100m → none
@@ -98,7 +98,7 @@ def test_removing_max_removes_default_limit(history):
         == """\
 1 workload changed (1 with a new QoS class), 0 unchanged
 
-LimitRange shop/caps changed (base limits.yaml:8)
+LimitRange shop/caps changed (limits.yaml:8 before the change)
   max.cpu: 2 → none
   Deployment shop/api (api.yaml:3)
     QoS class: Guaranteed → Burstable
@@ -179,7 +179,7 @@ def test_disabling_threshold_merge_disables_memory_eviction(history):
         == """\
 1 node profile changed; 0 workloads changed, 1 unchanged
 
-Node profile n16 changed (base kubelet.yaml:3): affects 1 workload
+Node profile n16 changed (kubelet.yaml:3 before the change): affects 1 workload
   mergeDefaultEvictionSettings: true → none
   allocatable.memory: 16284Mi → 16Gi
   evictionHard[imagefs.available]: 15% → none

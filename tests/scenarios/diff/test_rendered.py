@@ -67,9 +67,9 @@ def test_base_edit_changes_all_overlays(history):
         == """\
 4 workloads changed (4 with a new QoS class), 0 unchanged
 
-Shared setting changed (base base/api.yaml:15): affects 4 workloads
+Shared setting changed (base/api.yaml:15 before the change): affects 4 workloads
   container 'app' limits.cpu: 1 → none
-  Deployment dev/api, prod/api, staging/api, test/api (base/api.yaml:4)
+  Deployment dev/api, prod/api, staging/api, test/api (base/api.yaml:15 before the change)
     QoS class: Guaranteed → Burstable
     container 'app' limits.cpu: 1 → none
     running pods: replaced by the rollout
@@ -118,19 +118,19 @@ def test_chart_upgrade_adds_init_container(history):
         == """\
 1 workload changed (1 with a new QoS class), 0 unchanged
 
+Pod spec of Deployment shop/web-web changed (charts/web/templates/web.yaml:12)
+  init container 'migrate': none → present
+  Deployment shop/web-web (charts/web/templates/web.yaml:12)
+    QoS class: Guaranteed → Burstable
+    init container 'migrate' added
+    running pods: replaced by the rollout
+    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
+
 Upgrade of web 1.0.0 → 2.0.0
   Application argocd/web (charts/web/Chart.yaml:3)
     - added to Deployment shop/web-web: init container 'migrate' with no requests or limits
     - Deployment shop/web-web: Guaranteed → Burstable
     - total requests: cpu unchanged, memory unchanged
-
-Pod spec of Deployment shop/web-web changed (charts/web/templates/web.yaml:12)
-  init container 'migrate': none → present
-  Deployment shop/web-web (charts/web/templates/web.yaml:4)
-    QoS class: Guaranteed → Burstable
-    init container 'migrate' added
-    running pods: replaced by the rollout
-    in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
 Compared HEAD~1 (1702d448a40c) with the working tree.
 """
@@ -156,16 +156,16 @@ def test_chart_value_is_shared_cause(history):
         == """\
 2 workloads changed (2 with a new QoS class), 0 unchanged
 
-Shared setting changed (base charts/web/values.yaml:2): affects 2 workloads
+Shared setting changed (charts/web/values.yaml:2 before the change): affects 2 workloads
   container 'web' requests.cpu: 500m → none
-  container 'web' limits.cpu: 500m → none (base charts/web/values.yaml:3)
-  Deployment default/web-web (charts/web/templates/web.yaml:4)
+  container 'web' limits.cpu: 500m → none (charts/web/values.yaml:3 before the change)
+  Deployment default/web-web (charts/web/values.yaml:2 before the change)
     QoS class: Guaranteed → Burstable
     container 'web' requests.cpu: 500m → none
     container 'web' limits.cpu: 500m → none
     running pods: replaced by the rollout
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
-  Deployment default/web-worker (charts/web/templates/worker.yaml:4)
+  Deployment default/web-worker (charts/web/values.yaml:2 before the change)
     QoS class: Guaranteed → Burstable
     container 'web' requests.cpu: 500m → none
     container 'web' limits.cpu: 500m → none

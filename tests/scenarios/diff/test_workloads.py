@@ -119,7 +119,7 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
 Pod spec of Deployment shop/door changed (api.yaml:17)
   container 'app' requests.memory: 1Gi → 2Gi
   container 'app' limits.memory: 1Gi → 2Gi (api.yaml:18)
-  Deployment shop/door (api.yaml:4)
+  Deployment shop/door (api.yaml:17)
     renamed from shop/Deployment/gateway
     container 'app' requests.memory: 1Gi → 2Gi
     container 'app' limits.memory: 1Gi → 2Gi
@@ -144,7 +144,7 @@ def test_lists_added_and_removed_workloads(history):
 Workloads
   Deployment ops/worker (worker.yaml:4)
     added: BestEffort, priority 0
-  Deployment shop/api (base api.yaml:4)
+  Deployment shop/api (api.yaml:4 before the change)
     removed: Guaranteed, priority 0
 
 Compared HEAD~1 (e42fb67e1ea9) with the working tree.
@@ -163,7 +163,7 @@ def test_same_qos_class_allows_in_place_resize(history):
 Pod spec of Deployment shop/api changed (api.yaml:17)
   container 'app' requests.memory: 1Gi → 2Gi
   container 'app' limits.memory: 1Gi → 2Gi (api.yaml:18)
-  Deployment shop/api (api.yaml:4)
+  Deployment shop/api (api.yaml:17)
     container 'app' requests.memory: 1Gi → 2Gi
     container 'app' limits.memory: 1Gi → 2Gi
     running pods: replaced by the rollout

@@ -153,6 +153,17 @@ def test_former_url_is_not_to_be_fetched(history, old, expected):
     assert "qoslint fetch" not in output
 
 
+def test_deleting_the_paths_of_a_former_url_fails(history):
+    moved = app("a", "a").replace(URL, "https://git.example/old/infra")
+    kept = app("b", "b").replace(URL, "https://git.example/new/infra")
+    history.commit({**PODS, "apps.yaml": moved + kept})
+    history.git("remote", "add", "origin", "https://git.example/new/infra")
+    history.git("rm", "-qr", "a")
+    output = history.run("check", "--staged").output
+    assert "error QOS010" in output
+    assert "Not checked" not in output  # The error says why the target is not rendered.
+
+
 @slow
 def test_defaults_are_production_beside_an_unusual_stage(repository):
     other = {"other/Chart.yaml": "apiVersion: v2\nname: other\nversion: 1.0.0\n"}

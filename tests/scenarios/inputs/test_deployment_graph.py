@@ -552,7 +552,9 @@ def test_resource_set_in_a_standalone_kustomization(repository):
     text = f"{header}spec: {{resourcesTemplate: {json.dumps(pod('a'))}}}"
     repository.write({"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": pod("b") + text})
     assert sorted(list_pods(repository)["default"].split()) == ["a", "b"]
-    assert not any("nested" in notice.message for notice in repository.check().notices)
+    assert all(
+        group.cause is not Cause.NESTED_TOO_DEEP for group in repository.check().coverage.unchecked
+    )
 
 
 @slow
@@ -586,7 +588,7 @@ def test_applications_that_deploy_each_other(repository, length):
     files = {f"d{n}/app.yaml": app(f"n{n}", f"d{(n + 1) % length}") for n in range(length)}
     repository.write({**PODS, **files, "d0/apps.yaml": FLEET["argo/apps.yaml"]})
     report = repository.check()
-    assert not any("nested" in notice.message for notice in report.notices)
+    assert all(group.cause is not Cause.NESTED_TOO_DEEP for group in report.coverage.unchecked)
     assert report.coverage.targets == length + 2
     assert list_pods(repository) == {**SPLIT, "in-cluster": ""}
 
@@ -600,7 +602,7 @@ def test_application_that_deploys_the_rest_of_its_own_kustomization(repository):
         "c/pod.yaml": pod("c"),
     }
     report = repository.write(FLEET | files).check()
-    assert not any("nested" in notice.message for notice in report.notices)
+    assert all(group.cause is not Cause.NESTED_TOO_DEEP for group in report.coverage.unchecked)
     assert list_pods(repository) == {**SPLIT, "in-cluster": "c"}
 
 

@@ -22,10 +22,10 @@ charts:
     environments:
       prod: {values: [env/prod.yaml]}
       staging: {values: [env/staging.yaml]}
-  # - path: old # this would change QOS901 in old/values-prod.yaml
-  #   environments:
-  #     prod: {values: [values-prod.yaml]}
-  #     staging: {values: [values-staging.yaml]}
+  - path: old
+    environments:
+      # prod: {values: [values-prod.yaml]} # it does not render
+      staging: {values: [values-staging.yaml]}
   - path: web
     environments:
       prod: {values: [values-prod.yaml]}

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import io
 import re
-import textwrap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
@@ -225,11 +224,12 @@ def _join_cells(cells: Sequence[Text], starts: Sequence[int]) -> Iterator[Text]:
 
 
 def _fold_cell(cell: Text, width: int) -> Iterator[Text]:
+    # A name that is wider than the column continues after punctuation, if it has any.
+    piece = re.compile(rf".{{1,{width}}}$|.{{0,{width - 1}}}\W|.{{{width}}}")
     for part in _wrap(cell, Style(width=width, is_terminal=True)):
         part.rstrip()
-        # A name that is wider than the column continues after a hyphen.
-        pieces = textwrap.wrap(part.plain, width, drop_whitespace=False, break_long_words=False)
-        yield from part.divide(accumulate(map(len, pieces[:-1])))
+        ends = [match.end() for match in piece.finditer(part.plain)]
+        yield from part.divide(ends[:-1])
 
 
 def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int) -> None:

@@ -32,7 +32,6 @@ def root(repository):
         ({"FORCE_COLOR": "1"}, ["--format", "sarif", "--color", "always"], False),
     ],
 )
-@pytest.mark.slow
 def test_color_follows_option_and_environment(qoslint, root, environment, arguments, colored):
     result = qoslint("check", *arguments, env={**os.environ, **environment})
     assert ("\x1b[" in result.stdout) is colored

@@ -10,7 +10,6 @@ from qoslint.source.remote import abbreviate_url
 from tests.render.cache_helpers import CANARY, CHART, OVERLAY
 
 
-@pytest.mark.slow
 def test_every_command_has_the_option(qoslint):
     for command in cli.list_commands(None):
         assert "--debug" in qoslint(command, "--help").stdout

@@ -27,7 +27,6 @@ def list_entries(output):
     return re.findall(r"(?m)^  (\S+):\d+:\d+", output)
 
 
-@pytest.mark.slow
 def test_missing_requests_show_five_entries_by_importance(qoslint, repository):
     files = {f"dev/{name}.yaml": pod(name) for name in "abc"}
     files |= {
@@ -116,7 +115,6 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
     ]
 
 
-@pytest.mark.slow
 def test_long_report_keeps_its_gaps_and_drops_the_excerpts_of_warnings(qoslint, repository):
     repository.write(
         {
@@ -140,7 +138,6 @@ def test_rules_for_missing_requests_share_their_entries(qoslint, repository):
     assert [file.split("/")[0] for file in entries] == ["prod"] * 3 + ["dev"] * 2
 
 
-@pytest.mark.slow
 def test_undeployed_workloads_come_last_and_a_revision_is_named_once(qoslint, repository):
     application = PINNED_APPLICATION.replace("in-cluster", "dev")
     repository.write({"app.yaml": application, "ok/b.yaml": pod("b"), "a/a.yaml": pod("a")})
@@ -158,7 +155,6 @@ def test_entry_for_a_missing_class_names_it(qoslint, repository):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -174,14 +170,12 @@ def test_quiet_hook_prints_nothing_for_a_harmless_change(qoslint, repository, ch
     assert (result.returncode, result.stdout, result.stderr) == (0, "", "")
 
 
-@pytest.mark.slow
 def test_quiet_hook_reports_a_gap(qoslint, repository):
     repository.write({"a.yaml": pod("a", GUARANTEED)}).commit()
     stage(repository.write({"jobs.yaml": PROW_JOB}))
     assert "Not checked: jobs.yaml" in qoslint("check", "--staged", "--quiet").stdout
 
 
-@pytest.mark.slow
 def test_quiet_hook_counts_only_the_left_out_files_of_the_change(qoslint, repository):
     repository.write({"a.yaml": pod("a", GUARANTEED), "tests/old.yaml": pod("old")}).commit()
     stage(repository.write({"a.yaml": pod("a", GUARANTEED.replace("1Gi", "2Gi"))}))
@@ -226,7 +220,6 @@ def test_table_counts_rejected_and_unknown_pods(qoslint, environments):
     assert row in qoslint("check", "-o", "markdown").stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "advice"),
     [
@@ -240,7 +233,6 @@ def test_only_a_guess_gets_advice(qoslint, environments, config, advice):
     assert re.findall("To correct a guess, (.*)", qoslint("check").stdout) == advice
 
 
-@pytest.mark.slow
 def test_single_row_is_one_line(qoslint, environments):
     environments.commit()
     output = qoslint("check", "envs/dev").stdout
@@ -248,7 +240,6 @@ def test_single_row_is_one_line(qoslint, environments):
     assert "CLUSTER" not in output
 
 
-@pytest.mark.slow
 def test_check_of_a_change_has_no_table(qoslint, environments):
     environments.commit()
     environments.write({f"envs/{name}/new.yaml": pod("new") for name in ("dev", "prod")})
@@ -267,7 +258,6 @@ def test_table_has_six_rows_and_fits_80_columns_with_whole_names(qoslint, reposi
     assert "To see 2 more (2 guessed), run `qoslint clusters`." in lines
 
 
-@pytest.mark.slow
 def test_variants_that_no_cluster_deploys_share_a_row(qoslint, repository):
     files = {f"{path}/a.yaml": pod("a") for path in ("ok", "envs/dev", "tools")}
     repository.write(files | {"app.yaml": PINNED_APPLICATION.replace("in-cluster", "dev")})
@@ -293,7 +283,6 @@ def test_table_has_no_row_without_pods(qoslint, environments):
     assert "Not checked: 2 targets" in output
 
 
-@pytest.mark.slow
 def test_renamed_repository_gets_its_setting_beside_many_gaps(qoslint, repository):
     application = PINNED_APPLICATION.replace("targetRevision", "ref")
     files = {"app.yaml": application, "ok/a.yaml": pod("a", GUARANTEED), "jobs/a.yaml": PROW_JOB}

@@ -155,7 +155,6 @@ def test_remedies_for_a_render_failure_can_be_followed(qoslint, repository, comm
     assert excluded.returncode == 0
 
 
-@pytest.mark.slow
 def test_explain_names_the_key_of_a_custom_resource_once(qoslint, repository):
     header = "apiVersion: ceph.rook.io/v1\nkind: CephCluster\nmetadata: {name: ceph}\n"
     repository.write(

@@ -144,7 +144,6 @@ def test_second_remote_base_is_new_and_hides_no_pod(repository, gate):
     assert "QOS201" in gate({"pod.yaml": BAD})[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_deleted", [False, True])
 @pytest.mark.parametrize(
     ("setting", "template", "relaxed", "expected"),
@@ -174,7 +173,6 @@ def test_referenced_files_come_from_base(
     assert (status, expected in output) == (1, True), output
 
 
-@pytest.mark.slow
 def test_generated_context_does_not_invalidate_base_configuration(repository, gate):
     config = CLUSTER % ", context: [exported.yaml]"
     repository.write({CONFIG: config, "apps/pod.yaml": GOOD}).commit()
@@ -182,7 +180,6 @@ def test_generated_context_does_not_invalidate_base_configuration(repository, ga
     assert gate({**change, CONFIG: config + "rules: {ignore: [QOS2]}"})[0] == 1
 
 
-@pytest.mark.slow
 def test_context_that_another_cluster_deploys_is_checked(repository, gate):
     config = "clusters: [{name: a, paths: [a], context: [b]}, {name: b, paths: [b]}]"
     repository.write({CONFIG: config, "a/pod.yaml": GOOD, "b/pod.yaml": GOOD}).commit()
@@ -210,7 +207,6 @@ def test_require_complete_fails_only_on_new_gaps(repository, gate, change, expec
     assert (f"newly unchecked: {expected}" in output) == bool(expected)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "is_listed"),
     [
@@ -232,13 +228,11 @@ def test_require_complete_counts_other_tools(repository, qoslint):
     assert qoslint("check", "--require-complete").returncode == 1
 
 
-@pytest.mark.slow
 def test_concise_format_names_file_in_no_cluster(repository, gate):
     repository.write({CONFIG: CLUSTER % "", "apps/pod.yaml": GOOD}).commit()
     assert "Not checked: extra/bad.yaml" in gate({"extra/bad.yaml": BAD})[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "options", "expected"),
     [("{}", STRICT, "QOS007"), ("rules: {strict: [QOS2]}", (), "QOS201")],
@@ -252,7 +246,6 @@ def test_ignore_comment_does_not_pass(repository, gate, config, options, expecte
 BROKEN_CONFIGS = ["rules: [", "rules: 1", CLUSTER % ", nodes: [missing.yaml]"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("broken", [*BROKEN_CONFIGS, "rules: {select: [QOS999]}"])
 def test_repairing_configuration_passes(repository, gate, qoslint, broken):
     repository.write({CONFIG: broken, "apps/pod.yaml": GOOD}).commit()
@@ -262,7 +255,6 @@ def test_repairing_configuration_passes(repository, gate, qoslint, broken):
     assert gate({"apps/pod.yaml": BAD})[0] == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("broken", BROKEN_CONFIGS)
 def test_breaking_configuration_fails(repository, gate, broken):
     repository.write({CONFIG: CLUSTER % "", "apps/pod.yaml": GOOD}).commit()
@@ -270,7 +262,6 @@ def test_breaking_configuration_fails(repository, gate, broken):
     assert (status, "configuration is invalid" in output) == (1, True), output
 
 
-@pytest.mark.slow
 def test_removing_cluster_passes_only_with_its_configuration(repository, gate):
     config = "clusters: [{name: prod, paths: [apps]}, {name: old, paths: [old.yaml]}]"
     repository.write({CONFIG: config, "apps/pod.yaml": GOOD, "old.yaml": GOOD}).commit()
@@ -278,7 +269,6 @@ def test_removing_cluster_passes_only_with_its_configuration(repository, gate):
     assert gate({CONFIG: CLUSTER % ""}, *STRICT)[0] == 0
 
 
-@pytest.mark.slow
 def test_repaired_configuration_cannot_open_network(repository, gate, monkeypatch):
     lookups = []
     monkeypatch.setattr("socket.getaddrinfo", lambda *args, **_: lookups.append(args) or [])

@@ -174,7 +174,6 @@ def test_configured_baseline_stays_in_project(qoslint, repository):
     assert (result.returncode, ".qoslint.yaml:1: baseline" in result.stderr) == (2, True)
 
 
-@pytest.mark.slow
 def test_help_is_grouped_and_complete(qoslint, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
     assert "..." not in qoslint("--help").stdout.partition("Commands:")[2]

@@ -52,7 +52,6 @@ def test_same_error_of_many_objects_is_one_list(qoslint, repository):
     assert "10 errors" in summary
 
 
-@pytest.mark.slow
 def test_error_precedes_one_list_of_repeats(qoslint, repository):
     repository.write(
         {f"{n:02}.yaml": pod(f"p{n}") for n in range(30)} | {"z.yaml": pod("z", REJECTED)}
@@ -97,7 +96,6 @@ def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, reposi
     assert severities({"web/values-prod.yaml": "a: b"}, "web") == [("QOS103", "warning")]
 
 
-@pytest.mark.slow
 def test_advice_about_a_hook_is_a_note_unless_configured(severities):
     hook = pod("a").replace("metadata:", "metadata:\n  annotations: {helm.sh/hook: pre-install}")
     assert severities({"a.yaml": hook.replace("{}", REJECTED)}) == [("QOS201", "error")]
@@ -144,7 +142,6 @@ def test_memory_volume_is_a_warning_only_if_it_can_fill_the_node(
     assert severities({"a.yaml": text}) == [("QOS505", severity) for severity in expected]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fix", [SIZED, "limits: {cpu: 1, memory: 1Gi}"])
 def test_sizing_a_best_effort_pod_raises_no_warning(fix, severities, repository):
     database = workload(kind="StatefulSet", extra="priorityClassName: high, volumes: [{name: a}]")
@@ -169,7 +166,6 @@ def test_missing_namespace_is_one_assumption(qoslint, repository):
     assert "Assuming no LimitRange" not in qoslint("check", "-v").stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["pods", "rank --node m6i.2xlarge"])
 def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repository):
     repository.write(
@@ -206,7 +202,6 @@ def test_limit_policies_select_namespaces(pattern, count, severities):
     assert len(severities({"a.yaml": workload(), ".qoslint.yaml": config})) == count
 
 
-@pytest.mark.slow
 def test_quiet_report_prints_nothing(qoslint, repository):
     repository.write({"a.yaml": pod("a")})
     assert qoslint("report", "-q").stderr == ""
@@ -231,7 +226,6 @@ def test_explain_states_only_the_assumptions_of_its_workload(qoslint, repository
     assert qoslint("explain", "b").stderr == ""
 
 
-@pytest.mark.slow
 def test_markdown_diff_shows_a_direct_edit_once(qoslint, repository):
     repository.write({"a.yaml": workload(SIZED)}).commit()
     repository.write({"a.yaml": workload("requests: {memory: 2Gi}")})
@@ -252,7 +246,6 @@ def test_release_is_one_entry_with_its_values_keys(qoslint, repository):
     )
 
 
-@pytest.mark.slow
 def test_advice_about_an_example_is_a_note_unless_it_is_deployed(qoslint, severities):
     assert severities({"examples/a.yaml": pod("a", REJECTED)}) == [("QOS201", "warning")]
     assert severities({"examples/a.yaml": pod("a")}) == [("QOS103", "note")]

@@ -4,8 +4,6 @@ import json
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
 POD = """
 apiVersion: v1
 kind: Pod
@@ -21,6 +19,7 @@ OVERLAY = {
 NODE = "nodes: [{name: n1, capacity: {memory: 8Gi, cpu: 4}}]\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "arguments", "name"),
     [
@@ -75,6 +74,7 @@ def test_missing_program_is_reported_at_render_target(qoslint, repository, tmp_p
     assert "Kustomize is not available" in finding["message"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("chart", "release"), [("My_Chart", "my-chart"), ("a" * 60, "a" * 53)])
 def test_default_release_name_is_valid_for_helm(repository, chart, release):
     repository.write(

@@ -9,8 +9,6 @@ import pytest
 from tests.cli.conftest import run_in_process
 from tests.project import sources
 
-pytestmark = pytest.mark.slow
-
 LIMITS = """
     apiVersion: v1
     kind: LimitRange
@@ -92,6 +90,7 @@ def test_deleting_last_manifest_passes(clone, run_check):
     assert run_check("--staged")[0] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "relevant"),
     [
@@ -297,6 +296,7 @@ def test_does_not_write_to_git_directory_before_first_commit(clone, run_check):
     assert record_directory(clone.directory / ".git") == before
 
 
+@pytest.mark.slow
 def test_ignores_intent_to_add_files(clone, run_check):
     clone.commit({"old.yaml": make_pod("old")})
     clone.write({"kustomization.yaml": "resources: [old.yaml, pod.yaml]\n", "pod.yaml": make_pod()})

@@ -91,7 +91,6 @@ def summarize_outcomes(outcomes):
 
 
 @pytest.mark.parametrize("seed", range(8))
-@pytest.mark.slow
 def test_skipped_changes_do_not_affect_admission(seed):
     rng = random.Random(seed)
     tried = skipped = 0

@@ -136,7 +136,6 @@ def test_truncated_object_is_invalid_document(repository, text):
     assert len(repository.discover().invalid) == 1
 
 
-@pytest.mark.slow
 def test_alias_budget_is_shared_by_all_files(repository):
     """Each file is within its own alias budget, but together they exceed the total."""
     items = ", ".join(["x"] * 4000)
@@ -151,7 +150,6 @@ def test_alias_budget_is_shared_by_all_files(repository):
     assert discovery.invalid[-1].message.startswith("aliases expand to more than ")
 
 
-@pytest.mark.slow
 def test_deeply_nested_files_are_counted_but_not_read(repository):
     repository.write_documents("a/" * 128 + "a.yaml", POD)
     repository.write_documents("a/" * 129 + "a.yaml", POD)

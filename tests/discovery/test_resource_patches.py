@@ -40,7 +40,6 @@ def find_patched(repository):
     return {(file, kind, name) for file, kind, name in repository.discover().plan.layout.patched}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "content",
     [
@@ -56,7 +55,6 @@ def test_resource_patch_applies_to_included_files(base, content):
     assert find_patched(base) == {("base/api.yaml", "Deployment", "api")}
 
 
-@pytest.mark.slow
 def test_component_patch_applies_to_parent_resources(base):
     base.write_documents(
         "overlay/kustomization.yaml", "resources: [../base]\ncomponents: [../component]"
@@ -68,7 +66,6 @@ def test_component_patch_applies_to_parent_resources(base):
     assert find_patched(base) == {("base/api.yaml", "Deployment", "api")}
 
 
-@pytest.mark.slow
 def test_name_pattern_matches_every_name(base):
     target = "{kind: Deployment, name: a.*}"
     base.write_documents(
@@ -78,7 +75,6 @@ def test_name_pattern_matches_every_name(base):
     assert find_patched(base) == {("base/api.yaml", "Deployment", "")}
 
 
-@pytest.mark.slow
 def test_patch_of_other_fields_is_ignored(base):
     base.write_documents(
         "overlay/kustomization.yaml",
@@ -88,7 +84,6 @@ def test_patch_of_other_fields_is_ignored(base):
     assert find_patched(base) == set()
 
 
-@pytest.mark.slow
 def test_patch_does_not_apply_to_excluded_file(base):
     base.write_documents(
         "overlay/kustomization.yaml", "resources: []\npatches: [{path: patch.yaml}]"

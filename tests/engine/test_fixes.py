@@ -1,7 +1,5 @@
 """Conditions under which a finding offers a fix."""
 
-import pytest
-
 POD = """
 apiVersion: v1
 kind: Pod
@@ -53,7 +51,6 @@ def test_no_fix_if_one_sharing_object_is_suppressed(repository):
     assert get_fixes(repository.check()) == ([], ("Deployment default/a",))
 
 
-@pytest.mark.slow
 def test_ambiguous_quantity_has_no_fix(repository):
     repository.write({"a.yaml": POD.format(name="a", memory="512")})
     assert get_fixes(repository.check())[0] == []

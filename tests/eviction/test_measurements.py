@@ -168,7 +168,6 @@ def test_unknown_container_is_reported_once(make_owner, make_measurement):
     ]
 
 
-@pytest.mark.slow
 def test_suggestions_are_capped(make_owner, make_measurement):
     workloads = [make_owner(f"Deployment service-{n}") for n in range(2000)]
     usages = [make_measurement(f"shop/servicex{n}-5f7d8c9b4-x2k4z") for n in range(5000)]

@@ -223,7 +223,6 @@ spec:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "deployers",
     [
@@ -316,7 +315,6 @@ def test_advice_matches_usage_to_the_namespace_of_a_release(resize):
     assert list(changed) == ["web/values.yaml"]
 
 
-@pytest.mark.slow
 def test_directory_that_a_plugin_deploys_elsewhere_is_not_edited(resize):
     dev, prod = (
         CHILD.replace("child", name).replace(
@@ -332,7 +330,6 @@ def test_directory_that_a_plugin_deploys_elsewhere_is_not_edited(resize):
     assert "Application argocd/prod reads deploy/web.yaml too, but could not be rendered" in output
 
 
-@pytest.mark.slow
 def test_manifest_of_several_namespaces_is_not_lowered_for_one(resize):
     manifest = deployment("web", LARGE.resources)
     files = {
@@ -347,7 +344,6 @@ def test_manifest_of_several_namespaces_is_not_lowered_for_one(resize):
     assert resize({"web.yaml": manifest}, usage, "--downsize")[0]
 
 
-@pytest.mark.slow
 def test_shared_line_does_not_change_a_workload_that_a_vertical_autoscaler_sizes(resize):
     web, db = (json.dumps(load_yaml(deployment(name, name.upper()))) for name in ("web", "db"))
     text = f"apiVersion: v1\nkind: List\nitems:\n  - {web}\n  - {db}\n"
@@ -445,7 +441,6 @@ def test_heap_guard_reads_a_config_map_of_another_target(resize, place):
     assert "heap must fit (-Xmx2g)" in output
 
 
-@pytest.mark.slow
 def test_shared_line_does_not_move_the_threshold_of_another_container(resize):
     sidecar = "        - {name: log, image: log, resources: *same}\n"
     text = deployment("web", "&same {requests: {cpu: 50m}}") + sidecar

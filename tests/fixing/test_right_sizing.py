@@ -90,7 +90,6 @@ def test_only_the_amount_changes(resize, name, text):
     assert resize({name: text}, {"shop/web": PEAK})[0] == {name: text.replace("100Mi", "464Mi")}
 
 
-@pytest.mark.slow
 def test_blank_line_of_a_kept_block_stays_in_it(resize):
     text = (
         deployment()
@@ -143,7 +142,6 @@ def test_krr_recommendation_is_written_without_headroom(resize):
     assert "{requests: {memory: 704Mi, cpu: 250m}, limits: {memory: 704Mi}}" in changed["web.yaml"]
 
 
-@pytest.mark.slow
 def test_default_request_does_not_follow_a_new_limit(resize):
     defaults = limit_range(default={"memory": "420Mi"}, defaultRequest={"memory": "410Mi"})
     files = {"web.yaml": deployment(), "limits.json": json.dumps(defaults)}
@@ -154,7 +152,6 @@ def quota(amount):
     return build_object("ResourceQuota", "total", spec={"hard": {"requests.memory": amount}})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "obstacle", "reason"),
     [
@@ -186,7 +183,6 @@ def test_only_the_harmful_edit_is_refused(resize, name, obstacle, reason):
     assert reason in output
 
 
-@pytest.mark.slow
 def test_other_container_of_a_refused_pod_is_resized(resize):
     sidecar = f"        - {{name: log, image: log, resources: {memory(10, 900)}}}\n"
     files = {

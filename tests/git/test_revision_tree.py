@@ -44,7 +44,6 @@ def check_out(root):
         yield revisions.pairs[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("root", ["sha1", "sha256"], indirect=True)
 def test_revisions_share_their_contents_and_are_not_written(root):
     with check_out(root) as (base, head):
@@ -56,7 +55,6 @@ def test_revisions_share_their_contents_and_are_not_written(root):
         assert not list(base.tree.root.rglob("*.yaml"))
 
 
-@pytest.mark.slow
 def test_added_files_beyond_the_memory_limit_are_read_from_disk(root, monkeypatch):
     monkeypatch.setattr("qoslint.git.revision_tree.MAX_IN_MEMORY_BYTES", 30)
     added = {"first.tgz": b"1" * 20, "second.tgz": b"2" * 20}

@@ -556,7 +556,6 @@ def test_deeply_nested_parameters_are_unresolved(argo):
     assert "nested more than 100 levels" in unresolved.message
 
 
-@pytest.mark.slow
 def test_revision_of_an_unknown_cluster_is_not_taken_for_a_flux_variable(repository):
     text = make_application_set("- clusters: {selector: {matchLabels: {env: prod}}}", "web")
     text += "        targetRevision: '{{metadata.labels.revision}}'\n"
@@ -573,7 +572,6 @@ def test_excluded_paths_need_not_exist_to_recognize_the_repository(argo):
     assert _get_directories(targets) == ["apps/api", "apps/web"]
 
 
-@pytest.mark.slow
 def test_exceeded_size_limit_is_not_cached(repository, monkeypatch):
     monkeypatch.setattr("qoslint.gitops.argocd.application_set._MAX_CHARACTERS", 2000)
     small = make_application_set("- list: {elements: [{path: apps/web}]}")
@@ -698,7 +696,6 @@ def test_failure_is_uncertain_if_a_function_reads_unknown_metadata(argo):
     assert {all(item.certainty) for item in argo({**CLUSTER_SECRETS, "set.yaml": text})} == {False}
 
 
-@pytest.mark.slow
 def test_exceeded_scan_budget_is_not_cached(repository, cached, monkeypatch):
     monkeypatch.setattr("qoslint.gitops.argocd.resolver.ScanBudget", lambda: ScanBudget(25))
     files = {f"web/{number}.yaml": "" for number in range(10)}

@@ -90,7 +90,6 @@ def test_unknown_variables_are_left_as_written():
     assert substitute_variables(text, VARIABLES, all_known=False) == expected
 
 
-@pytest.mark.slow
 def test_value_length_is_limited():
     with pytest.raises(SubstitutionError):
         substitute_variables("${X//a/${X//a/${X}}}", {"X": "a" * 10_000})

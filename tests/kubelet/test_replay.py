@@ -13,8 +13,6 @@ import pytest
 from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
 
-pytestmark = pytest.mark.slow
-
 PAGE_SIZE = 4096
 MEMORY_FILES = ("memory.max", "memory.high", "memory.min", "memory.low")
 

@@ -81,7 +81,6 @@ def test_distant_changes_get_separate_hunks():
     ]
 
 
-@pytest.mark.slow
 def test_handles_many_identical_lines():
     before = "".join(f"name: {number}\n" + "a\n" * 9 for number in range(20_000))
     after = f"b\n{before}b\n"

@@ -23,7 +23,6 @@ def test_hooks_match_contribution_fields():
     assert specified == [f"qoslint_{field}" for field in HOOK_FIELDS]
 
 
-@pytest.mark.slow
 def test_builtin_plugin_passes_validation():
     """Validating the built-in data is left to this test, to keep startup fast."""
     contribution = call_hooks(builtin_plugin, "qoslint")

@@ -45,7 +45,6 @@ def plugins(tmp_path, monkeypatch):
         del sys.modules[name]
 
 
-@pytest.mark.slow
 def test_new_rule_is_discovered_and_valid(plugins):
     (pack,) = plugins.rule_packs
     validate_pack(pack)
@@ -59,7 +58,6 @@ def test_new_rule_is_selected(plugins):
     assert rule.check.function.__module__ == "copied_checks.added_rule"
 
 
-@pytest.mark.slow
 def test_new_rule_examples_are_verified(plugins):
     by_code = {page.code: page for page in load_pages(plugins.rule_packs)}
     failures = dict(verify_examples(by_code[NEW], by_code, plugins))

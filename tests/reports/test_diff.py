@@ -132,7 +132,6 @@ def test_markdown_fits_comment_and_counts_omissions():
     assert "\n- and 100 more\n" in page
 
 
-@pytest.mark.slow
 def test_large_workload_does_not_hide_others():
     large = make_workload("a", differences=[make_difference(f"field-{n}") for n in range(5000)])
     page = render_diff_markdown(make_document([large, make_workload("b")]))

@@ -121,7 +121,6 @@ def test_without_cgroups_per_qos_only_containers_have_cgroups(get_cluster_facts,
     assert "The pod has no cgroup" in run_explain(repository, "text")
 
 
-@pytest.mark.slow
 def test_approximate_node_gives_oom_score_range(get_cluster_facts, repository):
     approximate = {"source": "https://example.org", "memory": "32Gi"}
     (pod,) = get_cluster_facts(exact={}, varying={"approximate": approximate})["pods"]

@@ -77,7 +77,6 @@ def test_example_node_capacity_and_thresholds(simulate_json):
     assert [entry["value"] for entry in node["thresholds"]] == ["100Mi", "100Mi"]
 
 
-@pytest.mark.slow
 def test_daemons_at_1400mi_evict_log_shipper(simulate_json, simulate_text):
     document = simulate_json("1400Mi@10Mi/s")
     assert list_evicted(document) == [SHIPPER]
@@ -100,7 +99,6 @@ def test_daemons_at_1400mi_evict_log_shipper(simulate_json, simulate_text):
     assert "Evicted monitoring/log-shipper with a grace period of 1 s." in text
 
 
-@pytest.mark.slow
 def test_daemons_at_2000mi_evict_ingress_before_batch(simulate_json):
     document = simulate_json("2000Mi@5Mi/s")
     assert list_evicted(document) == [SHIPPER, INGRESS]
@@ -108,14 +106,12 @@ def test_daemons_at_2000mi_evict_ingress_before_batch(simulate_json):
     assert BATCH in get_survivors(document)
 
 
-@pytest.mark.slow
 def test_low_priority_api_is_evicted_third(simulate_json):
     document = simulate_json("2600Mi@5Mi/s", api_priority=-1000)
     assert list_evicted(document) == [SHIPPER, INGRESS, API]
     assert get_survivors(document) == {BATCH, METRICS, REDIS}
 
 
-@pytest.mark.slow
 def test_high_priority_api_survives(simulate_json):
     before = simulate_json("2600Mi@5Mi/s", api_priority=0)
     after = simulate_json("2600Mi@5Mi/s", api_priority=2000)
@@ -179,7 +175,6 @@ def test_terminating_pod_still_uses_memory(simulate_json, simulate_text):
     assert "monitoring/log-shipper (terminating)" in text
 
 
-@pytest.mark.slow
 def test_reports_daemon_usage_that_triggers_oom_killer(simulate_json, simulate_text):
     text = " ".join(simulate_text("--daemons", "512Mi..2600Mi").split())
     assert "memory runs out when daemons exceed 1434Mi" in text
@@ -191,7 +186,6 @@ def test_reports_daemon_usage_that_triggers_oom_killer(simulate_json, simulate_t
     assert "memory runs out" not in simulate_text("--daemons", "512Mi")
 
 
-@pytest.mark.slow
 def test_lists_survivors_and_replacement_pods(simulate_text):
     text = " ".join(simulate_text("--daemons", "512Mi..1400Mi@10Mi/s").split())
     assert (
@@ -214,7 +208,6 @@ def test_leak_exceeds_measured_usage(simulate_json, simulate_text):
     assert api["containers"][0]["memory"]["from"] == "900Mi"
 
 
-@pytest.mark.slow
 def test_output_is_deterministic(simulate_text):
     arguments = ("--daemons", "512Mi..2600Mi@5Mi/s", "--format")
     for output_format in ("text", "json", "markdown"):
@@ -257,7 +250,6 @@ def test_simulation_reproduces_counterexample(simulate_text):
     assert BATCH in get_survivors(document)
 
 
-@pytest.mark.slow
 def test_reports_daemon_usage_that_triggers_first_eviction(simulate_text, simulate_json):
     result = CliRunner().invoke(
         cli, ["rank", "--scenario", "usage", "--usage", "usage.yaml", "--color", "never"]

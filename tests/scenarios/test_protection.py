@@ -7,8 +7,6 @@ import pytest
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
 from tests.usage.snapshot.manifests import autoscaler, build_object, deployment, limit_range, memory
 
-pytestmark = pytest.mark.slow
-
 NODE = "nodes: [{name: a, capacity: {memory: 8Gi}}]\n"
 PROTECTED = NODE + "expect: [{pods: {name: db}, protected: true}]\n"
 TALOS = "machine:\n  kubelet:\n    extraConfig:\n      evictionHard: {memory.available: 750Mi}\n"

@@ -29,7 +29,6 @@ def test_shifted_lines_are_unchanged():
     assert find_edited("a\nb\nc\n", "x\ny\na\nb\nc\n") == {1, 2}
 
 
-@pytest.mark.slow
 def test_lines_between_distant_edits_are_unchanged():
     lines = [f"line {number}" for number in range(5000)]
     edited = ["first", *lines[1:-1], "last"]

@@ -157,7 +157,6 @@ class TestWalking:
         assert WorkTree(tmp_path).read(result.path) == b"a: 1\n"
         shutil.rmtree(tmp_path / ("d" * 50))
 
-    @pytest.mark.slow
     def test_open_calls_are_linear_in_depth(self, tmp_path, monkeypatch):
         """Each level has a sibling directory that is visited on the way back up."""
         depth = 500

@@ -172,7 +172,6 @@ def test_file_names_are_relative_to_the_git_root(qoslint, repository):
     assert "deploy/app.yaml:" in result.stdout
 
 
-@pytest.mark.slow
 def test_output_is_reproducible(qoslint, repository):
     repository.write({f"{name}.yaml": BEST_EFFORT_POD.replace("bare", name) for name in "cab"})
     for format_name in ("text", "json", "sarif"):

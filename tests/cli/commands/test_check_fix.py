@@ -111,7 +111,6 @@ def test_files_outside_paths_are_unchanged(qoslint, tmp_path):
     assert "500m" in (tmp_path / "two" / "app.yaml").read_text("utf-8")
 
 
-@pytest.mark.slow
 def test_preserves_permissions(qoslint, app):
     app.chmod(0o640)
     qoslint("check", "--fix")

@@ -136,14 +136,12 @@ def root(repository):
     return repository.write({**FILES, "deploy/.qoslint.yaml": CONFIG}).root
 
 
-@pytest.mark.slow
 def test_each_value_shows_its_source(qoslint, root):
     result = qoslint("check", "deploy", "--show-config", *OPTIONS)
     assert (result.returncode, result.stderr) == (0, "")
     assert result.stdout == EXPECTED_OUTPUT.replace("ROOT", str(root))
 
 
-@pytest.mark.slow
 def test_output_round_trips_as_config(qoslint, root):
     first = qoslint("check", "deploy", "--show-config", *OPTIONS).stdout
     (root / "deploy" / ".qoslint.yaml").unlink()

@@ -10,8 +10,6 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from tests.programs import require_program
 
-pytestmark = pytest.mark.slow
-
 MAIN = "import sys; sys.argv[0] = 'qoslint'; from qoslint.cli.main import main; main()"
 
 
@@ -58,6 +56,7 @@ def test_path_completion_is_delegated_to_shell(complete):
     assert complete("init", "ap") == [("dir", "ap")]
 
 
+@pytest.mark.slow
 def test_bash_completes_with_the_script(qoslint, tmp_path):
     script = qoslint("completion", "bash").stdout
     program = tmp_path / "qoslint"
@@ -77,6 +76,7 @@ def test_bash_completes_with_the_script(qoslint, tmp_path):
     assert (result.stdout, result.stderr) == ("QOS103\n", "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shell", ["zsh", "fish"])
 def test_script_has_valid_syntax(qoslint, shell):
     script = qoslint("completion", shell).stdout

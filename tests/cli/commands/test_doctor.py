@@ -90,7 +90,6 @@ def test_reports_why_each_program_is_unusable(run_doctor, make_program, tmp_path
     )
 
 
-@pytest.mark.slow
 def test_reports_cache_directory(run_doctor, tmp_path):
     assert run_doctor()["cache"] == f"{os.environ['XDG_CACHE_HOME']}/qoslint"
     assert run_doctor("--cache-dir", str(tmp_path / "kept"))["cache"] == str(tmp_path / "kept")

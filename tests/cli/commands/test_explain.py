@@ -51,7 +51,6 @@ def test_accepts_every_workload_name_form(shop, name):
     assert [(pod["namespace"], pod["name"]) for pod in document["pods"]] == [("shop", "web")]
 
 
-@pytest.mark.slow
 def test_shows_oom_score_formula(qoslint, shop):
     formula = "1000 - trunc(1000 * request 64Mi / capacity 8Gi) = 993"
     summary = qoslint("explain", "web").stdout
@@ -60,7 +59,6 @@ def test_shows_oom_score_formula(qoslint, shop):
     assert formula in qoslint("explain", "web", "-v").stdout
 
 
-@pytest.mark.slow
 def test_accepts_name_from_pods_table(qoslint, shop):
     assert "pod/web" in qoslint("pods").stdout
     expected = qoslint("explain", "Pod/shop/web").stdout
@@ -170,7 +168,6 @@ def test_what_if_rejects_non_mapping_parent(qoslint, repository):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("extra_arguments", [[], ["--what-if", "limits.memory=1Gi"]])
 def test_json_matches_schema_and_is_reproducible(qoslint, shop, extra_arguments):
     result = qoslint("explain", "web", "--format", "json", *extra_arguments)

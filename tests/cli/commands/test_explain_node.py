@@ -82,7 +82,6 @@ def get_eviction_order(explain_rank, pods=FOUR_PODS):
     return "".join(sorted(order, key=positions.__getitem__))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("priority", "order"), [(0, "abdc"), (1_000_000, "badc")])
 def test_priority_reorders_only_pods_above_request(explain_rank, priority, order):
     assert (
@@ -93,7 +92,6 @@ def test_priority_reorders_only_pods_above_request(explain_rank, priority, order
     )
 
 
-@pytest.mark.slow
 def test_names_deciding_key_for_both_neighbors(write_project, qoslint, explain_rank):
     write_project()
     result = qoslint("explain", "d", "--node", "worker", "--usage", "usage.yaml", "-v")
@@ -107,14 +105,12 @@ def test_names_deciding_key_for_both_neighbors(write_project, qoslint, explain_r
     assert memory["next"]["row"]["overage"] == "-112Mi"
 
 
-@pytest.mark.slow
 def test_lower_priority_decides_among_pods_above_request(explain_text, explain_rank):
     assert "before default/Pod/b, which has priority 1000" in unwrap(explain_text("a"))
     (memory, *_) = explain_rank("a")["signals"]
     assert (memory["previous"], memory["next"]["decidedBy"]) == (None, "priority")
 
 
-@pytest.mark.slow
 def test_the_only_configured_node_is_used_without_the_option(qoslint):
     result = qoslint("explain", "api", "--usage", "usage.yaml", cwd=PRESSURE_EXAMPLE)
     assert "Eviction rank on worker: 4 of 6" in result.stdout
@@ -137,7 +133,6 @@ def test_what_if_shows_rank_before_and_after(explain_text):
     assert "after default/Pod/b, which has priority 1000" in text
 
 
-@pytest.mark.slow
 def test_what_if_recomputes_scenario_usage(explain_json):
     document = explain_json("d", "--what-if", "limits.memory=2Gi", used={})
     before, after = (entry["rank"]["signals"][0]["row"] for entry in (document, document["whatIf"]))
@@ -145,7 +140,6 @@ def test_what_if_recomputes_scenario_usage(explain_json):
     assert (before["position"], after["position"]) == (4, 3)
 
 
-@pytest.mark.slow
 def test_what_if_keeps_measured_usage(explain_json):
     sidecar = "  initContainers: [{name: side, image: i}]\n"
     pods = FOUR_PODS.replace(make_pod("a"), make_pod("a", extra_spec=sidecar))
@@ -161,7 +155,6 @@ def test_what_if_rejected_pod_has_no_rank(explain_text):
     assert "No pod runs on worker: its pods are re" in text
 
 
-@pytest.mark.slow
 def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, tmp_path):
     (memory, *_) = explain_rank("b")["signals"]
     assert memory["message"] == (
@@ -179,7 +172,6 @@ def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, 
     assert all(message.startswith(prefix) for message in messages)
 
 
-@pytest.mark.slow
 def test_critical_pod_is_ranked_but_not_evictable(explain_rank, explain_text):
     critical = FOUR_PODS + make_pod("e", "1Gi").replace("p0", "system-node-critical")
     (memory, *_) = explain_rank("e", pods=critical)["signals"]
@@ -195,7 +187,6 @@ def test_feasible_ranks_are_unknown_without_disk_size(explain_text):
     assert " 1..4 ? " in text
 
 
-@pytest.mark.slow
 def test_reports_ties(explain_rank, explain_text):
     twins = CLASSES + make_pod("x", "1Gi") + make_pod("w", "1Gi") + make_pod("z", "1Gi")
     used = dict.fromkeys("wxz", "2Gi")
@@ -239,7 +230,6 @@ def test_reports_pod_excluded_from_node(explain_rank, explain_text):
     )
 
 
-@pytest.mark.slow
 def test_reports_missing_memory_threshold(explain_rank, explain_text):
     without = NODE.replace("}}", '}, kubelet: {evictionHard: {nodefs.available: "5%"}}}')
     (memory, *others) = explain_rank("d", node=without)["signals"]
@@ -248,7 +238,6 @@ def test_reports_missing_memory_threshold(explain_rank, explain_text):
     assert "the kubelet never evicts for it" in unwrap(explain_text("d", node=without))
 
 
-@pytest.mark.slow
 def test_selected_signal_is_explained_in_detail(explain_text, explain_rank):
     document = explain_rank("d", "--signal", "pid.available")
     assert document["signals"][0]["signal"] == "pid.available"

@@ -139,7 +139,6 @@ def test_an_obstacle_is_named_instead_of_a_lower_limit(explain_json, context, no
     assert obstacle in resize["obstacle"]
 
 
-@pytest.mark.slow
 def test_an_old_kubelet_cannot_protect_a_pod_with_a_sidecar(explain):
     objects = [make_deployment("db", CAPPED, initContainers=[SIDECAR])]
     assert "But a kubelet before 1.34 does not count" in explain(objects, "--kube-version", "1.33")

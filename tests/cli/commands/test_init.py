@@ -112,7 +112,6 @@ def test_missing_directory_is_an_error(qoslint):
     assert (result.returncode, result.stderr) == (2, "qoslint: 'missing' does not exist\n")
 
 
-@pytest.mark.slow
 def test_directory_gets_its_own_config_and_each_cluster_its_nodes(qoslint, root):
     (root / ".git").mkdir()
     (root / "deploy/nodes").mkdir(parents=True)

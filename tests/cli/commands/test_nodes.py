@@ -116,7 +116,6 @@ def test_each_reservation_has_source_location(run_nodes):
     )
 
 
-@pytest.mark.slow
 def test_allocatable_is_capacity_minus_reservations(run_nodes):
     presets = parse_profiles(
         run_nodes("--presets", "m5.large", "e2-medium", "D4s_v5", "4cpu", "--format", "json"),

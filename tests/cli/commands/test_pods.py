@@ -54,7 +54,6 @@ def test_table(qoslint):
     )
 
 
-@pytest.mark.slow
 def test_unknown_workflow_templates_take_one_line(repository, qoslint):
     steps = [{"name": name, "container": {"image": "x"}} for name in ("build", "push")]
     template = {
@@ -133,7 +132,6 @@ def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository)
     assert "hidden. Add -v" in " ".join(lines[-2:])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["pods b", "explain lab/web b"])
 def test_context_supplies_limit_ranges(qoslint, repository, command):
     limit_range = (

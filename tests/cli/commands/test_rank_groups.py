@@ -83,7 +83,6 @@ def test_every_evictable_pod_is_exposed_to_pid_pressure(run_rank):
     assert groups == {**dict.fromkeys("abcd", "exposed"), "dns": "neverEvicted"}
 
 
-@pytest.mark.slow
 def test_a_large_cluster_fits_on_a_screen(run_rank):
     text = run_rank(text=FOUR_PODS + CRITICAL + DATABASE + make_release(60)).stdout
     assert len(text.splitlines()) <= 24

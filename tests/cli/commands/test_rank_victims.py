@@ -22,7 +22,6 @@ def run_rank(run_rank):
     return partial(run_rank, "-v")
 
 
-@pytest.mark.slow
 def test_each_row_names_deciding_key(run_rank):
     arguments = ("--scenario", "usage", "--usage", "usage.txt", "--format")
     ranking = parse_ranking(run_rank(*arguments, "json"))["rows"]

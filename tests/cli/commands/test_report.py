@@ -1,7 +1,5 @@
 """`qoslint report`."""
 
-import pytest
-
 MANIFESTS = """
     apiVersion: v1
     kind: Pod
@@ -26,7 +24,6 @@ MANIFESTS = """
 """
 
 
-@pytest.mark.slow
 def test_writes_a_reproducible_file_despite_findings(qoslint, repository):
     root = repository.write({"all.yaml": MANIFESTS}).root
     assert qoslint("report", "--node", "m5.large").returncode == 0

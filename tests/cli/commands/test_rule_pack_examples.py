@@ -193,7 +193,6 @@ def test_rejects_page_that_is_not_a_regular_file(qoslint, tmp_path):
     assert "ACME101-pipe.md: the page cannot be read: not a regular file" in result.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("piece", ["```\n", "```a\n", " ", "#~ ", "# ", "#\t~, "])
 def test_repetitive_page_is_parsed_in_linear_time(run_examples, piece):
     result = run_examples(
@@ -202,7 +201,6 @@ def test_repetitive_page_is_parsed_in_linear_time(run_examples, piece):
     assert result.returncode in (1, 2)
 
 
-@pytest.mark.slow
 def test_recognizes_installed_pack_directory(qoslint, monkeypatch):
     # tests/test_rule_examples.py runs the examples themselves.
     monkeypatch.setattr(
@@ -247,7 +245,6 @@ DIFF = """
 """
 
 
-@pytest.mark.slow
 def test_fix_must_match_diff(run_examples):
     assert run_examples(FIXABLE_PAGE + DIFF).returncode == 0
     for wrong in (FIXABLE_PAGE, FIXABLE_PAGE + DIFF.replace("500Mi", "500M")):

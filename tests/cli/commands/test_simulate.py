@@ -124,14 +124,12 @@ def test_usage_of_unknown_pod_is_only_a_notice(run_simulate):
     assert "Ignored the usage of pod nobody in namespace default" in result.stderr
 
 
-@pytest.mark.slow
 def test_ramp_grows_only_first_container(simulate_json):
     pods = make_pod("a", make_container("app", "100Mi"), make_container("side", "300Mi"))
     document = simulate_json("--ramp", "a=400Mi..1Gi@1Mi/s", pods=pods)
     assert get_memory_ramps(document) == {"app": ("100Mi", "724Mi"), "side": ("300Mi", "300Mi")}
 
 
-@pytest.mark.slow
 def test_ramp_can_select_container(simulate_json):
     pods = make_pod("a", make_container("app", "100Mi"), make_container("side", "300Mi"))
     document = simulate_json("--ramp", "a:side=300Mi..1Gi@1Mi/s", pods=pods)
@@ -238,7 +236,6 @@ def test_minimum_reclaim_evicts_another_pod(simulate_json, run_simulate, minimum
     assert "reclaims 0" not in text
 
 
-@pytest.mark.slow
 def test_kubepods_limit_triggers_before_node_is_full(simulate_json):
     reserving = (
         "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 100Mi}, kubelet: "
@@ -307,7 +304,6 @@ def test_critical_pods_are_ranked_but_not_evicted(run_simulate):
     assert "Skipped as critical: default/c. No evictable pod remains." in result.stdout
 
 
-@pytest.mark.slow
 def test_each_replica_on_the_node_grows(simulate_json):
     replicas = (
         "apiVersion: apps/v1\nkind: ReplicaSet\nmetadata: {name: a}\nspec:\n  replicas: 2\n"

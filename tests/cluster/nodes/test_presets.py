@@ -45,7 +45,6 @@ def load_preset(name):
     return parse_node_profile(Presets()[name], SUPPORTED_VERSIONS[-1], REF)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("data_file", DATA_FILES, ids=lambda data_file: data_file.name)
 def test_data_files_match_schema(data_file):
     assert list(validate_json(load_yaml(data_file.read_text("utf-8")), "nodes")) == []

@@ -114,7 +114,6 @@ def test_too_many_orders_are_reported_as_unknown():
     assert outcomes[0].unknowns == (UnknownDependency("LimitRange", "order", ()),)
 
 
-@pytest.mark.slow
 def test_hundreds_of_conflicting_limit_ranges_are_fast():
     names = [f"example.com/r{n}" for n in range(60)]
     ranges = [

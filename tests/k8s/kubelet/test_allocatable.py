@@ -24,7 +24,6 @@ from tests.k8s.kubelet.vector_adapter import evaluate_kubelet_vector
 
 
 @pytest.mark.vectors("node")
-@pytest.mark.slow
 def test_node_resources_match_kubelet(vectors):
     vectors.check(lambda row: evaluate_kubelet_vector(row, vectors.features))
 

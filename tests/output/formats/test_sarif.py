@@ -222,7 +222,6 @@ def test_result_limit_keeps_most_severe(report):
     assert notifications[0]["message"]["text"].startswith("1 less severe results were omitted")
 
 
-@pytest.mark.slow
 def test_size_limit_keeps_most_severe(report, monkeypatch):
     notes = make_large_report(report, 800)
     last = dataclasses.replace(notes.findings[-1], severity=Severity.ERROR)

@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 
 from qoslint.core.findings import Notice, Severity
-from qoslint.core.gaps import SEE_FINDINGS
 from qoslint.core.style import Style
 from qoslint.output.formats.registry import render_report
 
@@ -65,7 +64,7 @@ def test_remote_charts_are_summarized_once(remote_report, name):
 def test_errors_and_a_few_warnings_are_shown(remote_report, severity, count, shown):
     findings = tuple(replace(item, severity=severity) for item in remote_report.findings[:count])
     [group] = remote_report.coverage.unchecked
-    groups = (replace(group, gaps=tuple(replace(gap, remedy=SEE_FINDINGS) for gap in group.gaps)),)
+    groups = (replace(group, gaps=tuple(replace(gap, is_unfetchable=True) for gap in group.gaps)),)
     coverage = replace(remote_report.coverage, unchecked=groups)
     report = replace(remote_report, findings=findings, coverage=coverage)
     assert render(report, "concise").count("QOS902") == shown

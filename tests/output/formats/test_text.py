@@ -104,7 +104,6 @@ def test_notes_of_a_rule_are_one_line_that_names_an_object(report, texts):
     assert note.endswith("This affects Pod b and 1 more.")
 
 
-@pytest.mark.slow
 def test_source_text_is_read_once(report):
     text = "x: y\n" * 20_000
     spans = [Span(Position(n, 1), Position(n, 2)) for n in range(1, 1001)]
@@ -124,7 +123,6 @@ def test_source_text_is_read_once(report):
     assert calls == ["big.yaml"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("format_name", ["text", "sarif"])
 def test_huge_names_are_truncated(report, texts, format_name):
     huge_name = "n" * 1_000_000

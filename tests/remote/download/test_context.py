@@ -69,7 +69,6 @@ def test_context_is_a_gap_until_it_is_fetched(project, url, path):
     assert project.classes(option) == {"web": "Guaranteed"}
 
 
-@pytest.mark.slow
 def test_lock_file_pins_the_context(project, server, url):
     configure(project, context=[url % "shop"], clusters=[{"name": "prod", "paths": ["."]}])
     project.fetch("--lock")
@@ -79,7 +78,6 @@ def test_lock_file_pins_the_context(project, server, url):
     assert project.classes() == {"web": "BestEffort"}
 
 
-@pytest.mark.slow
 def test_change_is_rejected_by_remote_limit_range(project, url):
     configure(project, context=[url % "shop"])
     project.commit().write({"web.yaml": POD % ("web", "limits: {memory: 2Gi}")})
@@ -88,7 +86,6 @@ def test_change_is_rejected_by_remote_limit_range(project, url):
     assert "platform@main/shop/limits.yaml:4" in result.stdout
 
 
-@pytest.mark.slow
 def test_wrong_path_is_reported(project, url):
     assert (
         "shoop does not exist" in project.run("check", "--fetch", "--context", url % "shoop").stdout

@@ -19,7 +19,6 @@ from tests.remote.download.servers import (
     pack,
 )
 
-pytestmark = pytest.mark.slow
 ARCHIVE = "/web-1.0.0.tgz"
 ARTIFACT = pack({"k8s/pod.yaml": pod("a")})
 
@@ -38,6 +37,7 @@ def assert_no_secret(project):
         assert LOGIN not in text
 
 
+@pytest.mark.slow
 def test_each_failure_is_one_finding_and_other_sources_continue(project, web, monkeypatch):
     monkeypatch.setattr(http, "MAX_RESPONSE_BYTES", 10_000)
     faults = {
@@ -222,6 +222,7 @@ def test_debug_log_shows_downloads_without_credentials(project, server, caplog):
     assert PASSWORD not in caplog.text
 
 
+@pytest.mark.slow
 def test_a_registry_login_from_a_credential_helper(project, running_registry, home, monkeypatch):
     host = running_registry.host
     running_registry.push("private", "v1", ARTIFACT, FLUX_TYPES)
@@ -241,6 +242,7 @@ def test_a_registry_login_from_a_credential_helper(project, running_registry, ho
     assert_no_secret(project)
 
 
+@pytest.mark.slow
 def test_unscoped_git_credentials_go_only_to_listed_hosts(project, server, home, monkeypatch):
     monkeypatch.setattr(policy, "require_public_address", lambda *_: None)
     monkeypatch.setenv("GIT_ASKPASS", "echo")
@@ -299,6 +301,7 @@ def test_the_size_of_a_git_repository_is_limited(project, server, monkeypatch):
     assert "larger than" in project.fetch()[0]
 
 
+@pytest.mark.slow
 def test_an_interrupted_fetch_leaves_no_entry(project, web):
     def interrupt(request):
         request.reply(200, chart()[:20], {"Content-Length": len(chart())})

@@ -11,8 +11,6 @@ from tests.project.sources import manifest
 from tests.remote.download.manifests import GUARANTEED, application, chart, pod
 from tests.remote.download.servers import FLUX_TYPES, digest, pack
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def lock(project, server):
@@ -103,6 +101,7 @@ def test_the_lock_is_not_written_through_a_link(project):
     assert "it is a symbolic link" in project.run("fetch", "--lock").stderr
 
 
+@pytest.mark.slow
 def test_branches_and_moving_tags_are_locked(project, server, registry):
     def publish(name):
         server.commit("app", {"k8s/pod.yaml": pod(f"git-{name}")}, name)
@@ -145,6 +144,7 @@ def test_a_failed_build_does_not_remove_entries(project, lock):
     assert lock.read_text() == original
 
 
+@pytest.mark.slow
 def test_the_lock_keeps_what_a_template_may_need_if_helm_is_not_installed(project, server, lock):
     original = lock.read_text()
     source = {"repoURL": server.url, "chart": "{{ lower .name }}", "targetRevision": "1.x"}

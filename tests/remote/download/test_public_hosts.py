@@ -20,7 +20,6 @@ from tests.remote.download.servers import (
     pack,
 )
 
-pytestmark = pytest.mark.slow
 MANIFEST = build_manifest(chart(), CHART_TYPES)
 BLOB = f"/v2/web/blobs/{digest(chart())}"
 
@@ -101,6 +100,7 @@ def test_logins(project, server, home, entry, store, accepted):
     assert project.fetch() == ["v1.2.0+up3"]
 
 
+@pytest.mark.slow
 def test_a_login_that_is_only_in_the_credential_store(
     project, server, home, tmp_path_factory, monkeypatch
 ):
@@ -204,6 +204,7 @@ def test_unchanged_index_is_not_downloaded_again(project, server):
     assert statuses == [200, 304, 200]
 
 
+@pytest.mark.slow
 def test_chart_behind_an_image_index(project, registry):
     other = registry.push("indexed/web", "other", pack({"a.txt": "a"}), FLUX_TYPES)
     registry.push_index("indexed/web", "1.0.0", [other, registry.push("indexed/web", "c", chart())])

@@ -21,7 +21,6 @@ from tests.remote.download.manifests import (
 from tests.remote.download.servers import FLUX_TYPES, pack
 from tests.usage.snapshot.manifests import PEAK, deployment, snapshot
 
-pytestmark = pytest.mark.slow
 RULES = "best-effort-pod,QOS901,QOS902"
 CHART_REF = "chartRef: {kind: OCIRepository, name: src}"
 
@@ -69,6 +68,7 @@ def test_a_default_is_reported_at_the_release_and_a_value_at_its_line(project, s
     assert (project.root / "a.yaml").read_text().endswith(text)
 
 
+@pytest.mark.slow
 def test_oci_charts_by_tag_range_and_digest(project, registry):
     old = registry.push("charts/web", "1.0.0", chart(resources=GUARANTEED))
     registry.push("charts/web", "1.1.0_b1", chart("1.1.0+b1", BURSTABLE))
@@ -95,6 +95,7 @@ def test_oci_charts_by_tag_range_and_digest(project, registry):
     }
 
 
+@pytest.mark.slow
 def test_a_flux_artifact_can_name_another_source(project, registry, server):
     server.add_chart("web", "1.0.0", chart())
     nested = flux_source("HelmRepository", server.url) + release(*chart_spec("1.0.0"))
@@ -107,6 +108,7 @@ def test_a_flux_artifact_can_name_another_source(project, registry, server):
     assert list_best_effort_lines(project) == ["path: ./apps"] * 2
 
 
+@pytest.mark.slow
 def test_git_revisions(project, server):
     first = server.commit(
         "app", {"k8s/pod.yaml": pod("one"), ".gitattributes": "* export-ignore"}, "v1.0.0"
@@ -193,6 +195,7 @@ def test_dependencies_honor_chart_lock_and_continue_after_a_failure(project, ser
     assert project.classes("--fetch") == {"a-front": "Guaranteed"}
 
 
+@pytest.mark.slow
 def test_kustomize_bases_files_and_charts(project, server):
     server.add_chart("web", "1.0.0", chart())
     server.routes["/nested.yaml"] = pod("nested").encode()
@@ -275,6 +278,7 @@ def test_an_upgrade_is_reported_on_the_version_line(project, server, request, st
     assert "Upgrade of web 1.0.0 → 2.0.0" in project.run("diff", "HEAD", "-o", "markdown").stdout
 
 
+@pytest.mark.slow
 def test_values_and_versions_are_located_in_patches_generators_and_parameters(project, server):
     server.add_chart("web", "1.0.0", chart(resources=GUARANTEED))
     server.add_chart("web", "2.0.0", chart("2.0.0", BURSTABLE))

@@ -17,8 +17,6 @@ from qoslint.project.request import Request
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.guaranteed import propose_guaranteed_edits
 
-pytestmark = pytest.mark.slow
-
 NAMESPACES = 12
 PODS = 240
 NAMES = ("cpu", "memory", "ephemeral-storage")

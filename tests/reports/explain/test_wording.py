@@ -167,7 +167,6 @@ STORAGE_LIMITS_POD = """
 """
 
 
-@pytest.mark.slow
 def test_explains_storage_limit_eviction(repository):
     sentence = "it is evicted if it uses more than {} of ephemeral-storage{}"
     text = explain_manifest(repository, make_pod("{limits: {ephemeral-storage: 2Gi}}"))

@@ -304,7 +304,6 @@ def test_control_characters_in_names_are_escaped(repository):
     assert r"\x1b[31mred\u202e" in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 3, 5, 40])
 def test_summary_fits_one_screen(repository, count):
     sidecars = "".join(f"        - {{name: sidecar-{index}, image: x}}\n" for index in range(count))

@@ -42,7 +42,6 @@ def find(repository, *paths):
     return [item for item in repository.check(*paths).findings if item.rule == "QOS814"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "other"), [*zip(KINDS, ["StatefulSet", "DaemonSet", "Rollout"], strict=True)]
 )
@@ -175,13 +174,11 @@ def test_workload_of_another_group(repository, version, count):
     assert ["API group argoproj.io" in item.message for item in findings] == [True] * count
 
 
-@pytest.mark.slow
 def test_path_of_a_removed_workload_selects_its_autoscaler(repository, qoslint):  # noqa: F811
     repository.write(PLAIN).commit().write({"app/a.yaml": workload("api")})
     assert "QOS010" in qoslint("check", "--since=HEAD", "app").stdout
 
 
-@pytest.mark.slow
 def test_change_of_kind_is_not_told_to_restore_the_workload(repository, qoslint):  # noqa: F811
     repository.write(PLAIN).commit().write({"app/a.yaml": workload(kind="Rollout")})
     result = qoslint("check", "--since=HEAD", "--select=QOS010,QOS814", "-o", "json")

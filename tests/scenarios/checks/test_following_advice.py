@@ -746,7 +746,6 @@ def test_every_default_rule_about_resources_is_followed():
     assert default - followed == {f"QOS{number:03}" for number in NOT_ABOUT_RESOURCES}
 
 
-@pytest.mark.slow
 def test_advice_restores_a_limit_that_a_change_lowered(history):
     files = {
         "app.yaml": app("{limits: {memory: 2Gi}}"),
@@ -762,7 +761,6 @@ def test_advice_restores_a_limit_that_a_change_lowered(history):
     assert check_and_describe(history.repository)[1] == ["Burstable app 0/0 912Mi/912Mi"]
 
 
-@pytest.mark.slow
 def test_advice_for_a_lowered_limit_keeps_a_smaller_request(history):
     manifest = app("{requests: {memory: 256Mi}, limits: {memory: 2Gi}}")
     history.commit({"app.yaml": manifest, "qoslint-snapshot.yaml": snapshot("{memory: 700Mi}")})

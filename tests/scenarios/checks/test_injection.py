@@ -114,7 +114,6 @@ def test_namespace_injection_gives_one_finding(repository):
     assert findings[0].objects == ("Pod default/appa", "Pod default/appb")
 
 
-@pytest.mark.slow
 def test_reports_mutating_policy_at_its_definition(repository):
     policy = (
         "apiVersion: kyverno.io/v1\nkind: ClusterPolicy\nmetadata: {name: add}\nspec:\n  rules:\n"

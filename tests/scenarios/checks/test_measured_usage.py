@@ -111,7 +111,6 @@ def test_file_can_be_limited_to_one_cluster(check, repository):
     assert check(TOP.format(400))["notices"] == []
 
 
-@pytest.mark.slow
 def test_change_that_lowers_a_request_below_the_peak(check, history):
     history.commit({"app.yaml": APP.replace("100Mi", "450Mi")})
     (finding,) = check(TOP.format(400), "--since=HEAD", "--select=QOS412")["findings"]

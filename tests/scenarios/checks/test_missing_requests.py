@@ -163,7 +163,6 @@ def test_releases_of_one_name_keep_their_files(run_text):
         )
 
 
-@pytest.mark.slow
 def test_each_setting_for_other_linters_reports_a_violation(check):
     guide = (Path(__file__).parents[3] / "docs/guides/configuration.md").read_text()
     settings = re.findall(r"\| `(QOS811: .*?)`", guide)

@@ -220,7 +220,6 @@ spec:
 BLOCKS = ("{}", "{limits: {cpu: 1, memory: 1Gi}}", "{requests: {memory: 2Gi}}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("block", BLOCKS)
 @pytest.mark.parametrize("version", ["1.31", "1.33", "1.34", "1.36", "1.37"])
 def test_reported_classes_match_each_version(repository, block, version):

@@ -10,8 +10,6 @@ from qoslint.gitops.argocd.application_set import Expander
 from qoslint.project import loader
 from tests.scenarios.diff.test_gate import INVALID_POD, POD, list_errors, make_application
 
-pytestmark = pytest.mark.slow
-
 URL = "https://git.example/fleet.git"
 TEAMS = {
     "apiVersion": "argoproj.io/v1alpha1",

@@ -30,7 +30,6 @@ def list_indirect_changes(history):
     return report["findings"]
 
 
-@pytest.mark.slow
 def test_deleting_limit_range_changes_qos_classes(history):
     history.commit(
         {
@@ -79,7 +78,6 @@ Compared HEAD~1 (78aa37f3c847) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_removing_max_removes_default_limit(history):
     limits = make_limit_range(
         "caps",
@@ -113,7 +111,6 @@ Compared HEAD~1 (99a6664e15af) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_priority_value_changes_only_the_pods_of_its_class(history):
     priority_classes = """
         apiVersion: scheduling.k8s.io/v1
@@ -153,7 +150,6 @@ Compared HEAD~1 (9e300c2f273a) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_disabling_threshold_merge_disables_memory_eviction(history):
     kubelet = """
         apiVersion: kubelet.config.k8s.io/v1beta1
@@ -193,7 +189,6 @@ Compared HEAD~1 (ec78745f912e) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_new_quota_rejects_pods_without_limits(history):
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
     history.commit(
@@ -223,7 +218,6 @@ Compared HEAD~1 (1a7dc68d752d) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_diff_and_finding_identify_init_container(history):
     resources = "resources: {limits: {cpu: 1, memory: 1Gi}}"
     setup = "{name: setup, image: registry.example/setup:1}"
@@ -246,7 +240,6 @@ def test_diff_and_finding_identify_init_container(history):
     assert f"Deployment shop/api {clause} and 1 more" in result.stdout
 
 
-@pytest.mark.slow
 def test_one_workload_in_two_clusters_has_no_blast_radius(history):
     config = "clusters: [{name: east, paths: [apps]}, {name: west, paths: [apps]}]"
     api = API + "              resources: {limits: {cpu: 1, memory: 1Gi}}\n"
@@ -257,7 +250,6 @@ def test_one_workload_in_two_clusters_has_no_blast_radius(history):
     assert "QOS003" not in output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("section", "severity"), [("limits", "note"), ("requests", "warning")])
 def test_shared_edit_that_strengthens_the_class_is_a_note(history, section, severity):
     patch = """
@@ -275,14 +267,12 @@ def test_shared_edit_that_strengthens_the_class_is_a_note(history, section, seve
     assert [finding["severity"] for finding in list_indirect_changes(history)] == [severity]
 
 
-@pytest.mark.slow
 def test_new_object_that_rejects_pods_is_no_improvement(history):
     history.commit({"api.yaml": API + "              resources: {limits: {memory: 2Gi}}\n"})
     history.commit({"limits.yaml": make_limit_range("caps", "shop", "max: {memory: 1Gi}")})
     assert [finding["severity"] for finding in list_indirect_changes(history)] == ["warning"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "is_immutable"), [("value: 2, globalDefault: true", True), ("value: 1", False)]
 )
@@ -294,7 +284,6 @@ def test_priority_class_is_recreated_only_for_an_immutable_field(history, fields
     assert ("Delete and recreate" in json.dumps(finding)) == is_immutable
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "signal", "expected"),
     [
@@ -311,14 +300,12 @@ def test_node_change_mentions_a_lost_memory_threshold(history, files, signal, ex
     assert ["OOM-killed" in item["message"] for item in list_indirect_changes(history)] == expected
 
 
-@pytest.mark.slow
 def test_added_node_profile_is_no_indirect_change(history):
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
     history.commit({".qoslint.yaml": CONFIG.replace("n16", "large")})
     assert list_indirect_changes(history) == []
 
 
-@pytest.mark.slow
 def test_deleted_priority_class_is_reported_on_a_remaining_workload(history):
     text = "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: a}\n"
     history.commit(
@@ -330,7 +317,6 @@ def test_deleted_priority_class_is_reported_on_a_remaining_workload(history):
     assert "Delete and recreate" not in json.dumps(finding)
 
 
-@pytest.mark.slow
 def test_new_capacity_is_reported_for_the_node_and_its_workloads(history):
     api = API + "              resources: {requests: {memory: 1Gi}}\n"
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": api})
@@ -350,7 +336,6 @@ def share_pod_spec(fields):
     """
 
 
-@pytest.mark.slow
 def test_shared_edit_in_a_templates_directory_without_a_chart(history):
     spec = "containers: [{name: a, image: a}], preemptionPolicy: "
     for policy in ("PreemptLowerPriority", "Never"):
@@ -359,7 +344,6 @@ def test_shared_edit_in_a_templates_directory_without_a_chart(history):
     assert "Delete and recreate" not in json.dumps(finding)
 
 
-@pytest.mark.slow
 def test_pod_whose_class_was_unknown_is_no_improvement(history):
     labels = "metadata: {labels: {"
     history.commit({"api.yaml": API.replace(labels, labels + "sidecar.istio.io/inject: 'true', ")})

@@ -9,7 +9,6 @@ import pytest
 from tests.cluster.mutation.builders import admission_policy, manifest
 from tests.remote.download.manifests import GUARANTEED, chart_files, pod
 
-pytestmark = pytest.mark.slow
 WEB = {"web/a.yaml": pod("a", GUARANTEED), "web/b.yaml": pod("b", GUARANTEED)}
 
 

@@ -394,7 +394,6 @@ def test_flux_source_is_a_reference(check, history, kind, edits, is_broken):
     assert check(build_files(**edits), "--staged") == ["QOS010 flux/user.yaml:4"] * is_broken
 
 
-@slow
 def test_renamed_ref_is_one_error(check, history):
     text = application(f"{REMOTE_CHART}, helm: {{valueFiles: [$values/a.yaml]}}", VALUES_REF)
     history.commit({"app.yaml": text, "a.yaml": "a: 1"})
@@ -402,7 +401,6 @@ def test_renamed_ref_is_one_error(check, history):
     assert check({"app.yaml": edited}, "--staged") == ["QOS901 app.yaml:7"]
 
 
-@slow
 def test_each_removed_values_file_is_reported_at_its_line(check, history):
     files = "[$values/v/all.yaml,\n        '$values/v/{{.env}}.yaml']"
     sources = f"sources: [{{{REMOTE_CHART}, helm: {{valueFiles: {files}}}}}, {{{VALUES_REF}}}]"
@@ -414,7 +412,6 @@ def test_each_removed_values_file_is_reported_at_its_line(check, history):
     assert check({}, "--staged") == [f"QOS010 app.yaml:{line}" for line in (10, 11, 11)]
 
 
-@slow
 def test_chart_ref_is_a_reference(check, history):
     source = SOURCE.replace("GitRepository", "OCIRepository").replace("https:", "oci:")
     user = USER.partition("spec:")[0] + "spec: {chartRef: {kind: OCIRepository, name: deploy}}"
@@ -423,7 +420,6 @@ def test_chart_ref_is_a_reference(check, history):
     assert "correct the reference" in history.run("check", "--format=json").stdout
 
 
-@slow
 @pytest.mark.parametrize(("kind", "is_lost"), [("GitRepository", False), ("HelmRepository", True)])
 def test_installing_flux_creates_no_chart_repository(check, history, kind, is_lost):
     source = SOURCE.replace("GitRepository", kind).replace("name: deploy", "name: flux-system")
@@ -433,7 +429,6 @@ def test_installing_flux_creates_no_chart_repository(check, history, kind, is_lo
     assert ("QOS010 flux/user.yaml:4" in check({"flux/source.yaml": ""}, "--staged")) == is_lost
 
 
-@slow
 def test_installing_flux_creates_no_chart(check, history):
     chart = SOURCE.partition("spec:")[0].replace("GitRepository", "HelmChart")
     chart = chart.replace("name: deploy", "name: flux-system")

@@ -9,8 +9,6 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from tests.scenarios.diff_helpers import make_limit_range
 
-pytestmark = pytest.mark.slow
-
 POD = """\
 apiVersion: v1
 kind: Pod
@@ -153,6 +151,7 @@ def test_nested_configuration_is_reported_as_ignored(history):
     assert any(item.get("file") == "apps/.qoslint.yaml" for item in report["notices"])
 
 
+@pytest.mark.slow
 def test_context_that_is_no_longer_deployed_fails_require_complete(history):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
     applications = {f"argocd/{name}.yaml": make_application(name, name) for name in ("a", "b")}
@@ -164,6 +163,7 @@ def test_context_that_is_no_longer_deployed_fails_require_complete(history):
     assert check(history, "--since", "HEAD~1", "--require-complete")[0] == 1
 
 
+@pytest.mark.slow
 def test_unknown_field_is_accepted_by_the_printed_setting(history):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
     history.commit({"a/api.yaml": POD, "app.yaml": make_application("a", "a")})
@@ -178,6 +178,7 @@ def test_unknown_field_is_accepted_by_the_printed_setting(history):
     assert check(history, *gate, "--config-from", "HEAD~2")[0] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "files",
     [
@@ -210,6 +211,7 @@ spec: {url: "https://git.example/fleet.git"}
 """
 
 
+@pytest.mark.slow
 def test_ignoring_an_input_of_a_flux_build_fails(history):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
     apps = {"apps/kustomization.yaml": "resources: [api.yaml]", "apps/api.yaml": POD}
@@ -228,6 +230,7 @@ def test_unaffected_workload_beside_an_affected_one_is_no_gap(history):
     assert report["coverage"]["unchecked"] == []
 
 
+@pytest.mark.slow
 def test_fingerprint_of_a_shared_line_is_the_same_in_partial_runs(history):
     overlays = {
         f"overlays/{name}/kustomization.yaml": f"resources: [../../base]\nnamespace: {name}\n"
@@ -361,6 +364,7 @@ def test_deleted_values_file_of_a_local_chart_fails_after_an_unavailable_one(his
     assert "still needs web/size.yaml" in error["message"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["ConfigMap", "Pod"])
 @pytest.mark.parametrize("text", ["plain", "{{ $labels.pod }}"])
 def test_chart_that_renders_invalid_yaml_fails_for_any_kind(history, kind, text):
@@ -382,6 +386,7 @@ def test_invalid_yaml_of_any_kind_fails_in_a_deployed_directory(history, value):
     assert not list_errors(history, "--since", "HEAD~2")
 
 
+@pytest.mark.slow
 def test_invalid_yaml_may_be_due_to_a_subchart_that_was_not_fetched(history):
     dependency = "{name: db, version: 1.0.0, repository: 'https://charts.example'}"
     chart = f"{{apiVersion: v2, name: web, version: 1.0.0, dependencies: [{dependency}]}}"
@@ -416,6 +421,7 @@ def test_broken_values_of_a_standalone_release_fail(history, file, old, new, mes
     assert message in error["message"]
 
 
+@pytest.mark.slow
 def test_excluded_class_is_lost_coverage_unless_it_changes_too(history):
     history.commit({"class.yaml": CLASS, "api.yaml": POD + "  priorityClassName: high\n"})
     history.commit({".qoslint.yaml": "exclude: [class.yaml]\n"})
@@ -427,6 +433,7 @@ def test_excluded_class_is_lost_coverage_unless_it_changes_too(history):
     assert list_errors(history, "--since", "HEAD~2")
 
 
+@pytest.mark.slow
 def test_class_in_a_chart_is_named_by_its_path(history):
     template = "charts/platform/templates/class.yaml"
     project = {
@@ -451,6 +458,7 @@ def test_deletion_inside_path_reports_the_target_outside_it(history):
     assert not list_errors(history, "classes", "--since", "HEAD~1")
 
 
+@pytest.mark.slow
 def test_command_that_the_change_adds_is_not_run(history, tmp_path_factory):
     marker = tmp_path_factory.mktemp("outside") / "ran"
     history.commit({".qoslint.yaml": "rules: {}\n", "api.yaml": POD})

@@ -7,8 +7,6 @@ import pytest
 
 from tests.project import sources
 
-pytestmark = pytest.mark.slow
-
 CONTAINER = """\
     - name: {}
       image: app:1

@@ -4,8 +4,6 @@ import os
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
 API = """
     apiVersion: v1
     kind: Pod
@@ -115,6 +113,7 @@ def test_shallow_clone_suggests_unshallow(history, tmp_path_factory, monkeypatch
     )
 
 
+@pytest.mark.slow
 def test_unrelated_histories_require_exact(history):
     history.commit({"api.yaml": API})
     history.git("switch", "--quiet", "--orphan", "other")
@@ -135,6 +134,7 @@ def test_directory_outside_repository_is_an_error(history, tmp_path_factory):
     )
 
 
+@pytest.mark.slow
 def test_missing_git_is_an_error(history, monkeypatch):
     history.commit({"api.yaml": API})
     monkeypatch.setenv("PATH", os.devnull)
@@ -216,6 +216,7 @@ def sparse_history(history, request):
     return history
 
 
+@pytest.mark.slow
 def test_reads_files_outside_sparse_checkout_from_index(sparse_history):
     assert list_changes(sparse_history.changes("HEAD")) == []
     assert list_changes(sparse_history.changes("HEAD~1")) == [("other", "retained")]

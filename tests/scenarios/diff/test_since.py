@@ -54,7 +54,6 @@ def check_since(history, *arguments):
     return findings, report
 
 
-@pytest.mark.slow
 def test_omits_existing_findings_and_counts_those_of_edited_objects(history):
     history.commit({"old.yaml": OLD, "other.yaml": BARE.replace("NAME", "other")})
     edited = OLD.replace("app:1", "app:2")
@@ -66,7 +65,6 @@ def test_omits_existing_findings_and_counts_those_of_edited_objects(history):
     }
 
 
-@pytest.mark.slow
 def test_reports_finding_caused_by_other_file(history):
     history.commit({"api.yaml": API, "old.yaml": OLD})
     history.commit({"caps.yaml": CAPS})
@@ -75,7 +73,6 @@ def test_reports_finding_caused_by_other_file(history):
     assert ("QOS003", "caps.yaml", 3, ["LimitRange shop/caps"]) in findings
 
 
-@pytest.mark.slow
 def test_tracks_findings_across_moved_lines_and_files(history):
     history.commit({"old.yaml": OLD})
     history.commit({"apps/older.yaml": f"\n    # Moved, and longer.{OLD}"}, "old.yaml")
@@ -83,7 +80,6 @@ def test_tracks_findings_across_moved_lines_and_files(history):
     assert findings == []
 
 
-@pytest.mark.slow
 def test_reports_existing_finding_on_edited_line(history):
     history.commit({"old.yaml": OLD})
     history.commit({"old.yaml": OLD.replace("name: app", "name: app # one")})
@@ -91,7 +87,6 @@ def test_reports_existing_finding_on_edited_line(history):
     assert findings == [("QOS103", "old.yaml", 8, ["Pod shop/old"])]
 
 
-@pytest.mark.slow
 def test_inserted_container_does_not_make_findings_new(history):
     two_containers = OLD.replace(
         "        - name: app\n",
@@ -103,7 +98,6 @@ def test_inserted_container_does_not_make_findings_new(history):
     assert {rule for rule, *_ in findings} <= {"QOS103"}
 
 
-@pytest.mark.slow
 def test_demotion_that_violates_expectation_is_an_error(history):
     annotated = API.replace(
         "      namespace: shop\n",
@@ -120,7 +114,6 @@ def test_demotion_that_violates_expectation_is_an_error(history):
     )
 
 
-@pytest.mark.slow
 def test_change_cannot_disable_rule_with_base_config(history):
     history.commit({".qoslint.yaml": "rules: {preset: default}\n", "api.yaml": API})
     history.commit(
@@ -145,7 +138,6 @@ def test_change_rules_require_since(history):
     assert {"QOS001", "QOS006"} <= {entry["code"] for entry in report["rules"]}
 
 
-@pytest.mark.slow
 def test_commit_id_is_labeled_as_base(history):
     history.commit({"api.yaml": API})
     base = history.git("rev-parse", "HEAD").strip()
@@ -166,7 +158,6 @@ def test_rejects_incompatible_options(history):
         assert expected in str(result.exception)
 
 
-@pytest.mark.slow
 def test_change_may_delete_requested_path(history):
     history.commit({"apps/old.yaml": OLD})
     history.commit({"other.yaml": "a: 1\n"}, "apps/old.yaml")
@@ -183,7 +174,6 @@ def test_path_missing_from_both_revisions_is_an_error(history):
         assert "'aps' does not exist in either revision" in str(result.exception)
 
 
-@pytest.mark.slow
 def test_omits_previously_unused_suppression(history):
     unused = OLD.replace("name: app\n", "name: app # qoslint: ignore[QOS103] gone since\n", 1)
     unused = unused.replace("app:1\n", "app:1\n          resources: {requests: {memory: 1Gi}}\n")
@@ -198,7 +188,6 @@ def test_omits_previously_unused_suppression(history):
     assert findings == []
 
 
-@pytest.mark.slow
 def test_reports_newly_unused_suppression(history):
     used = OLD.replace("- name: app\n", "- name: app # qoslint: ignore[QOS103] a toy\n")
     history.commit({"accepted.yaml": used})
@@ -212,7 +201,6 @@ def check_all(history):
     return history.run("check", "--format", "json").stdout
 
 
-@pytest.mark.slow
 def test_reports_finding_that_spreads_to_another_cluster(history):
     config = "clusters: [{name: one, paths: [apps]}, {name: two, paths: [other]}]\n"
     history.commit({".qoslint.yaml": config, "apps/old.yaml": OLD, "other/api.yaml": API})
@@ -223,7 +211,6 @@ def test_reports_finding_that_spreads_to_another_cluster(history):
     assert report["findings"][0]["clusters"] == ["one", "two"]
 
 
-@pytest.mark.slow
 def test_renamed_cluster_does_not_make_findings_new(history):
     config = "clusters: [{name: one, paths: [apps]}]\n"
     history.commit({".qoslint.yaml": config, "apps/old.yaml": OLD})
@@ -232,7 +219,6 @@ def test_renamed_cluster_does_not_make_findings_new(history):
     assert findings == []
 
 
-@pytest.mark.slow
 def test_change_cannot_extend_baseline(history):
     history.commit({"api.yaml": API, "known.json": '{"schemaVersion": 1, "findings": []}\n'})
     history.commit({"new.yaml": BARE.replace("NAME", "new")})
@@ -249,7 +235,6 @@ def test_change_cannot_extend_baseline(history):
     ]
 
 
-@pytest.mark.slow
 def test_baseline_missing_from_base_suppresses_nothing(history):
     history.commit({"api.yaml": API})
     history.commit({"new.yaml": BARE.replace("NAME", "new")})
@@ -269,7 +254,6 @@ def list_notices(report):
     return [entry["message"] for entry in report["notices"]]
 
 
-@pytest.mark.slow
 def test_config_missing_from_base_gives_notice(history):
     history.commit({"api.yaml": API})
     files = {"ci.yaml": "rules: {ignore: [QOS103]}\n", "new.yaml": BARE.replace("NAME", "new")}
@@ -287,7 +271,6 @@ def test_config_missing_from_base_gives_notice(history):
     assert expected not in list_notices(report)
 
 
-@pytest.mark.slow
 def test_config_missing_from_both_revisions_is_an_error(history):
     history.commit({"api.yaml": API, "ci.yaml": "rules: {}\n"})
     for config_args in ((), ("--config-from", "HEAD")):
@@ -297,7 +280,6 @@ def test_config_missing_from_both_revisions_is_an_error(history):
             assert "cy.yaml' does not exist" in str(result.exception)
 
 
-@pytest.mark.slow
 def test_change_can_fix_invalid_config_and_baseline(history):
     history.commit({"api.yaml": API, "ci.yaml": "rules: 1\n", "known.json": "[]\n"})
     history.commit({"ci.yaml": "rules: {}\n", "known.json": '{"schemaVersion": 1, "findings": []}'})
@@ -323,7 +305,6 @@ def test_unrelated_histories_are_an_error(history):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", ["--staged", "--since=HEAD"])
 def test_untracked_context_applies_to_both_revisions(history, change):
     pod = (
@@ -343,7 +324,6 @@ def test_untracked_context_applies_to_both_revisions(history, change):
     assert [item["objects"] for item in errors] == [["Pod shop/new"]]
 
 
-@pytest.mark.slow
 def test_unchanged_application_set_finds_a_new_directory(history):
     pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a}]}\n"
     application_set = """
@@ -363,7 +343,6 @@ def test_unchanged_application_set_finds_a_new_directory(history):
     assert "Pod new/a" in history.run("check", "--since=HEAD~1").stdout
 
 
-@pytest.mark.slow
 def test_context_can_be_a_git_url(history):
     history.commit({"a.yaml": "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n"})
     context = "--context=https://git.test/platform//limits?ref=main"

@@ -33,7 +33,6 @@ def diff_edit(history, old, new):
     return history.diff("HEAD~1", "-v")
 
 
-@pytest.mark.slow
 def test_injection_label_changes_qos_class(history):
     config = f"{CONFIG}        injectors: [istio]\n"
     expected = API.replace(
@@ -70,7 +69,6 @@ Compared HEAD~1 (e51585e1c980) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_moved_workload_gets_limits_of_new_namespace(history):
     limits = make_limit_range("caps", "batch", "max: {memory: 512Mi}")
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API, "limits.yaml": limits})
@@ -94,7 +92,6 @@ Compared HEAD~1 (413e34dd0b40) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_detects_renamed_workload(history):
     output = diff_edit(history, "name: api\n", "name: gateway\n")
     assert (
@@ -129,7 +126,6 @@ Compared HEAD~1 (4b6aa49f83b7) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_lists_added_and_removed_workloads(history):
     history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
     bare = API[: API.index("              resources")]
@@ -152,7 +148,6 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_same_qos_class_allows_in_place_resize(history):
     output = diff_edit(history, "memory: 1Gi", "memory: 2Gi")
     assert (
@@ -174,7 +169,6 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
     )
 
 
-@pytest.mark.slow
 def test_ignores_image_change(history):
     output = diff_edit(history, "app:1", "app:2")
     assert (
@@ -186,7 +180,6 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "setting", "advice"),
     [
@@ -204,7 +197,6 @@ def test_blocked_rollout_leaves_stale_qos_class(history, kind, setting, advice):
     assert f"help: {advice}" in output if advice else "QOS006" not in output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("api", "kind", "advice"),
     [

@@ -105,7 +105,6 @@ def test_one_threshold_drops_other_defaults(run_on_node):
     assert signals == {"memory.available", "allocatableMemory.available"}
 
 
-@pytest.mark.slow
 def test_priority_is_ignored_without_memory_threshold(run_on_node):
     """spatiumddi/spatiumddi#1012: the OOM killer picks the pod the kubelet would evict last."""
     pods = [LOW, make_pod("dns", "64Mi"), make_pod("filler", "2Gi", priorityClassName="low")]
@@ -149,7 +148,6 @@ def test_fast_growth_is_oom_killed_at_kubepods_limit(run_on_node):
     assert simulation["pods"][kill["oomCandidates"][0]["pod"]]["pod"] == "default/Pod/stress"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("max_grace", "grace"), [(None, 1), (-1, 1), (20, 20), (3600, 30)])
 def test_soft_eviction_uses_shorter_grace_period(run_on_node, max_grace, grace):
     """digitalocean/DOKS#19, kubernetes/kubernetes#118172 with #141017 and #141570."""

@@ -68,7 +68,6 @@ def test_directory_in_use_is_checked(repository, files):
     assert list_rules(repository.write({**GOOD, **files})) == ["QOS213"]
 
 
-@slow
 def test_hook_names_the_edited_fixture(history):
     history.commit({**GOOD, "test/a.yaml": pod("a"), "test/b.yaml": pod("b")})
     history.repository.write({"test/a.yaml": BAD})
@@ -141,7 +140,6 @@ def test_flux_builds_an_empty_kustomization(repository, text):
     assert not report.coverage.gaps
 
 
-@slow
 @pytest.mark.parametrize(("old", "expected"), [("old/infra", "QOS203"), ("new/ops", "remotes")])
 def test_former_url_is_not_to_be_fetched(history, old, expected):
     origin = "https://git.example/new/infra"

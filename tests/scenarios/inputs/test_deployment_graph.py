@@ -453,7 +453,6 @@ def test_inputs_of_failed_target_are_not_listed_separately(repository):
     ]
 
 
-@slow
 @pytest.mark.parametrize("path", ["a", "limits", "other"])
 def test_first_application_does_not_exempt_a_change(history, path):
     history.commit({"a/pod.yaml": pod("a", "1Gi"), "limits/all.yaml": LIMITS})
@@ -503,7 +502,6 @@ def test_other_revision_has_its_own_advice(repository):
     assert "`revisions: ['v1']`" in finding.help
 
 
-@slow
 @pytest.mark.parametrize("config", ["{}", "clusters: [{name: east}]"])
 def test_context_option_reaches_detected_clusters(history, config):
     history.repository.write({".qoslint.yaml": config, **FLEET, "live/limits.yaml": LIMITS})
@@ -582,7 +580,6 @@ def test_vault_placeholder_is_unknown(repository):
     assert report.coverage.pods == {"unknown": 1}
 
 
-@slow
 @pytest.mark.parametrize("length", [1, 2, 3])
 def test_applications_that_deploy_each_other(repository, length):
     files = {f"d{n}/app.yaml": app(f"n{n}", f"d{(n + 1) % length}") for n in range(length)}
@@ -790,7 +787,6 @@ def test_roots_for_other_clusters_do_not_split_the_hub(repository):
     assert list_pods(repository.write(PODS | roots)) == {"in-cluster": "a", "west": "b"}
 
 
-@slow
 def test_snapshot_of_the_hub_does_not_merge_the_environments(history):
     shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": pod("c", "1Gi")}
     history.repository.write(environment_roots() | shared)
@@ -1026,7 +1022,6 @@ def test_change_that_breaks_standalone_target_is_an_error(
     assert ": QOS901 " not in output
 
 
-@slow
 @pytest.mark.parametrize(
     ("change", "is_gap"),
     [
@@ -1047,7 +1042,6 @@ def test_change_that_reassigns_an_entry_point_is_a_gap(repository, qoslint, chan
     assert ("dev/root.yaml (no longer in cluster in-cluster)" in result.stderr) is is_gap
 
 
-@slow
 def test_pod_of_a_removed_entry_point_is_a_gap(repository, qoslint):
     roots = {"dev/root.yaml": app("a", "a"), "infra/root.yaml": app("b", "b")}
     repository.write({**PODS, **roots, "a/pod.yaml": pod("a", "1Gi")}).commit()
@@ -1096,7 +1090,6 @@ def test_missing_directory_is_reported_where_the_path_is_set(repository, files, 
     assert (location.file, location.span.start.line) == expected
 
 
-@slow
 def test_child_of_build_with_remote_base_needs_fetching(repository):
     files = patch_path("a.yaml", "Application", "/spec/source/path")
     files["root/kustomization.yaml"] += f"components: ['{REMOTE_BASE}']\n"
@@ -1149,7 +1142,6 @@ spec:
 """
 
 
-@slow
 @pytest.mark.parametrize(("second_name", "rules"), [("apps", []), ("more", ["QOS203"])])
 def test_rival_application_sets_are_in_separate_clusters(repository, second_name, rules):
     files = {

@@ -52,7 +52,6 @@ def test_table_of_names_follows_its_schema():
     assert list(validate_json(table, "names")) == []
 
 
-@slow
 @pytest.mark.parametrize(
     ("file", "name"), [("argo/docs/app.yaml", "site"), ("argo/archive/main.yaml", "web-archive")]
 )
@@ -62,7 +61,6 @@ def test_application_shaped_like_its_siblings_is_deployed(repository, file, name
     assert list_notices(repository, NoticeKind.HINT) == []
 
 
-@slow
 @pytest.mark.parametrize(
     ("file", "path"),
     [

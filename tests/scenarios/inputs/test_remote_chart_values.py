@@ -84,7 +84,6 @@ def test_ignores_empty_placeholder_and_unrelated_values(repository):
     assert collect_findings(repository, {"release.yaml": text}) == set()
 
 
-@pytest.mark.slow
 def test_checks_merged_values(repository):
     config = """
 apiVersion: v1

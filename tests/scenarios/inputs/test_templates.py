@@ -121,7 +121,6 @@ def iter_paths(value, path):
             yield from iter_paths(item, (*path, key))
 
 
-@pytest.mark.slow
 def test_placeholder_in_any_field_causes_no_error_or_wrong_class(repository):
     original = load_yaml(COMPLETE)
     for index, path in enumerate(list(iter_paths(original, ()))[1:]):
@@ -134,7 +133,6 @@ def test_placeholder_in_any_field_causes_no_error_or_wrong_class(repository):
     assert report.coverage.pods.keys() == {"Guaranteed", "unknown"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--staged", "--since=HEAD"])
 def test_change_to_a_template_is_checked(history, option):
     history.commit({"web.j2": JINJA.replace("2Gi", "1Gi")})
@@ -143,7 +141,6 @@ def test_change_to_a_template_is_checked(history, option):
     assert history.status("check", option) == 1
 
 
-@pytest.mark.slow
 def test_fix_keeps_the_expressions(history):
     history.commit({"web.j2": JINJA.replace("2Gi", "1GiB")}).run("check", "--fix")
     assert (history.root / "web.j2").read_text() == JINJA.replace("2Gi", "1Gi")

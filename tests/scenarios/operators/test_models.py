@@ -364,7 +364,6 @@ def test_invalid_definition_is_skipped(repository, config, line, problem):
     assert ("QOS103", 5) in list_findings(report, "warning")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "variables",
     [{"v0": "=v0"}, {"v40": [1]} | {f"v{n}": [f"=v{n + 1}"] * 2 for n in range(40)}],

@@ -92,7 +92,6 @@ def test_guaranteed_is_not_always_evicted_last(run_on_node):
     ]
 
 
-@pytest.mark.slow
 def test_pod_within_request_can_be_evicted(run_on_node):
     within = build_pod("within", make_container("a", "3Gi"))
     simulation = run_on_node("simulate", within, arguments=("--daemons", "512Mi..2Gi@1Mi/s"))

@@ -4,8 +4,6 @@ Node `n16` has 16Gi of memory. `# ~ CODE start-end` marks an expected finding an
 end is exclusive.
 """
 
-import pytest
-
 
 def get_oom_scores(pod):
     return {item["name"]: item["oomScoreAdj"]["n16"] for item in pod["containers"]}
@@ -103,7 +101,6 @@ spec:
     assert "must be less than or equal to cpu limit of 500m" in reason["message"]
 
 
-@pytest.mark.slow
 def test_explicit_limit_overrides_default_request(check_case):
     pod = check_case("""
 apiVersion: v1

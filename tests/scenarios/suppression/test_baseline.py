@@ -141,7 +141,6 @@ def declare_clusters(**paths):
     return {".qoslint.yaml": f"{CONFIG['.qoslint.yaml']}clusters: {json.dumps(clusters)}\n"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("prod", [BAD, GOOD], ids=["unchanged", "fixed"])
 @pytest.mark.parametrize("name", ["prod", "renamed"])
 def test_entry_applies_only_to_its_cluster(run_check, name, prod):
@@ -249,7 +248,6 @@ def test_reports_only_new_object_of_shared_finding(run_check, repository):
     assert "Deployment stage/web" in finding["message"]
 
 
-@pytest.mark.slow
 def test_reports_stale_entries_only_for_checked_objects(run_check, read_baseline):
     files = {"x/a.yaml": make_manifest("a"), "y/b.yaml": make_manifest("b")}
     run_check(files, "--write-baseline", BASELINE)

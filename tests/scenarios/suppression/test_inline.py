@@ -236,7 +236,6 @@ def test_each_annotation_line_is_a_suppression(check_files):
     assert (reported, suppressed) == (["QOS903 a.yaml:7"], ["annotation", "annotation"])
 
 
-@pytest.mark.slow
 def test_misspelled_annotation_suggests_ignore(repository):
     text = make_deployment(metadata="\n  annotations: {qoslint.dev/ignor: QOS701 why}")
     reported = repository.write({"a.yaml": text}).check().findings

@@ -16,8 +16,6 @@ from tests.scenarios.new_suppression_helpers import (
 )
 from tests.scenarios.suppression_helpers import add_ignore_comments, make_deployment
 
-pytestmark = pytest.mark.slow
-
 
 def test_reports_new_baseline_entries_at_first_line(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})

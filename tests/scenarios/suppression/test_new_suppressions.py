@@ -12,8 +12,6 @@ from tests.scenarios.new_suppression_helpers import (
 )
 from tests.scenarios.suppression_helpers import IGNORE_COMMENT, add_ignore_comments, make_deployment
 
-pytestmark = pytest.mark.slow
-
 
 def test_reports_new_comment_with_finding_and_reason(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, "a.yaml": make_deployment()})
@@ -153,6 +151,7 @@ OVERLAY = "resources: [../base]\n"
 CLUSTERS = "clusters: [{name: prod, paths: [prod]}, {name: stage, paths: [stage]}]\n"
 
 
+@pytest.mark.slow
 def test_new_overlay_does_not_make_base_annotation_new(history, list_new_suppressions):
     history.commit(
         {
@@ -166,6 +165,7 @@ def test_new_overlay_does_not_make_base_annotation_new(history, list_new_suppres
     assert list_new_suppressions() == []
 
 
+@pytest.mark.slow
 def test_annotation_copied_to_other_overlay_is_new(history, list_new_suppressions):
     patch = (
         "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: web\n  namespace: shop\n"
@@ -198,6 +198,7 @@ CHART = {
 }
 
 
+@pytest.mark.slow
 def test_reports_annotation_from_chart_values(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, **CHART})
     history.commit({"values.yaml": "memory: 400\nok: QOS701 the load test\n"})
@@ -207,6 +208,7 @@ def test_reports_annotation_from_chart_values(history, list_new_suppressions):
     assert list_new_suppressions() == []
 
 
+@pytest.mark.slow
 def test_reports_chart_comments_at_their_source(history, list_new_suppressions):
     history.commit({".qoslint.yaml": RULES, **CHART})
     history.commit({"values.yaml": f"memory: 400 {IGNORE_COMMENT}\nok: ''\n"})

@@ -269,7 +269,6 @@ def test_thousands_of_edits_are_verified_in_one_batch():
     assert all(compute_replacements(parse_last_document(text), groups))
 
 
-@pytest.mark.slow
 def test_reparsing_is_limited_when_all_edits_fail(monkeypatch):
     """Every edit fails because it would also change the aliased value."""
     text = "a: &x {b: [" + ", ".join(["1"] * 5_000) + "]}\nc: *x\n"

@@ -103,7 +103,6 @@ def test_invalid_default_snapshot_does_not_stop_the_run(check):
     assert f"{DEFAULT}:3: date must be a date" in notices
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("revisions", [["--since=HEAD", "--config-from=HEAD"], ["--staged"]])
 def test_default_snapshot_gates_a_change_without_a_configuration(project, check, revisions):
     (project.root / ".qoslint.yaml").unlink()

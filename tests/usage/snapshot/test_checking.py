@@ -32,7 +32,6 @@ def check(project, qoslint):
     return run
 
 
-@pytest.mark.slow
 def test_limit_range_applies_unless_git_overrides_it(project, check):
     project.write({"live.yaml": snapshot(objects=[STRICT])})
     assert check() == check("web.yaml") == ["QOS203"]

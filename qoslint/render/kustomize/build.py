@@ -16,6 +16,7 @@ import json
 import os
 import posixpath
 import re
+import textwrap
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
@@ -123,6 +124,11 @@ _FILE_AND_DIRECTORY_ERROR = re.compile(
     r"accumulation err='(.*?)': must build at directory: .*", re.DOTALL
 )
 _ERROR_PREFIX = re.compile(r"^error: ", re.MULTILINE | re.IGNORECASE)
+_LOG_RECORD = re.compile(
+    r'^E\d{4} [^]\n]*\] "command failed" err=(?:(?P<quoted>".*")$|<\n(?P<lines>(?:\t.*\n)*) >)',
+    re.MULTILINE,
+)
+"""The kubectl of the Google Cloud CLI logs its error with klog, instead of printing it."""
 _TRAILING_PUNCTUATION = re.compile(r"[\s.;]+\Z")
 
 
@@ -173,9 +179,18 @@ def _unwrap_error(stderr: str, checkout: Path, directory: str) -> tuple[str, str
     return directory, _ACCUMULATION_CONTEXT.sub("", stderr)
 
 
+def _unwrap_log_record(stderr: str) -> str:
+    record = _LOG_RECORD.search(stderr)
+    if record is None:
+        return stderr
+    if record["quoted"]:
+        return re.sub(r'\\(["\\])', r"\1", record["quoted"][1:-1])
+    return textwrap.dedent(record["lines"])
+
+
 def _sanitize_stderr(result: ProcessResult) -> str:
     """Return the error without preceding warnings and quoted input."""
-    stderr = result.stderr.decode("utf-8", "replace")
+    stderr = _unwrap_log_record(result.stderr.decode("utf-8", "replace"))
     for pattern in (_QUOTED_CONFIG, _QUOTED_VALUE, _QUOTED_HELM_COMMAND):
         stderr = pattern.sub("", stderr)
     stderr = _QUOTED_LITERAL.sub("a generator literal or env line is not in key=value form", stderr)
@@ -612,9 +627,10 @@ def run_build(
             failure = _parse_build_error(result, sandbox, overlay)
             failure.cacheable &= inflater.is_reproducible
             raise failure
-    return KustomizeOutput(
-        result.stdout.decode("utf-8", "replace"), str(wrapper), inflater.templates
-    )
+    # Unlike a deployer, kubectl 1.32 lacks its Kustomize version, and writes an invalid label.
+    text = result.stdout.decode("utf-8", "replace")
+    text = text.replace("managed-by: kustomize-(devel)", "managed-by: kustomize-v5")
+    return KustomizeOutput(text, str(wrapper), inflater.templates)
 
 
 def _run_kustomize(

@@ -130,3 +130,12 @@ def test_path_kubectl_matches_embedded(program, monkeypatch, tmp_path, kubectl):
     root = OVERLAYS / "everything"
     overlay = Overlay("prod")
     assert build_overlay(root, overlay, renderer) == build_overlay(root, overlay, kubectl)
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_managed_by_label_is_valid_with_every_binary(repository, program):
+    kustomization = "{buildMetadata: [managedByLabel], configMapGenerator: [{name: a}]}"
+    repository.write({"a/kustomization.yaml": kustomization})
+    renderer = KustomizeRenderer("path", "kubectl", "1.32.0", (str(program.resolve()), "kustomize"))
+    [obj] = build_with_qoslint(repository.root, "a", renderer)
+    assert obj["metadata"]["labels"]["app.kubernetes.io/managed-by"].startswith("kustomize-v5")

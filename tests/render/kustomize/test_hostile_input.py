@@ -388,3 +388,12 @@ def test_kustomize_never_sees_remote_entry(entry, repository):
         assert ".com" not in (sandbox.root / omission.file).read_text()
         sandbox.write({omission.file: entry}, {"namespace": "shop"})
         assert ".com" not in (sandbox.root / omission.file).read_text()
+
+
+@pytest.mark.parametrize("error", [r'"no match for \"web\""', '<\n\tno match for\n\t  "web"\n >'])
+def test_logged_error_is_read_like_a_printed_one(repository, error):
+    repository.write({"prod/kustomization.yaml": "resources: []"})
+    record = f'E0102 03:04:05.678901   19752 run.go:72] "command failed" err={error}'
+    command = (sys.executable, "-c", f"raise SystemExit({record!r})")
+    renderer = KustomizeRenderer("path", "kubectl", "1.32.0", command)
+    assert build_expecting_error(repository, renderer).endswith(': no match for "web"')

@@ -76,6 +76,7 @@ class RenderError(Exception):
     ) -> None:
         """Store the error. `file` is relative to the root, and `line` is 1-based, or 0 if unknown.
 
+        An empty `file` stands for the declaration of the target.
         `remote` is the dependency that the repository lacks, if any. `cacheable` marks an error
         that recurs for the same inputs, unless they use the time or randomness.
         `cause` is given for one that other Helm values may avoid, unlike a syntax error.

@@ -219,7 +219,9 @@ class RenderContext(NamedTuple):
                 position = f"{inner}:{error.line}" if error.line else inner
                 message += f" (remote file {position})"
             location = self.checkout.find_reference(target, FileLine(error.file, error.line))
-            if target.declaration and self.checkout.read_text(location.file) is None:
+            if not error.file:
+                location = target.declared_at
+            elif target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
             key_advice, key_line = self._locate_named_key(target, error)
             files = {location.file, key_line.file} if key_line else {location.file}

@@ -1,8 +1,12 @@
 """Caching of failed renders and of builds with missing generator files."""
 
+import json
+import textwrap
+
 import pytest
 
 from qoslint.core.gaps import Cause
+from qoslint.source.document import load_yaml
 from tests.render.cache_helpers import (
     CHART,
     OVERLAY,
@@ -83,3 +87,17 @@ def test_stubbed_file_gap_is_cached(repository, run):
     first = assert_second_run_is_cached(run)
     [group] = first.report.coverage.unchecked
     assert (group.cause, group.names) == (Cause.ASSUMED_EMPTY, ("base/absent.txt",))
+
+
+@pytest.mark.parametrize(("key", "is_cached"), [("misspelledKey", True), ("token:hunter22", False)])
+def test_complaint_about_an_inline_key_is_cached(repository, run, key, is_cached):
+    schema = {"properties": {"extra": {"additionalProperties": False}}}
+    files = {**CHART, "charts/web/values.schema.json": json.dumps(schema)}
+    application = load_yaml(textwrap.dedent(make_application("a", "charts/web")))
+    application["spec"]["source"]["helm"] = {"valuesObject": {"extra": {key: 1}}}
+    repository.write({**files, "apps/a.yaml": json.dumps(application)})
+    first, _ = run()
+    second, started = run()
+    assert second == first
+    assert [item.location.file for item in first.report.findings] == ["apps/a.yaml"]
+    assert (started == 0) is is_cached

@@ -42,16 +42,22 @@ def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:
     if path in (("apiVersion",), ("kind",)):
         return suggest_served_type(workload.evaluated.workload.object)
     if path[-3:-2] == ("env",):
-        return (
-            "An `env` value is always a string. In a Helm template, pass it through `quote`. "
-            "Kustomize drops the quotes around a Flux variable, so put them in its value."
-        )
+        return _suggest_quotes(workload.evaluated.workload.object)
     if path[-1:] == ("image",):
         return _suggest_container(workload.evaluated.workload.object, path[:-1])
     if len(path) < 2 or path[-2] not in ("requests", "limits") or path[-1] in COMPUTE_RESOURCES:
         return ""
     match = find_closest_match(str(path[-1]).lower(), COMPUTE_RESOURCES)
     return f"Did you mean {match!r}?" if match else ""
+
+
+def _suggest_quotes(obj: KubeObject) -> str:
+    advice, rendered = "An `env` value is always a string.", obj.document.source.rendered
+    if rendered is None:
+        return advice
+    if rendered.unsubstituted:
+        return f"{advice} Kustomize drops the quotes around a variable, so put them in its value."
+    return f"{advice} In a Helm template, pass it through `quote`."
 
 
 def _suggest_container(obj: KubeObject, path: FieldPath) -> str:

@@ -13,7 +13,7 @@ from pathlib import Path
 from qoslint.core.fields import get_field
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
-from qoslint.core.span import FileLine
+from qoslint.core.span import FileLine, walk_fields
 from qoslint.core.text import truncate
 from qoslint.core.verdicts import Fault
 from qoslint.render.errors import LOOKUP, Blank, BrokenFileError, HelmCause, RenderError
@@ -47,6 +47,7 @@ _MAX_MESSAGE_LENGTH = 800
 """A chart's own message can be a paragraph that ends with the remedy."""
 _ERROR_EXCERPT_LENGTH = 5_000
 _ERROR_POSITION = re.compile(r"([^\s:()<>\"]+)(?::(\d{1,9})(?!\d))?(?::\d+)?")
+_PLAIN_KEY = re.compile(r"[A-Za-z_-]+")
 _ERROR_CAUSE = re.compile(
     r"(?:execution|parse) error at \([^()\s]+\): (?P<message>.*)"
     r"|.*\bat <(?P<expression>.+?)>:\s+(?P<cause>.*)"
@@ -83,7 +84,7 @@ def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> Render
     layers = prepared.chart.layers
     is_in_rendered_object = any(layer.document and layer.file == error.file for layer in layers)
     cause = error.cause or _extract_cause(text[:_ERROR_EXCERPT_LENGTH])
-    is_secret = _has_quoted_value(str(cause), prepared)
+    is_secret = _has_quoted_value(cause, prepared)
     error.cacheable = response.cacheable and not is_in_rendered_object and not is_secret
     return error
 
@@ -108,7 +109,9 @@ def _parse_schema_error(prepared: PreparedChart, text: str) -> RenderError:
         invalid_keys=tuple(unknown.iter_invalid_keys(complaints)),
     )
     if not excused:
-        return RenderError(_format_message(prepared, cause), file, cause=cause)
+        # Releases with equal inline values share a cache entry, so it must not name one of them.
+        is_inline = bool(layers and layers[-1].document)
+        return RenderError(_format_message(prepared, cause), "" if is_inline else file, cause=cause)
     error = MissingValueError(_format_message(prepared, cause), file, cause=cause)
     error.placeholders = build_schema_placeholders(
         {key for item in excused for key in item.missing_keys}
@@ -169,11 +172,16 @@ def _list_call_stack(error: str) -> list[FileLine]:
     return stack or [FileLine("", 0)]
 
 
-def _has_quoted_value(message: str, prepared: PreparedChart) -> bool:
+def _has_quoted_value(cause: HelmCause, prepared: PreparedChart) -> bool:
     """Return whether a message quotes a value, which may be secret and must not be cached."""
+    message, values = str(cause), coalesce_values(prepared.tree, prepared.values)
     quoted: set[str] = set()
-    for value in iter_scalars(coalesce_values(prepared.tree, prepared.values)):
+    for value in iter_scalars(values):
         quoted.update(part for part in iter_secret_fragments(value) if part in message)
+    if cause.is_schema_error:
+        # Every complaint names a key. Only a slip such as `{password:hunter2}` makes one secret.
+        keys = (str(path[-1]) for path, _ in walk_fields(values) if path)
+        quoted -= {key for key in keys if _PLAIN_KEY.fullmatch(key)}
     templates = b"\n".join(_iter_template_texts(prepared.tree))
     # Most messages name a values key, which the template spells out and so is no secret.
     return any(part.encode() not in templates for part in quoted)

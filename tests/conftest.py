@@ -40,6 +40,7 @@ _SCRUBBED_VARIABLES = (
     *("QOSLINT_ALLOW_HOSTS", "QOSLINT_CACHE_DIR", "QOSLINT_CONFINEMENT", "QOSLINT_DEBUG"),
 )
 _CACHE_IDS = itertools.count()
+_MAX_OPEN_FILES = 100
 
 
 def _remember(patch, module, name, known_calls):
@@ -64,15 +65,15 @@ def inspect_installation_once():
         yield
 
 
-def pytest_collection_finish():
-    gc.freeze()  # The modules and the tests stay, so later collections can skip them.
-
-
 @pytest.fixture(scope="module", autouse=True)
 def close_directories():
     """Each run keeps a directory open until it is collected, and `select` fails above 1,024."""
     yield
-    gc.collect()
+    # A full collection after every module would take a third of the time of the tests.
+    gc.collect(generation=1)
+    open_files = list(Path("/dev/fd").iterdir())
+    if len(open_files) > _MAX_OPEN_FILES:
+        gc.collect()
 
 
 @pytest.fixture(autouse=True)

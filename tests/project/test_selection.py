@@ -338,7 +338,9 @@ def test_deleting_an_input_of_an_application_is_an_error(repository, check, dele
     assert "error QOS901" in check().stdout
     result = check("--since=HEAD")
     assert "error QOS010 Application argocd/web still needs chart" in result.stdout
-    assert "Not checked: Application argocd/web" in result.stdout
+    assert "Not checked" not in result.stdout  # the finding stands for the gap
+    gaps = json.loads(check("--since=HEAD", "-o", "json").stdout)["coverage"]["unchecked"]
+    assert ["Application argocd/web"] in [gap["names"] for gap in gaps]
 
 
 def test_change_without_workloads_says_so(repository, check):

@@ -7,6 +7,7 @@ uncached run, filtered by what the generator knows about the selection.
 import json
 import random
 import shutil
+import subprocess
 import sys
 from functools import partial
 
@@ -231,6 +232,8 @@ def test_change_selects_every_result_that_it_alters(repository, check, seed):
     containers = [{"name": "c", "image": "i"}]
     spare = manifest("v1", "Pod", "spare", "spare", spec={"containers": containers})
     repository.write(files | plain | target(rng, "spare", spare)).commit()
+    # Without a remote, the URL is guessed. A change keeps the base's guess, unlike a full run.
+    subprocess.run(["git", "remote", "add", "origin", URL], check=True, cwd=repository.root)
     edited = next(file for file in files if file.startswith(directories[9]) and "a.yaml" in file)
     quota = manifest("v1", "ResourceQuota", "new", "shop", spec={"hard": {"limits.cpu": "1"}})
     changes = {
@@ -255,7 +258,7 @@ def test_change_selects_every_result_that_it_alters(repository, check, seed):
         cold = check("--since=HEAD", "--no-cache")
         assert cold == check("--since=HEAD"), name
         after = check("--no-cache")
-        assert all(pod in after["pods"] for pod in cold["pods"]), name
+        assert [pod for pod in cold["pods"] if pod not in after["pods"]] == [], name
         assert all(pod in cold["pods"] for pod in after["pods"] if pod not in before["pods"]), name
         old = list_findings(before)
         lowered = {(rule, "warning", name) for rule, severity, name in old if severity == "error"}

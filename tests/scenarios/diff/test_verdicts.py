@@ -272,7 +272,7 @@ class TestReindentedError:
 
 def test_stronger_class_is_not_answered_with_advice_to_undo_it(history):
     history.commit({"a.yaml": BARE_POD}).commit({"a.yaml": POD})
-    assert "help: No action is needed" in history.run("check", "--since=HEAD~1").stdout
+    assert "help: The new QoS class is no weaker" in history.run("check", "--since=HEAD~1").stdout
     history.commit({"a.yaml": BARE_POD})
     assert "help: Restore the previous" in history.run("check", "--since=HEAD~1").stdout
 

@@ -36,6 +36,11 @@ def is_under_any(paths: Iterable[str], file: str) -> bool:
     return PathSet.from_paths(paths).contains(file)
 
 
+def is_under_templates(file: str) -> bool:
+    """Return whether `file` is under a directory named `templates`, as a Helm template is."""
+    return "/templates/" in f"/{file}"
+
+
 @lru_cache(maxsize=20_000)
 def join_path(directory: str, path: str) -> str:
     """Join and normalize paths. The root is "".

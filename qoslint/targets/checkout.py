@@ -34,6 +34,7 @@ from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, parse_valid_documents
 from qoslint.source.encoding import NotTextError, decode_text, read_text
 from qoslint.source.locations import find_field_line, locate_query
+from qoslint.source.paths import is_under_templates
 from qoslint.source.remote import is_mounted, split_mount
 from qoslint.source.worktree import (
     KUSTOMIZATION_FILE_NAMES,
@@ -201,7 +202,7 @@ class Checkout:
 
     def _may_read_other_files(self, chart: ChartSpec, files: list[str]) -> bool:
         local = [file for file in files if not is_mounted(file) and not file.endswith(".tgz")]
-        access = self._find_access(tuple(file for file in local if "/templates/" in f"/{file}"))
+        access = self._find_access(tuple(file for file in local if is_under_templates(file)))
         if access.has_tpl:
             texts = [*map(self._read_template, local), *_list_value_texts(chart)]
             if any(map(_ENCODED_YAML.search, texts)):

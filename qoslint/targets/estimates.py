@@ -35,6 +35,7 @@ from qoslint.render.summary import (
     merge_summaries,
 )
 from qoslint.render.target import RenderTarget
+from qoslint.source.paths import is_under_templates
 from qoslint.targets.checkout import Checkout
 from qoslint.targets.context import RenderContext
 
@@ -158,7 +159,7 @@ def _estimate_chart(
         if name == "values.schema.json":
             continue
         texts.append(_read(file, checkout))
-        is_manifest = "/templates/" in f"/{file}" and not name.startswith(("_", "NOTES.txt"))
+        is_manifest = is_under_templates(file) and not name.startswith(("_", "NOTES.txt"))
         if is_manifest and _has_top_level_output(texts[-1]):
             raise _UnknownOutputError
     summary = merge_summaries(map(_estimate_template, texts))

@@ -15,6 +15,7 @@ from qoslint.render.parsing import (
     MISSING_VERSION_HELP,
 )
 from qoslint.source.document import InvalidDocument
+from qoslint.source.paths import is_under_templates
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason
 
 # Excluding the directory would also drop the overlays below it.
@@ -35,7 +36,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         return
     message, group_key = document.message, ""
     if document.reason is None:
-        is_template = document.source.rendered and "/templates/" in f"/{document.source.name}"
+        is_template = document.source.rendered and is_under_templates(document.source.name)
         subject = "the output of this template" if is_template else "this document"
         message = f"Cannot parse {subject}: {message}"
         advice = INVALID_OUTPUT_HELP if is_template else _SYNTAX_HELP
@@ -65,7 +66,7 @@ def _get_help(failure: InvalidDocument) -> str:
             return f"This may be because {guesses[0].reason}. If so, {guesses[0].remedy}."
         return "To check its pods anyway, render it yourself and pipe it to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()
-    if len(files) == 1 and "/templates/" in f"/{files[0]}":
+    if len(files) == 1 and is_under_templates(files[0]):
         if failure.source.rendered and failure.source.rendered.declared_by:
             return "Fix the template, or add the values that it needs to the release."
         return "Fix the template, or supply the values that it needs with -f, --set or `charts`."

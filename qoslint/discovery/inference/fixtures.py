@@ -14,10 +14,7 @@ import posixpath
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from qoslint.discovery.inference.variants import (
-    VARIANT_PARENTS,
-    is_stage,
-)
+from qoslint.discovery.inference.variants import VARIANT_PARENTS, is_stage
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.render.options import RenderOptions
 from qoslint.source.path_roles import PathRole, find_ambiguous_role

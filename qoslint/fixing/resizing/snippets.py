@@ -30,6 +30,7 @@ from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.splices import format_block, format_flow
 from qoslint.source.locations import locate_queries
+from qoslint.source.paths import is_under_templates
 from qoslint.source.remote import is_mounted
 from qoslint.targets.field_sources import get_document_target
 from qoslint.targets.patches import format_pointer
@@ -155,7 +156,7 @@ def _draft_snippet(
     elif is_generated(files.read_text(location.file)):
         place = f"the input of the tool that generates {location.file}"
     elif target and project.is_shared(location.file, target):
-        if isinstance(target.spec, ChartSpec) and "templates" in location.file.split("/"):
+        if isinstance(target.spec, ChartSpec) and is_under_templates(location.file):
             # Helm would render a copy of the template as a second workload, in every release.
             place = (
                 f"a new Helm value for this environment alone, and make the container at {place} "

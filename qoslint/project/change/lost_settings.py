@@ -28,6 +28,7 @@ from qoslint.project.state import ProjectState
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.locations import locate_query, locate_refs
 from qoslint.source.path_roles import is_vendored
+from qoslint.source.paths import is_under_templates
 from qoslint.targets.field_sources import get_document_target
 
 
@@ -148,7 +149,7 @@ def _is_default(file: str, evaluated: EvaluatedWorkload) -> bool:
     directory, name = posixpath.split(file)
     if name == "values.yaml":
         return posixpath.join(directory, "Chart.yaml") in _list_inputs(evaluated)
-    return file == evaluated.workload.object.origin_file or "/templates/" in f"/{file}"
+    return file == evaluated.workload.object.origin_file or is_under_templates(file)
 
 
 def _list_inputs(evaluated: EvaluatedWorkload) -> Sequence[str]:

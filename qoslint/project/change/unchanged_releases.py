@@ -30,6 +30,7 @@ from qoslint.render.errors import RenderError
 from qoslint.render.helm.value_use.settings import iter_layer_settings, iter_release_settings
 from qoslint.render.records import ChartSpec, ValuesLayer
 from qoslint.source.path_roles import is_vendored
+from qoslint.source.paths import is_under_templates
 from qoslint.source.remote import is_mounted
 
 
@@ -47,7 +48,7 @@ def find_needless_probes(compared: ComparedRevisions) -> SkippedProbes:
             continue
         old, new = _collect_settings(before, base), _collect_settings(after, head)
         own_files = {*_iter_own_files(before), *_iter_own_files(after)}
-        templates = (file for file in own_files if "/templates/" in f"/{file}")
+        templates = (file for file in own_files if is_under_templates(file))
         if old is None or new is None or new - old or any(map(compared.files.is_edited, templates)):
             continue
         unchanged.add(name)

@@ -18,7 +18,7 @@ from qoslint.core.findings import Notice, NoticeKind, Remark
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.span import FieldPath
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.usage.attribution import ProjectWorkloads, report_unused_snapshots
 from qoslint.usage.measurements import (
     NO_MEASUREMENTS,
@@ -209,7 +209,7 @@ def _read_arguments(
             targets.setdefault(name, set()).add(cluster)
             continue
         if name and os.path.lexists(name) and not os.path.lexists(argument):
-            known = join_truncated(sorted(names), limit=len(names)) if names else "none"
+            known = join_with_and(sorted(names)) if names else "none"
             raise ConfigError(
                 f"--usage {argument}: unknown cluster {cluster!r}; the project has {known}"
             )

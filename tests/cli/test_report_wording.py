@@ -213,3 +213,19 @@ def test_shortened_text_keeps_whole_words():
     assert truncate("the container writes to it", 18) == "the container…"
     assert truncate("prepare-parquet-metadata", 20) == "prepare-parquet…"
     assert truncate_start("the container writes to it", 18) == "…writes to it"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "others", "is_template"),
+    [
+        ("web.yaml", {}, False),
+        ("web.yaml", {"kustomization.yaml": "resources: [web.yaml]"}, False),
+        ("templates/web.yaml", {"Chart.yaml": "{apiVersion: v2, name: a, version: 1.0.0}"}, True),
+    ],
+)
+def test_only_a_template_is_told_to_use_quote(qoslint, repository, file, others, is_template):
+    manifest = DEPLOYMENT % ("web", "{}") + "          env: [{name: PORT, value: 80}]\n"
+    repository.write({file: manifest, **others})
+    [finding] = find(qoslint, "QOS213")
+    assert ("`quote`" in finding["help"]) is is_template

@@ -15,6 +15,7 @@ from qoslint.core.text import join_truncated
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.pod import COMPUTE_RESOURCES
 from qoslint.plugin import FieldPath, Problem, RejectionReason, WorkloadView
+from qoslint.source.paths import is_under_templates
 
 _QUOTA_HELP = "One pod alone exceeds the quota. Raise the quota, or make the pod smaller."
 
@@ -57,7 +58,9 @@ def _suggest_quotes(obj: KubeObject) -> str:
         return advice
     if rendered.unsubstituted:
         return f"{advice} Kustomize drops the quotes around a variable, so put them in its value."
-    return f"{advice} In a Helm template, pass it through `quote`."
+    if is_under_templates(obj.origin_file):
+        return f"{advice} In a Helm template, pass it through `quote`."
+    return advice
 
 
 def _suggest_container(obj: KubeObject, path: FieldPath) -> str:

@@ -52,7 +52,7 @@ inputs:
   plugins:
     description: >-
       Plugins to install, as pip requirements, one per line, or on one line separated by spaces. A path in the
-      checkout runs the code of the pull request.
+      checkout must start with `./`, and runs the code of the pull request.
     default: ""
   python:
     description: Python executable, version 3.11 or newer.
@@ -96,11 +96,17 @@ runs:
           exit 2
         fi
         scratch=$(mktemp -d "$RUNNER_TEMP/qoslint.XXXXXX")
-        "$QOSLINT_PYTHON" -I -m venv "$scratch/venv"
-        install=("$scratch/venv/bin/python" -I -m pip install --quiet --disable-pip-version-check --no-deps)
+        "$QOSLINT_PYTHON" -I -m venv --without-pip "$scratch/venv"
+        # Installing another pip, and compiling modules that are never imported, would take longer than most checks.
+        if ! python=$("$QOSLINT_PYTHON" -I -c 'import pip, sys; assert [*map(int, pip.__version__.split(".")[:2])] >= [22, 3]; print(sys.executable)' 2> /dev/null); then
+          python=$scratch/venv/bin/python
+          "$python" -I -m ensurepip > /dev/null
+        fi
+        install=("$python" -I -m pip --python "$scratch/venv" install --quiet --disable-pip-version-check --no-compile --no-deps)
         "${install[@]}" --require-hashes --requirement "$QOSLINT_ACTION/.github/action-requirements.txt"
         "${install[@]}" --no-build-isolation "$QOSLINT_ACTION"
         echo "scratch=$scratch" >> "$GITHUB_OUTPUT"
+        echo "pip-python=$python" >> "$GITHUB_OUTPUT"
 
     - name: Install plugins
       if: ${{ inputs.plugins != '' }}
@@ -108,15 +114,21 @@ runs:
       working-directory: ${{ inputs.working-directory }}
       env:
         QOSLINT_SCRATCH: ${{ steps.install.outputs.scratch }}
+        QOSLINT_PIP_PYTHON: ${{ steps.install.outputs.pip-python }}
         INPUT_PLUGINS: ${{ inputs.plugins }}
       run: |
         # A requirement on a line of its own may contain spaces.
         [[ $INPUT_PLUGINS != *$'\n'* ]] || IFS=$'\r\n'
         read -r -d '' -a requirements <<< "$INPUT_PLUGINS" || true
-        pip=("$QOSLINT_SCRATCH/venv/bin/python" -I -m pip --disable-pip-version-check)
+        for index in "${!requirements[@]}"; do
+          [[ ${requirements[index]} != .* ]] || requirements[index]=$PWD/${requirements[index]}
+        done
+        # In the checkout, pip would prefer a directory that is named like a requirement, and run its code.
+        cd "$(mktemp -d "$QOSLINT_SCRATCH/empty.XXXXXX")"
+        pip=("$QOSLINT_PIP_PYTHON" -I -m pip --python "$QOSLINT_SCRATCH/venv" --disable-pip-version-check)
         # A plugin may add packages, but must not replace qoslint or a pinned one.
         "${pip[@]}" list --format=freeze --exclude pip --exclude setuptools > "$QOSLINT_SCRATCH/constraints.txt"
-        "${pip[@]}" install --quiet --constraint "$QOSLINT_SCRATCH/constraints.txt" -- "${requirements[@]}"
+        "${pip[@]}" install --quiet --no-compile --constraint "$QOSLINT_SCRATCH/constraints.txt" -- "${requirements[@]}"
 
     - name: Restore the cache
       id: restore

@@ -55,7 +55,8 @@ class ActionRunner:
                     self.context["steps"][step.get("id")] = {"outcome": "failure"}
                     self.failed = self.failed or not step.get("continue-on-error")
             elif step.get("id") == "install" and self.install is not None:
-                self.context["steps"]["install"] = {"outputs": {"scratch": self.install}}
+                outputs = {"scratch": self.install, "pip-python": sys.executable}
+                self.context["steps"]["install"] = {"outputs": outputs}
             else:
                 log.append(self._run_script(step, summary))
         outputs = {
@@ -96,7 +97,6 @@ class ActionRunner:
                 "GITHUB_SHA": self.event.get("sha", ""),
                 "GITHUB_WORKSPACE": str(self.workspace),
                 "QOSLINT_RENDERER_PATH": os.environ["QOSLINT_RENDERER_PATH"],
-                "PIP_COMPILE": "false",  # It would take most of the time of an installation.
                 "RUNNER_TEMP": str(self.temp),
             },
             stdout=subprocess.PIPE,

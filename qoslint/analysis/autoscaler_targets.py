@@ -124,7 +124,9 @@ class AutoscalerTarget:
     @cached_property
     def _namesakes(self) -> list[KubeObject]:
         visible = self.cluster.list_named(self.name, self.autoscaler)
-        return list(filter(self._shares_namespace, visible))
+        # Without a cluster, the chart of a HelmRelease is not visible to the build that has it.
+        own = (obj for obj in self._release if obj.name == self.name)
+        return list(filter(self._shares_namespace, dict.fromkeys((*visible, *own))))
 
     @cached_property
     def _target(self) -> RenderTarget | None:

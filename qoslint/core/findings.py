@@ -188,6 +188,17 @@ class RelatedLocation:
 
 
 @dataclass(frozen=True, slots=True)
+class CausingEdit:
+    """The part of a change that causes a finding."""
+
+    file: str
+    line: int | None = None
+    """The edited line, or the one beside a deletion. None for a deleted, renamed or binary file."""
+    renamed_to: str = ""
+    """The new path of `file`, if the edit is that the file was renamed."""
+
+
+@dataclass(frozen=True, slots=True)
 class Replacement:
     """A text edit that replaces a span; an empty span is an insertion."""
 
@@ -289,6 +300,8 @@ class Finding:
     """See `Problem.details`."""
     gaps: frozenset[GapKey] = frozenset()
     """The gaps that the finding reports."""
+    causing_edit: CausingEdit | None = None
+    """In a check of a change, where the change causes the finding."""
 
     @property
     def full_message(self) -> str:

@@ -20,6 +20,8 @@ def may_explain(cause: Violation, effect: Violation) -> bool:
     page = effect.rule.page
     is_listed = not {page.code, page.advice}.isdisjoint(cause.rule.page.explains)
     is_error = effect.severity is Severity.ERROR
+    if effect.severity == cause.severity and cause.rule.page.code in page.explains:
+        return is_listed and not is_error and cause.rule.page.code < page.code  # Keep one of them.
     return is_listed and not is_error and effect.severity <= cause.severity
 
 

@@ -27,6 +27,7 @@ from qoslint.core.findings import (
     Edit,
     FieldRef,
     Location,
+    ObjectId,
     Problem,
     RelatedLocation,
     Severity,
@@ -75,6 +76,7 @@ class Violation:
     facts: Facts | None = None
     """What its verdict rests on, if the rule alone would make it an error."""
     details: tuple[str, ...] = ()
+    contributors: tuple[ObjectId, ...] = ()
     is_separate: bool = False
     """Whether it is a finding of its own, wherever it is located; see `engine.tracing`."""
     untraced: Problem | None = None
@@ -342,6 +344,7 @@ def _build_violation(
         size=problem.size,
         values_keys=keys,
         details=problem.details,
+        contributors=problem.contributors,
         heading=problem.heading,
         entry_text=problem.entry_text,
         gap=problem.gap,

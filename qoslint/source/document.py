@@ -252,10 +252,17 @@ class InvalidDocument:
     """The file that a build lacks."""
     help: str = ""
     """Advice that replaces the general one of the rule."""
+    layering_help: str = ""
+    """Further advice to combine values files, unless they are known to render alone."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
     facts: Facts = _SYNTAX_ERROR
     exceeds_alias_limit: bool = False
+
+    @property
+    def full_help(self) -> str:
+        """All advice about this failure, or "" if the rule's applies."""
+        return f"{self.help} {self.layering_help}".strip()
 
     @property
     def is_finding(self) -> bool:

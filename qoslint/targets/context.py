@@ -252,9 +252,14 @@ class RenderContext(NamedTuple):
         key = find_named_key(error.cause, target.spec.layers)
         if not key:
             return "", None
-        is_empty = get_at_path(merge_layers(target.spec.layers), key) in (None, "")
-        verb = "Set" if is_empty else "Change or remove"
-        advice = f"{verb} the value `{format_field_path(key)}`."
+        value, name = get_at_path(merge_layers(target.spec.layers), key), format_field_path(key)
+        is_empty = value in (None, "")
+        if is_empty:
+            advice = f"Set the value `{name}`."
+        elif value and isinstance(value, dict):  # Removing a section would drop its other settings.
+            advice = f"Correct `{name}` as the error describes."
+        else:
+            advice = f"Change or remove the value `{name}`."
         layer, _ = locate_key_in_layers(target.spec.layers, key, FieldPart.KEY)
         if is_empty and layer.document and layer.document.source.rendered:
             return advice, None  # The parent usually lacks the value too, so trials find nothing.

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from qoslint.core.doubts import DoubtKind
-from qoslint.core.findings import Location
+from qoslint.core.findings import Location, SourceTextLookup
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.serialization import compute_digest
@@ -25,6 +25,8 @@ from qoslint.render.errors import RenderError, RendererUnavailableError
 from qoslint.render.kustomize import documents
 from qoslint.render.kustomize.build import build_overlay
 from qoslint.render.kustomize.renderers import KustomizeRenderer
+from qoslint.render.kustomize.sourcemap.inline_patches import find_patch_line
+from qoslint.render.kustomize.sourcemap.locations import translate_chart_field
 from qoslint.render.parsing import ParsedFile, has_joined_workload, parse_source
 from qoslint.render.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.render.target import (
@@ -45,6 +47,7 @@ from qoslint.source.document import (
     parse_valid_documents,
     try_load_yaml,
 )
+from qoslint.source.locations import locate_query
 from qoslint.source.stream import split_documents
 from qoslint.targets.context import RenderContext
 
@@ -222,8 +225,8 @@ def post_render_and_parse(
     patches = list(output.patches)
     is_partial = bool(output.omitted or output.missing_values)
     try:
-        for stage, kustomization in enumerate(target.post_renderers):
-            source_map = _apply_post_renderer(target, texts, source_map, kustomization, context)
+        for stage in range(len(target.post_renderers)):
+            source_map = _apply_post_renderer(target, texts, source_map, stage, context)
             texts = [RenderedText("", source_map.output.text)]
             for item in source_map.output.patches:
                 selects = item.selects or (None if is_partial else item.selects)
@@ -242,7 +245,7 @@ def _apply_post_renderer(
     target: RenderTarget,
     texts: Sequence[RenderedText],
     source_map: SourceMap,
-    kustomization: PostRenderer,
+    stage: int,
     context: RenderContext,
 ) -> PostRenderSourceMap:
     renderer = context.renderers.kustomize
@@ -252,13 +255,16 @@ def _apply_post_renderer(
         for document in parse_valid_documents(target.get_source_id(name), text, name)
     ]
     try:
-        output = _kustomize_documents(stream, kustomization, renderer)
+        output = _kustomize_documents(stream, target.post_renderers[stage], renderer)
     except RenderError as error:
         message = f"post renderer failed: {error.message}"
-        raise RenderError(message, target.file, target.line) from error
-    line = get_line_span(context.checkout.read_text(target.file) or "", target.line)
-    target_location = Location(target.file, line)
-    return PostRenderSourceMap(stream, source_map, output, target_location)
+        raise RenderError(message, *target.declared_at) from error
+    file, line = target.declared_at
+    declaration = Location(file, get_line_span(context.checkout.read_text(file) or "", line))
+    field = target.patch_fields[stage] if stage < len(target.patch_fields) else None
+    return PostRenderSourceMap(
+        stream, source_map, output, declaration, field, context.checkout.read_text
+    )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -269,30 +275,43 @@ class PostRenderSourceMap:
     """The input documents, in stream order."""
     input_map: SourceMap
     output: BuiltOverlay
-    target_location: Location
-    """The location reported for fields that the post renderer sets."""
+    declaration: Location
+    """The release, for a changed field that no patch is seen to set."""
+    field: LocationQuery | None
+    """The post renderer in the release."""
+    read_text: SourceTextLookup
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field."""
         translated = [self._translate_query(query) for query in queries]
         input_queries = [query for query in translated if query is not None]
-        locations = iter(self.input_map.locate(input_queries) if input_queries else ())
-        return [self.target_location if query is None else next(locations) for query in translated]
+        unchanged = iter(self.input_map.locate(input_queries) if input_queries else ())
+        locations = []
+        for query, original in zip(queries, translated, strict=True):
+            locations.append(next(unchanged) if original else self._locate_in_patches(query))
+        return locations
 
     def guess_location(self, query: LocationQuery) -> Location:
         """Return the most likely location of a field."""
         original = self._translate_query(query)
-        return self.target_location if original is None else self.input_map.guess_location(original)
+        return self.declaration if original is None else self.input_map.guess_location(original)
 
     def _translate_query(self, query: LocationQuery) -> LocationQuery | None:
         """Return the query for the input document, or None if the field was changed."""
-        document, path, part = query
-        number = self.output.origins[document.number].number
-        if number is None or isinstance(document, InvalidDocument):
+        number = self.output.origins[query.document.number].number
+        if number is None or isinstance(query.document, InvalidDocument):
             return None
-        original = self.inputs[number]
-        is_unchanged = get_at_path(original.data, path) == get_at_path(document.data, path)
-        return LocationQuery(original, path, part) if is_unchanged else None
+        return translate_chart_field(query, self.inputs[number])
+
+    def _locate_in_patches(self, query: LocationQuery) -> Location:
+        """Locate a field in the text of its patch, which a parent may have rendered."""
+        if self.field is None:
+            return self.declaration
+        found = find_patch_line(get_at_path(self.field.data, self.field.path), query)
+        if found is None:
+            return replace(self.declaration, exact=False)
+        patch = locate_query(self.field._replace(path=(*self.field.path, *found.patch)))
+        return found.narrow(patch, self.read_text(patch.file) or "")
 
 
 def _kustomize_documents(

@@ -72,8 +72,9 @@ def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | Non
             return None
     except CopyLimitError:
         return None
-    # Fields that a post renderer sets are reported at the target's line.
-    post_renderers = [target.id, target.post_renderers] if target.post_renderers else []
+    # The failure of a post renderer is reported at the target's line.
+    declaration = [target.id, target.declared_at]
+    post_renderers = [declaration, target.post_renderers] if target.post_renderers else []
     renderer = context.renderers.kustomize_fingerprint if target.post_renderers else ""
     key_parts = [
         hash_own_code(),

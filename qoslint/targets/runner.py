@@ -15,7 +15,7 @@ from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.parsing import preload_texts
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import InlineSpec, RenderResult, RenderTarget
-from qoslint.source.document import Document, SourceMap
+from qoslint.source.document import Document, InvalidDocument, SourceMap
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import AliasBudget
 from qoslint.source.recorder import Recorder
@@ -173,11 +173,14 @@ class RenderRunner:
             digest = compute_cache_key(target, self.context)
         if digest is None:
             return RenderKey(str(next(self._key_counter)), is_cacheable=False)
-        documents = [self._identify_document(item) for item in target.values_documents]
+        sources: list[Document | InvalidDocument] = [*target.values_documents]
+        if target.post_renderers:
+            sources += [field.document for field in target.patch_fields[:1]]
+        documents = [self._identify_document(item) for item in sources]
         origin = hashlib.sha256(json.dumps(documents).encode()).hexdigest() if documents else ""
         return RenderKey(digest, is_cacheable=True, origin=origin)
 
-    def _identify_document(self, document: Document) -> list[object]:
+    def _identify_document(self, document: Document | InvalidDocument) -> list[object]:
         """Return everything that determines where the fields of a document are written."""
         source = document.source
         if source.rendered is None:

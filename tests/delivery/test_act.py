@@ -99,7 +99,6 @@ def run_workflow(workflow, clone, source_copy, tmp_path):
                 "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
                 "XDG_CONFIG_HOME": str(tmp_path / "config"),
                 "ACT_DISABLE_VERSION_CHECK": "1",
-                "PIP_COMPILE": "false",  # It would take most of the time.
                 "ORIGIN": origin.as_uri(),
                 "UPLOAD": str(upload),
                 "HAS_CODE_SCANNING": json.dumps(has_code_scanning),
@@ -174,7 +173,6 @@ def test_pull_request_passes_without_code_scanning(clone, run_workflow):
     assert result.status == 0, result.log
     assert sorted(result.annotations) == [
         ("warning", "QOS001", "web.yaml"),
-        ("warning", "QOS103", "web.yaml"),
         ("warning", "qoslint", None),
     ]
 

@@ -4,6 +4,7 @@ import json
 import re
 import subprocess
 import sys
+import venv
 from pathlib import Path
 
 import pytest
@@ -277,9 +278,7 @@ def test_pull_request_annotates_change_findings(runner, clone):
     assert {"QOS103", "QOS201"} <= {*read_sarif_rules(result.outputs["sarif-file"])}
     assert not [entry for entry in read_sarif_rules(result.outputs["sarif-file"]) if entry < "QOS1"]
     without_sarif = parse_annotations(runner.run(sarif="false").log)
-    assert {("QOS001", "pod.yaml"), ("QOS103", "pod.yaml"), ("QOS201", "new.yaml")} <= {
-        *without_sarif
-    }
+    assert {("QOS001", "pod.yaml"), ("QOS201", "new.yaml")} <= {*without_sarif}
     assert parse_annotations(runner.run(annotations="true").log) == without_sarif
     assert parse_annotations(runner.run(annotations="false").log) == []
 
@@ -412,8 +411,23 @@ def test_install_runs_no_code_from_checkout(runner, workspace, source_copy):
     assert result.outputs["exit-code"] == "1", result.log
     assert result.outputs["errors"] == "1"
     assert "pwned" not in result.log
-    (venv,) = runner.temp.glob("qoslint.*/venv")
-    subprocess.run([venv / "bin/python", "-I", "-m", "pip", "check"], check=True)
+    (environment,) = runner.temp.glob("qoslint.*/venv")
+    subprocess.run(
+        [sys.executable, "-I", "-m", "pip", "--python", environment, "check"], check=True
+    )
+
+
+def test_checkout_cannot_replace_a_pinned_plugin(runner, workspace, tmp_path):
+    """pip reads this requirement as a path, if its working directory has that path."""
+    requirement = "acme-rules @ git+https://127.0.0.1:1/acme/rules@0123abc"
+    marker = tmp_path / "marker"
+    write_files(workspace, {f"{requirement}/setup.py": f"open({str(marker)!r}, 'w')"})
+    runner.install = str(tmp_path / "installation")
+    venv.create(Path(runner.install, "venv"))
+    result = runner.run(plugins=f"{requirement}\n")
+    assert not marker.exists()
+    assert result.failed
+    assert "git clone" in result.log, "pip asks the repository"
 
 
 def test_readme_workflow_meets_action_requirements():

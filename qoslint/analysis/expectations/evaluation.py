@@ -18,6 +18,9 @@ from qoslint.cluster.assembly.expectations import (
     InvalidExpectation,
 )
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem, RelatedField, Severity
+from qoslint.k8s.api.pod import MEMORY, ContainerType, FieldPath
+from qoslint.k8s.api.qos import iter_qos_blocks
+from qoslint.k8s.api.quantity import ZERO
 
 
 class Violated(NamedTuple):
@@ -27,7 +30,8 @@ class Violated(NamedTuple):
     """The counterexample, as a sentence with `OBJECT` in place of the workload."""
     help: str = ""
     """The fix, and the conditions needed to reproduce the counterexample."""
-    related: tuple[RelatedField, ...] = ()
+    path: FieldPath = ()
+    """The setting of the effective pod that violates it, if one does."""
 
 
 class Undetermined(NamedTuple):
@@ -71,9 +75,11 @@ def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Proble
     """Yield a problem for each violated expectation and a note for each uncertain one."""
     for evaluated, expectation, outcome in results:
         match outcome:
-            case Violated(reason, fix, related):
+            case Violated(reason, fix, path):
                 problem = build_expectation_problem(evaluated, expectation, reason)
-                yield replace(problem, help=fix, related=related)
+                if isinstance(expectation.condition, ExpectProtected):
+                    path = find_exposed_request(evaluated)
+                yield point_at_setting(replace(problem, help=fix), evaluated, expectation, path)
             case Caveat(reason, fix):
                 problem = build_expectation_problem(evaluated, expectation, reason)
                 yield replace(problem, severity=Severity.NOTE, help=fix)
@@ -82,6 +88,32 @@ def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Proble
                 message = f"Cannot verify that {OBJECT} {expected}: {reason}."
                 problem = build_expectation_problem(evaluated, expectation, message)
                 yield replace(problem, severity=Severity.NOTE, help=fix)
+
+
+def find_exposed_request(evaluated: EvaluatedWorkload) -> FieldPath:
+    """Return the path of the first memory request that can be exceeded, or ()."""
+    if evaluated.effective is None:
+        return ()
+    blocks = iter_qos_blocks(evaluated.effective.pod, evaluated.effective.features)
+    for block in sorted(blocks, key=lambda block: block.path[0] != "containers"):
+        if block.container and block.container.type is ContainerType.INIT:
+            continue
+        request = block.resources.requests.get(MEMORY, ZERO)
+        if not 0 < block.resources.limits.get(MEMORY, ZERO).nanos <= request.nanos:
+            return (*block.path, "requests", MEMORY)
+    return ()
+
+
+def point_at_setting(
+    problem: Problem, evaluated: EvaluatedWorkload, expectation: Expectation, path: FieldPath
+) -> Problem:
+    """Move a violated expectation to the offending field of the pod, if the user can set one."""
+    if not path or not evaluated.workload.is_settable(path):
+        return problem
+    related = problem.related
+    if expectation.ref:
+        related += (RelatedField(expectation.ref, "the expectation"),)
+    return replace(problem, ref=evaluated.quantity_ref(path), related=related)
 
 
 def build_expectation_problem(

@@ -41,17 +41,20 @@ from qoslint.analysis.expectations.evaluation import (
     ExpectationResult,
     Undetermined,
     Violated,
+    find_exposed_request,
 )
+from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.expectations import ExpectOutlives
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import OBJECT
+from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated
 from qoslint.eviction.population import NodePod
 from qoslint.eviction.usage import EvictionCandidate
 from qoslint.k8s.api.pod import is_critical_pod
 from qoslint.k8s.eviction.ranking import RankKey
-from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal
+from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, FilesystemLayout, Signal
 
 _SIGNALS: Mapping[str, tuple[Signal, ...]] = {
     "memory": (Signal.MEMORY,),
@@ -121,7 +124,8 @@ class _OrderChecker:
             if pressure.capacity is None:
                 unmeasured.append(f"{signal} of node {kubelet.node.name}")
             elif violation := self._find_violation(member, condition, index, signal):
-                return _describe_violation(violation)
+                path = _find_offending_path(member, violation)
+                return _describe_violation(violation)._replace(path=path)
         if unknown:
             return Undetermined(f"some selected pods are unknown ({join_truncated(unknown)})")
         if unmeasured:
@@ -195,6 +199,17 @@ def _iter_distinct_signals(condition: ExpectOutlives, kubelet: Kubelet) -> Itera
     for resource in condition.resources:
         watching = _SIGNALS[resource]
         yield from watching[: _FILESYSTEM_COUNTS[kubelet.node.filesystems]]
+
+
+def _find_offending_path(member: NodePod, violation: OrderViolation) -> FieldPath:
+    """Return the setting that the advice is about, or () if that is the expectation itself."""
+    other = violation.rival.candidate
+    if other.critical:
+        return ()
+    if violation.candidate.priority <= other.priority:
+        return PRIORITY_CLASS_PATH
+    is_memory = violation.node_pressure.signal in MEMORY_SIGNALS
+    return find_exposed_request(member.evaluated) if is_memory else ()
 
 
 def _describe_violation(violation: OrderViolation) -> Violated:

@@ -12,6 +12,7 @@ from qoslint.analysis.expectations.evaluation import (
     Undetermined,
     Violated,
 )
+from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
 from qoslint.cluster.admission.effective_pod import (
     EffectivePod,
     EvaluatedWorkload,
@@ -37,6 +38,8 @@ class QOSMismatch(NamedTuple):
     """The actual class and its cause, as a clause: `it is Burstable: ...`."""
     related: tuple[RelatedField, ...] = ()
     """The blocking `resources` fields and the sources of their defaults."""
+    path: FieldPath = ()
+    """The first amount of the effective pod that prevents the class, if there is one."""
 
 
 def find_qos_mismatch(evaluated: EvaluatedWorkload, expected: QOSClass) -> QOSMismatch | None:
@@ -61,6 +64,7 @@ def find_qos_mismatch(evaluated: EvaluatedWorkload, expected: QOSClass) -> QOSMi
         proven=True,
         reason=f"it is {actual}: {format_qos_blockers(reasons)}",
         related=tuple(_iter_related(evaluated, effective, reasons)),
+        path=(*reasons[0].path, *reasons[0].amount) if reasons else (),
     )
 
 
@@ -79,6 +83,8 @@ class QOSBlocker(NamedTuple):
 
     path: FieldPath
     text: str
+    amount: FieldPath = ()
+    """The first offending amount in the block, such as `("limits", "cpu")`."""
 
 
 def find_qos_blockers(effective: EffectivePod, expected: QOSClass) -> Iterator[QOSBlocker]:
@@ -90,7 +96,11 @@ def find_qos_blockers(effective: EffectivePod, expected: QOSClass) -> Iterator[Q
             for path, group in groupby(all_obstacles, key=lambda obstacle: obstacle.path):
                 blocked = tuple(group)
                 phrases = describe_obstacles(blocked)
-                yield QOSBlocker(path, f"{describe_container(blocked[0].container)} has {phrases}")
+                first = blocked[0]
+                has_limit = first.limit is not None and first.limit.nanos > 0
+                amount = "requests" if has_limit else "limits", first.resource
+                text = f"{describe_container(first.container)} has {phrases}"
+                yield QOSBlocker(path, text, amount)
         case QOSClass.BEST_EFFORT:
             for block in iter_qos_blocks(effective.pod, features):
                 yield from _find_nonzero_amounts(block)
@@ -123,16 +133,14 @@ def _explain_unknown_qos(evaluated: EvaluatedWorkload) -> str:
 
 def _find_nonzero_amounts(block: ResourceBlock) -> Iterator[QOSBlocker]:
     requests, limits = block.resources.requests, block.resources.limits
-    phrases = [
-        f"{field}.{resource} {amounts[resource]}"
-        for field, amounts in (("requests", requests), ("limits", limits))
-        for resource in (CPU, MEMORY)
-        if resource in amounts and amounts[resource].nanos > 0
-    ]
+    phrases: dict[FieldPath, str] = {}
+    for field, amounts in (("requests", requests), ("limits", limits)):
+        for resource in (CPU, MEMORY):
+            if resource in amounts and amounts[resource].nanos > 0:
+                phrases[field, resource] = f"{field}.{resource} {amounts[resource]}"
     if phrases:
-        yield QOSBlocker(
-            block.path, f"{describe_container(block.container)} has {join_with_and(phrases)}"
-        )
+        text = f"{describe_container(block.container)} has {join_with_and(phrases.values())}"
+        yield QOSBlocker(block.path, text, next(iter(phrases)))
 
 
 def _iter_related(
@@ -175,10 +183,8 @@ def _compare_priority(
     source = f"PriorityClass {name}" if name else "no PriorityClass"
     if condition.is_satisfied_by(priority):
         return None
-    setting = RelatedField(evaluated.field_ref(("priorityClassName",)), "set the class here")
     return Violated(
         f"{OBJECT} should have priority {condition.operator}{condition.value} but has {priority} "
         f"({source}).",
-        # The expectation and the class are far apart only if a patch or values file sets it.
-        related=(setting,) if evaluated.workload.object.is_rendered else (),
+        path=PRIORITY_CLASS_PATH,
     )

@@ -77,6 +77,7 @@ def _report_cause(impact: CauseImpact, changes: ChangeSet) -> Problem:
             for change in affected[1:_MAX_LISTED]
         ),
         help=_describe_immutable_fields(impact),
+        contributors=tuple(change.subject.workload.object.id for change in affected),
         severity=Severity.NOTE if all(map(_is_improvement, affected)) else None,
     )
 

@@ -57,8 +57,8 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
 
 
 def _get_help(failure: InvalidDocument) -> str:
-    if failure.help:
-        return failure.help
+    if failure.full_help:
+        return failure.full_help
     if failure.remote:
         return MISSING_VERSION_HELP
     if failure.facts.fault is Fault.UNAVAILABLE:

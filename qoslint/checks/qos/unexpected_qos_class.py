@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.expectations.evaluation import describe_origin, get_expectation_ref
+from qoslint.analysis.expectations.evaluation import (
+    describe_origin,
+    get_expectation_ref,
+    point_at_setting,
+)
 from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
 from qoslint.cluster.assembly.expectations import ExpectQos
 from qoslint.core.errors import find_closest_match
@@ -38,7 +42,8 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         message += describe_origin(item)
         severity = None if mismatch.proven else Severity.NOTE
         advice = _GUARANTEED_HELP if mismatch.proven and value == QOSClass.GUARANTEED else ""
-        yield Problem(ref, message, mismatch.related, severity, help=advice)
+        problem = Problem(ref, message, mismatch.related, severity, help=advice)
+        yield point_at_setting(problem, workload.evaluated, item, mismatch.path)
 
 
 def _report_invalid_class(ref: FieldRef, value: str) -> Problem:

@@ -281,7 +281,7 @@ def _add_help(result: RenderResult, advice: str) -> RenderResult:
     failures = []
     for failure in result.failures:
         if failure.depends_on_values:
-            failure = replace(failure, help=f"{failure.help} {advice}".lstrip())
+            failure = replace(failure, layering_help=advice)
         failures.append(failure)
     return result._replace(failures=tuple(failures))
 

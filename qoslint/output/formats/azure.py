@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
-from qoslint.core.findings import Finding, Report, Severity, SourceTextLookup
+from qoslint.core.findings import Report, Severity, SourceTextLookup
 from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
-    format_message_with_related,
+    Annotation,
+    build_annotations,
     prepare_findings_by_severity,
 )
 from qoslint.output.formats.gaps import omit_summarized_findings
@@ -22,17 +23,19 @@ _PROPERTY_ESCAPES = (*_DATA_ESCAPES, (";", "%3B"), ("]", "%5D"))
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
-    """Render one command per finding, most severe first."""
+    """Render one command per annotation, most severe first."""
     findings = prepare_findings_by_severity(omit_summarized_findings(report, style))
     unchecked = map(escape_ci_commands, format_unchecked_lines(report, style))
-    return "".join(f"{line}\n" for line in (*map(_format_command, findings), *unchecked))
+    commands = map(_format_command, build_annotations(findings, texts))
+    return "".join(f"{line}\n" for line in (*commands, *unchecked))
 
 
-def _format_command(finding: Finding) -> str:
-    line, column = finding.location.span.start
+def _format_command(annotation: Annotation) -> str:
+    (finding, *_), location, message = annotation
+    line, column = location.span.start
     properties = {
         "type": _ISSUE_TYPES[finding.severity],
-        "sourcepath": escape_hidden(finding.location.file),
+        "sourcepath": escape_hidden(location.file),
         "linenumber": line,
         "columnnumber": column,
         "code": sanitize_text(finding.rule),
@@ -40,8 +43,7 @@ def _format_command(finding: Finding) -> str:
     encoded = "".join(
         f"{key}={_escape(str(value), _PROPERTY_ESCAPES)};" for key, value in properties.items()
     )
-    message = _escape(format_message_with_related(finding), _DATA_ESCAPES)
-    return f"##vso[task.logissue {encoded}]{message}"
+    return f"##vso[task.logissue {encoded}]{_escape(message, _DATA_ESCAPES)}"
 
 
 def _escape(text: str, escapes: Iterable[tuple[str, str]]) -> str:

@@ -10,13 +10,14 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import Finding, Location, Report, SourceTextLookup
-from qoslint.core.span import LineIndex, Position, Span
-from qoslint.core.text import join_truncated
+from qoslint.core.span import LineIndex, Position, Span, get_line_span
+from qoslint.core.text import format_count, join_truncated
 
+_MAX_ANNOTATED_FINDINGS = 5
 _HASH_WINDOW = 100
 _HASH_FACTOR = 37
 _HASH_MASK = (1 << 64) - 1
@@ -240,3 +241,55 @@ def format_message_with_related(finding: Finding) -> str:
     ]
     suffix = [f"Related: {join_truncated(related, separator='; ')}."] if related else []
     return join_sentences(format_message(finding), *suffix)
+
+
+def describe_causing_edit(finding: Finding) -> str:
+    """Return a sentence that names the causing edit, or "" if that is the finding's own line."""
+    edit, location = finding.causing_edit, finding.location
+    if edit is None or (edit.file, edit.line) == (location.file, location.span.start.line):
+        return ""
+    if edit.line:
+        return sanitize_text(f"Caused by the edit at {edit.file}:{edit.line}.")
+    if edit.renamed_to:
+        return sanitize_text(f"Caused by renaming {edit.file} to {edit.renamed_to}.")
+    return sanitize_text(f"Caused by deleting or replacing {edit.file}.")
+
+
+class Annotation(NamedTuple):
+    """A remark on a line in a code review, for one or more findings of a rule."""
+
+    findings: Sequence[Finding]
+    location: Location
+    message: str
+    """One line for each finding."""
+
+
+def build_annotations(findings: Iterable[Finding], texts: SourceTextLookup) -> list[Annotation]:
+    """Put each finding on its causing edit, which is the line that a reviewer sees.
+
+    Findings of one rule and severity with one edited line share an annotation.
+    """
+    groups: dict[object, list[Finding]] = {}
+    for index, finding in enumerate(findings):
+        edit = finding.causing_edit
+        key = (finding.rule, finding.severity, edit) if edit and edit.line else index
+        groups.setdefault(key, []).append(finding)
+    return [_build_annotation(group, texts) for group in groups.values()]
+
+
+def _build_annotation(findings: Sequence[Finding], texts: SourceTextLookup) -> Annotation:
+    first = findings[0]
+    location, edit = first.location, first.causing_edit
+    if edit and edit.line and describe_causing_edit(first):
+        location = Location(edit.file, get_line_span(texts(edit.file) or "", edit.line))
+    lines = []
+    for finding in findings[:_MAX_ANNOTATED_FINDINGS]:
+        sentences = [format_message_with_related(finding)]
+        if finding.location != location:
+            sentences.append(f"Location: {format_location(finding.location)}.")
+        elif cause := describe_causing_edit(finding):
+            sentences.append(cause)
+        lines.append(join_sentences(*sentences))
+    if omitted := len(findings) - len(lines):
+        lines.append(f"This edit causes {format_count(omitted, 'more finding')} of this rule.")
+    return Annotation(findings, location, "\n".join(lines))

@@ -11,9 +11,10 @@ from qoslint.core.style import Style
 from qoslint.core.text import format_count
 from qoslint.output.formats.concise import format_concise_line
 from qoslint.output.formats.findings import (
+    Annotation,
     LineLookup,
+    build_annotations,
     clip_to_first_line,
-    format_message_with_related,
     make_line_lookup,
     prepare_findings_by_severity,
 )
@@ -29,35 +30,33 @@ _COMMANDS = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render annotations, most severe first, and list the overflow in a log group."""
     lines, rules = make_line_lookup(texts), {rule.code: rule for rule in report.rules}
-    commands, overflow = [], []
-    for _, group in groupby(
-        prepare_findings_by_severity(omit_summarized_findings(report, style)),
-        key=lambda finding: finding.severity,
-    ):
-        same_severity = list(group)
-        commands += [
-            _format_command(finding, lines, rules.get(finding.rule))
-            for finding in same_severity[:MAX_ANNOTATIONS]
-        ]
-        overflow += same_severity[MAX_ANNOTATIONS:]
+    commands: list[str] = []
+    overflow: list[Finding] = []
+    findings = prepare_findings_by_severity(omit_summarized_findings(report, style))
+    for _, group in groupby(findings, key=lambda finding: finding.severity):
+        annotations = build_annotations(group, texts)
+        for item in annotations[:MAX_ANNOTATIONS]:
+            commands.append(_format_command(item, lines, rules.get(item.findings[0].rule)))
+        for item in annotations[MAX_ANNOTATIONS:]:
+            overflow += item.findings
     if unchecked := "\n".join(format_unchecked_lines(report, style)):
         commands.append(f"::notice title=qoslint coverage::{_escape_data(unchecked)}")
     return "".join(f"{line}\n" for line in (*commands, *_format_overflow_group(overflow)))
 
 
-def _format_command(finding: Finding, lines: LineLookup, rule: RuleInfo | None) -> str:
-    start, end = clip_to_first_line(finding.location, lines)
+def _format_command(annotation: Annotation, lines: LineLookup, rule: RuleInfo | None) -> str:
+    (finding, *_), location, message = annotation
+    start, end = clip_to_first_line(location, lines)
     # GitHub accepts columns only for single-line annotations.
     columns = {"col": start.column, "endColumn": end.column} if start.line == end.line else {}
     properties = {
-        "file": escape_hidden(finding.location.file),
+        "file": escape_hidden(location.file),
         "line": start.line,
         "endLine": end.line,
         **columns,
         "title": sanitize_text(f"{finding.rule} {rule.name}" if rule else finding.rule),
     }
     encoded = ",".join(f"{key}={_escape_property(str(value))}" for key, value in properties.items())
-    message = format_message_with_related(finding)
     if rule and rule.help and not finding.help:
         message += f"\n{sanitize_text(rule.help)}"
     return f"::{_COMMANDS[finding.severity]} {encoded}::{_escape_data(message)}"

@@ -40,6 +40,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
 from qoslint.output.formats.findings import (
+    describe_causing_edit,
     format_location,
     join_sentences,
 )
@@ -197,6 +198,10 @@ def _build_list(
     if first.clusters and all(set(item.clusters) == set(first.clusters) for item in findings):
         title = join_sentences(title, f"Found in {_name_clusters(first.clusters)}.")
         entries = [[replace(item, clusters=()) for item in alike] for alike in entries]
+    causes = set(map(describe_causing_edit, findings))
+    if len(causes) == 1 and all(causes):
+        title = join_sentences(title, *causes)
+        entries = [[replace(item, causing_edit=None) for item in alike] for alike in entries]
     sections = []
     for advice, members in group_by(entries, lambda alike: _get_wording(alike[0]).advice).items():
         advice = advice or (rule.help if rule else "")
@@ -230,6 +235,7 @@ def _build_entries(entries: Iterable[_Alike]) -> Iterator[GroupEntry]:
             sentences = [f"The same applies to {objects}{clusters}.", keys]
         else:
             sentences = [finding.message, keys, describe_other_objects(finding)]
+        sentences.append(describe_causing_edit(finding))
         previous_problem = problem
         yield GroupEntry(finding.location, sanitize_text(join_sentences(*filter(None, sentences))))
 
@@ -273,9 +279,11 @@ def summarize_notes(notes: Iterable[Finding], report: Report) -> Iterator[NoteSu
     has_worse_findings = any(item.severity > Severity.NOTE for item in report.findings)
     for code, findings in group_by(notes, lambda finding: finding.rule).items():
         first = findings[0]
-        # A note on a chart's defaults is not traced to its line for this format.
-        if len(findings) == 1 and not first.listing.is_chart_default:
-            title = f"{format_location(first.location)}: {first.message}"
+        # A note on a chart's defaults is traced to its line only if a change may have added it.
+        is_added = report.is_change and first.listing.is_traced
+        if len(findings) == 1 and (is_added or not first.listing.is_chart_default):
+            cause = describe_causing_edit(first)
+            title = f"{format_location(first.location)}: {first.message} {cause}".rstrip()
             advice = "" if has_worse_findings and not report.is_change else first.help
             yield NoteSummary(rule=code, title=title, help=advice)
         else:

@@ -57,6 +57,13 @@ class _FixJson(TypedDict):
     """The replacement text. An empty span is an insertion."""
 
 
+class _EditJson(TypedDict):
+    file: str
+    """Path relative to the root. For a deleted or renamed file, its path at the base."""
+    line: int | None
+    """The edited line, or the one beside a deletion. None for a deleted, renamed or binary file."""
+
+
 class _FindingJson(TypedDict):
     rule: str
     """Code of the rule."""
@@ -68,6 +75,8 @@ class _FindingJson(TypedDict):
     help: str
     """A fix specific to this finding. If empty, the help of the rule applies."""
     at: _LocationJson
+    edit: _EditJson | None
+    """The part of a change that causes the finding. None unless a change is checked."""
     objects: list[str]
     """The affected objects, such as Deployment shop/api."""
     clusters: list[str]
@@ -235,6 +244,7 @@ def _serialize_cluster(row: ClusterSummary) -> _ClusterJson:
 
 
 def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _FindingJson:
+    edit = finding.causing_edit
     return {
         "rule": finding.rule,
         "name": names.get(finding.rule, ""),
@@ -242,6 +252,7 @@ def _serialize_finding(finding: Finding, names: Mapping[str, str]) -> _FindingJs
         "message": finding.full_message,
         "help": finding.help,
         "at": _serialize_location(finding.location),
+        "edit": {"file": edit.file, "line": edit.line} if edit else None,
         "objects": list(finding.objects),
         "clusters": list(finding.clusters),
         "field": finding.field,

@@ -11,9 +11,10 @@ from qoslint.core.findings import Finding, Location, Replacement, Report, Severi
 from qoslint.core.span import Position, Span
 from qoslint.core.style import Style
 from qoslint.output.formats.findings import (
+    Annotation,
     LineLookup,
+    build_annotations,
     clip_to_first_line,
-    format_message_with_related,
     make_line_lookup,
     prepare_findings,
     to_utf8_column,
@@ -25,29 +26,30 @@ _SEVERITIES = {Severity.ERROR: "ERROR", Severity.WARNING: "WARNING", Severity.NO
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render the findings as a reviewdog DiagnosticResult."""
     lines = make_line_lookup(texts)
+    annotations = build_annotations(prepare_findings(report), texts)
     document = {
         "source": {"name": "qoslint"},
-        "diagnostics": [
-            _build_diagnostic(finding, texts, lines) for finding in prepare_findings(report)
-        ],
+        "diagnostics": [_build_diagnostic(item, texts, lines) for item in annotations],
     }
     return json.dumps(document, indent=2) + "\n"
 
 
 def _build_diagnostic(
-    finding: Finding, texts: SourceTextLookup, lines: LineLookup
+    annotation: Annotation, texts: SourceTextLookup, lines: LineLookup
 ) -> dict[str, object]:
-    location = finding.location
+    (finding, *others), location, message = annotation
+    # A suggestion replaces the lines of its diagnostic.
+    is_fixable = location == finding.location and not others
     span = clip_to_first_line(location, lines)
     return {
-        "message": format_message_with_related(finding),
+        "message": message,
         "location": {
             "path": escape_hidden(location.file),
             "range": _build_range(replace(location, span=span), lines),
         },
         "severity": _SEVERITIES[finding.severity],
         "code": {"value": sanitize_text(finding.rule)},
-        "suggestions": list(_build_suggestions(finding, texts, lines)),
+        "suggestions": list(_build_suggestions(finding, texts, lines)) if is_fixable else [],
     }
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
-from functools import lru_cache
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache, partial
 from itertools import filterfalse, zip_longest
 from typing import NamedTuple
 
@@ -20,6 +20,7 @@ from qoslint.output import console
 from qoslint.output.console import Block, Cell, Column, ListItem, Role, Table, join, styled
 from qoslint.output.formats.findings import (
     LineLookup,
+    describe_causing_edit,
     format_location,
     has_private_field,
     make_line_lookup,
@@ -150,8 +151,9 @@ def _format_body(
     items: Sequence[ReportItem] = findings
     notes = []
     if style.verbosity <= 0:
-        notes = list(filter(_is_brief_note, findings))
-        items = group_findings(list(filterfalse(_is_brief_note, findings)), shown)
+        is_brief = partial(_is_brief_note, report, Counter(item.rule for item in findings))
+        notes = list(filter(is_brief, findings))
+        items = group_findings(list(filterfalse(is_brief, findings)), shown)
 
     advice = {rule.code: rule.help for rule in report.rules}
     last_unsized = next(filter(needs_sizing, reversed(items)), None)
@@ -180,7 +182,10 @@ def _format_body(
             yield from (join(line, wrap=False) for line in (*settings, ""))
 
 
-def _is_brief_note(finding: Finding) -> bool:
+def _is_brief_note(report: Report, counts: Mapping[str, int], finding: Finding) -> bool:
+    """Return whether one line stands for the note. In a change, each note keeps its location."""
+    if report.is_change and finding.listing.is_traced and counts[finding.rule] > 1:
+        return False
     return finding.severity is Severity.NOTE and not finding.details
 
 
@@ -234,6 +239,8 @@ def _format_finding(
     if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
     yield from (f"  - {sanitize_text(line)}" for line in finding.details)
+    if cause := describe_causing_edit(finding):
+        yield join("  ", styled("note:", "note"), f" {cause}")
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]
     for note in related:
         text = f" {format_location(note.location)}: {sanitize_text(note.message)}"

@@ -139,6 +139,14 @@ class ComparedRevisions:
         return list(find_lost_settings(changes, self.base, self.head, self.files))
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
+        yield from self.broken_references  # Computed only if a rule iterates.
+
+    @cached_property
+    def broken_references(self) -> list[BrokenReference]:
+        """The selected references that the repository no longer satisfies."""
+        return list(self._select_broken_references())
+
+    def _select_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head
         is_external = cache(self._is_external_at_base)
         for item in find_broken_references(_read_references(base), _read_references(head)):
@@ -223,7 +231,8 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
         for file in base.discovery.files
         if file not in unfetched and before.identify(file) != after.identify(file)
     )
-    files = ChangedFiles(edited, base.read_text, head.read_text)
+    added = set(head.discovery.files).difference(base.discovery.files)
+    files = ChangedFiles(edited, base.read_text, head.read_text, added)
     head = add_failure_history(base, head, files)
     submodules = report_changed_submodules(pair.base.submodules, pair.head.submodules, head)
     head = replace(head, discovery=head.discovery.add_notices(submodules))
@@ -236,7 +245,7 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     locations: dict[RevisionRef, Location] = {}
     for side, state in {RevisionSide.BASE: base, RevisionSide.HEAD: head}.items():
         refs = [sided_ref.ref for sided_ref in sided_refs if sided_ref.side is side]
-        for ref, location in _locate_in_revision(refs, state):
+        for ref, location in locate_in_revision(refs, state):
             locations[RevisionRef(side, ref)] = location
     return ComparedRevisions(pair, base, head, files, comparison, locations, upgraded, upgrades)
 
@@ -282,7 +291,7 @@ def compare(
         return DiffResult(compared.build_diff(), notices, *coverage)
 
 
-def _locate_in_revision(
+def locate_in_revision(
     refs: Sequence[FieldRef], state: ProjectState
 ) -> Iterator[tuple[FieldRef, Location]]:
     """Locate fields in the loaded documents, falling back to the config files."""

@@ -7,10 +7,11 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, cached_property
 from itertools import chain, islice, takewhile
+from typing import NamedTuple
 
 from qoslint.core.findings import SourceTextLookup
 from qoslint.core.span import Span, split_lines
-from qoslint.source.line_diff import ChangedLines, find_changed_lines, iter_line_changes
+from qoslint.source.line_diff import ChangedLines, LineChange, find_changed_lines, iter_line_changes
 from qoslint.source.paths import iter_parents
 from qoslint.source.stream import split_documents
 
@@ -20,6 +21,37 @@ _MAX_INDEXED_LINES = 2_000_000
 _MAX_COMPARED_LINES = 10_000_000
 """Total old lines compared with renamed files; further files count as new."""
 _BLANKS = re.compile(r"[ \t]+")
+_WORD = re.compile(r"[\w./-]*\w")
+_MAX_LINE_LENGTH = 500
+"""The part of a line that is searched for words."""
+
+
+class LineEdit(NamedTuple):
+    """A line that a change writes, or the line beside a deletion."""
+
+    file: str
+    line: int
+    words: frozenset[str]
+    """The words of the new text, and of the text that it replaces."""
+    removed_words: frozenset[str]
+    is_comment: bool = False
+    """Whether both texts are only comments or blank."""
+
+
+class FileEdits(NamedTuple):
+    """The edits of one file, as a review shows them. Indentation counts."""
+
+    edits: Sequence[LineEdit]
+    written: frozenset[int]
+    """The lines of the head that are new or modified."""
+    replaced: Mapping[int, LineEdit]
+    """By line of the base, the edit that modifies or deletes the line."""
+
+
+def split_words(text: str) -> frozenset[str]:
+    """Return the keys, names and paths in a line."""
+    words = _WORD.findall(text[:_MAX_LINE_LENGTH])
+    return frozenset(word for word in words if not word.isdigit())
 
 
 class ChangedFiles:
@@ -30,18 +62,31 @@ class ChangedFiles:
         base_files: Iterable[str],
         read_base: SourceTextLookup,
         read_head: SourceTextLookup,
+        new_files: Iterable[str] = (),
     ) -> None:
         """Store both revisions. Nothing is compared yet.
 
-        `base_files` must include every file that the change edits or deletes.
+        `base_files` must include every file that the change edits or deletes. `new_files` are
+        those that only the head has.
         """
-        self._base_files = base_files
+        self._base_files, self._new_files = base_files, new_files
         self._read_base, self._read_head = read_base, read_head
         self._line_budget = _MAX_COMPARED_LINES
         self.find_origin = cache(self._find_origin)
+        self.index_edits = cache(self._index_edits)
         self._diff_file = cache(self._compute_diff)
         self._split_file = cache(self._split_versions)
         self._list_old_documents = cache(self._split_old_texts)
+
+    @cached_property
+    def base_files(self) -> list[str]:
+        """The files that the change edits or deletes, sorted."""
+        return sorted(self._base_files)
+
+    @cached_property
+    def new_files(self) -> list[str]:
+        """The files that the change adds, sorted."""
+        return sorted(self._new_files)
 
     def is_edited(self, file: str) -> bool:
         """Return whether the change adds the file or edits its text. A move alone is no edit."""
@@ -68,7 +113,7 @@ class ChangedFiles:
         if not 0 < line <= len(new):
             return False
         changes, text = self._diff_file(file, _remove_blanks), new[line - 1]
-        return bool(changes and line in changes.edited) and new.count(text) > old.count(text)
+        return line in changes.edited and new.count(text) > old.count(text)
 
     def find_kept_line(self, file: str, line: int) -> int | None:
         """Return the new number of a base line, or None if any copy of the line is gone."""
@@ -82,6 +127,31 @@ class ChangedFiles:
             if change.old_end < line:
                 shift = change.new_end - change.old_end
         return line + shift
+
+    def find_successor(self, file: str) -> str | None:
+        """Return the path that a text file of the base has at the head; None if it is deleted."""
+        if self._read_head(file) is not None or self._read_base(file) is None:
+            return file
+        return self._moved_files.get(file)
+
+    @cached_property
+    def _moved_files(self) -> dict[str, str]:
+        return {self.find_origin(file): file for file in self.new_files}
+
+    def _index_edits(self, file: str) -> FileEdits:
+        new = split_lines(self._read_head(file) or "")
+        origin = self.find_origin(file)
+        is_copy = origin != file and self._read_head(origin) is not None
+        old = [] if is_copy or not new else split_lines(self._read_base(origin) or "")
+        edits, written, replaced = [], set[int](), {}
+        for change in iter_line_changes(old, new):
+            written.update(range(change.new + 1, change.new_end + 1))
+            for line, old_lines in _pair_lines(change, old, new).items():
+                text = new[line - 1] if change.new < change.new_end else ""
+                edit = _build_edit(file, line, [old[number - 1] for number in old_lines], text)
+                edits.append(edit)
+                replaced.update(dict.fromkeys(old_lines, edit))
+        return FileEdits(edits, frozenset(written), replaced)
 
     def _split_versions(self, file: str) -> tuple[Sequence[str], Sequence[str]]:
         old, new = self._read_base(self.find_origin(file)), self._read_head(file)
@@ -100,14 +170,14 @@ class ChangedFiles:
                 return name.replace(new, old)
         return name
 
-    def _compute_diff(self, file: str, normalize: Callable[[str], str]) -> ChangedLines | None:
-        """Return the edited lines of a file, or None if the file is unreadable.
+    def _compute_diff(self, file: str, normalize: Callable[[str], str]) -> ChangedLines:
+        """Return the edited lines of a file. An archive has none.
 
         A YAML document that the change only moves, even from another file, has no edited lines.
         """
         new, old = self._read_head(file), self._read_base(self.find_origin(file))
         if new is None:
-            return None
+            return ChangedLines(frozenset(), frozenset())
         changes = find_changed_lines(normalize(old or ""), normalize(new))
         if not changes.edited:
             return changes
@@ -149,7 +219,7 @@ class ChangedFiles:
         """The base text of each file that the change deletes or edits."""
         texts = {}
         budget = _MAX_INDEXED_LINES
-        for file in sorted(self._base_files):
+        for file in self.base_files:
             text = self._read_base(file) or ""
             count = text.count("\n") + 1
             if text and text != self._read_head(file) and count <= budget:
@@ -166,9 +236,35 @@ class ChangedFiles:
         return _LineIndex(self._old_texts)
 
 
-def _has_change(changes: ChangedLines | None, span: Span, margin: int) -> bool:
-    if changes is None:
-        return True
+def _pair_lines(change: LineChange, old: Sequence[str], new: Sequence[str]) -> dict[int, list[int]]:
+    """Return, for each new line, the old lines that it replaces. Both are 1-based.
+
+    Lines with the same key belong together, and others by position. The line above a deletion
+    stands for it.
+    """
+    pairs: dict[int, list[int]] = {line: [] for line in range(change.new + 1, change.new_end + 1)}
+    by_key = {_get_key(new[line - 1]): line for line in reversed(pairs)}
+    for offset, index in enumerate(range(change.old, change.old_end), start=1):
+        line = max(1, min(change.new + offset, change.new_end))
+        key = _get_key(old[index])
+        if key != _get_key(new[line - 1]):
+            line = by_key.get(key, line)
+        pairs.setdefault(line, []).append(index + 1)
+    return pairs
+
+
+def _get_key(line: str) -> str:
+    return line.partition(":")[0].strip()
+
+
+def _build_edit(file: str, line: int, old_texts: Sequence[str], text: str) -> LineEdit:
+    old_words = frozenset[str]().union(*map(split_words, old_texts))
+    removed = old_words - split_words(text.partition("#")[0])
+    is_comment = all(item.lstrip()[:1] in ("", "#") for item in (*old_texts, text))
+    return LineEdit(file, line, old_words | split_words(text), removed, is_comment)
+
+
+def _has_change(changes: ChangedLines, span: Span, margin: int) -> bool:
     first, last = span.start.line, span.end.line
     if span.end.column == 1 and last > first:  # The end is exclusive.
         last -= 1

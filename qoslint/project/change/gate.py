@@ -30,6 +30,7 @@ from qoslint.engine.deduplication import ViolationGroups, build_findings
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.filtering import filter_suppression_rules
+from qoslint.project.change.causing_edits import EditFinder
 from qoslint.project.change.comparison import ComparedRevisions, compare_revisions
 from qoslint.project.change.findings import RepairedInput, is_touched, list_new_groups
 from qoslint.project.change.gaps import select_change_gaps, select_change_notices
@@ -102,7 +103,8 @@ def _check_against(
     skipped = find_needless_probes(compared)
     run = run_rules(head, head.request.rules, compared.build_check_input(), skipped)
     result = build_report(run, head)
-    findings, omissions = _select_findings(result.report.findings, run, compared, skipped)
+    selected, omissions = _select_findings(result.report.findings, run, compared, skipped)
+    findings = [item.finding for item in selected]
     gaps = select_change_gaps(base, head, compared.losses)
     gaps += select_gaps(run.remarks)
     gaps += list(_iter_lowered_errors(findings, gaps))
@@ -129,6 +131,7 @@ def _check_against(
         touches=compared.files.is_near_edit_or_indent,
     )
     gated = report_new_suppressions(replace(result, report=report), audited)
+    gated = _add_causing_edits(gated, selected, compared)
     return ChangeCheckResult(gated, _drop_change_rules(result.report, run), compared)
 
 
@@ -141,9 +144,23 @@ class _ComparedFinding(NamedTuple):
     is_new: bool
 
 
+def _add_causing_edits(
+    result: CheckResult, selected: Sequence[_ComparedFinding], compared: ComparedRevisions
+) -> CheckResult:
+    finder, head = EditFinder(compared), compared.head
+    violations = {_identify(item.finding): item.violations for item in selected}
+    findings, texts = [], dict(result.texts)
+    for finding in result.report.findings:
+        edit = finder.find(finding.location, violations.get(_identify(finding), ()))
+        findings.append(replace(finding, causing_edit=edit))
+        if edit and edit.line and edit.file not in texts and not head.is_secret(edit.file):
+            texts[edit.file] = head.read_text(edit.file) or ""
+    return CheckResult(replace(result.report, findings=tuple(findings)), texts)
+
+
 def _select_findings(
     findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions, skipped: SkippedProbes
-) -> tuple[list[Finding], list[Notice]]:
+) -> tuple[list[_ComparedFinding], list[Notice]]:
     """Keep the findings that the change touches or the base lacks, and count the rest."""
     repaired = RepairedInput(compared)
     reported, existing, uncovered = [], [], []
@@ -156,11 +173,12 @@ def _select_findings(
         else:
             reported.append(item)
 
-    shown = []
+    selected = []
     explained = list_explained_groups([item.violations for item in reported], compared)
     for item, is_explained in zip(reported, explained, strict=True):
         if not is_explained:
-            shown.append(item.finding)
+            selected.append(item)
+    shown = [item.finding for item in selected]
 
     notices = []
     if uncovered:
@@ -175,7 +193,7 @@ def _select_findings(
         count = format_count(omitted, "existing finding")
         base_name = compared.pair.base.revision.label
         notices.append(Notice(f"{count} hidden (unchanged since {base_name})."))
-    return shown, notices
+    return selected, notices
 
 
 def _compare_findings(

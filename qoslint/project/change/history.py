@@ -70,6 +70,8 @@ class BaseEvidence:
         if history is History.BROKEN and self._is_partly_deleted(failure):
             history = History.PARTLY_DELETED
         facts = failure.facts._replace(history=history, base_doubts=_get_doubts(old))
+        if history is History.BROKEN:
+            failure = replace(failure, layering_help="")  # Its values were enough at the base.
         if history is History.BROKEN and failure.is_broken and failure.remote:
             return replace(failure, facts=facts, reason=Cause.RENDER_FAILED)  # The version is gone.
         return replace(failure, facts=facts)

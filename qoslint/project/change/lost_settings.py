@@ -20,16 +20,14 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import FieldRef, Location
-from qoslint.core.span import get_line_span, split_lines, walk_fields
+from qoslint.core.span import get_line_span, split_lines
 from qoslint.diff.records import CauseKind, FieldChange, LostSettings, WorkloadChange
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.change.files import ChangedFiles
 from qoslint.project.state import ProjectState
-from qoslint.source.document import Document, LocationQuery
-from qoslint.source.locations import locate_query, locate_refs
+from qoslint.source.locations import locate_refs
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import is_under_templates
-from qoslint.targets.field_sources import get_document_target
 
 
 class _Candidate(NamedTuple):
@@ -50,15 +48,15 @@ def find_lost_settings(
     located = locate_refs([item.head_ref for item in candidates], head.documents)
     replacements = {}
     for item in candidates:
-        new = _find_line(located[item.head_ref], item.after, item.edit.after, head)
-        if new and not _is_written(new, item, files):
+        new = _find_line(located[item.head_ref], item.edit.after, head)
+        if not _is_written(new, item, files):
             replacements[item] = new
 
     located = locate_refs([item.base_ref for item in replacements], base.documents)
     lost: dict[_Candidate, Location] = {}
     for item, new in replacements.items():
-        old = _find_line(located[item.base_ref], item.before, item.edit.before, base)
-        if old is None or not old.exact or is_vendored(old.file):
+        old = _find_line(located[item.base_ref], item.edit.before, base)
+        if not old.exact or is_vendored(old.file):
             continue
         line = files.find_kept_line(old.file, old.span.start.line)
         # The same line gives another value if it has a variable or an expression.
@@ -94,23 +92,8 @@ def _is_raised(edit: FieldChange) -> bool:
         return False
 
 
-def _find_line(
-    location: Location, evaluated: EvaluatedWorkload, value: str | None, state: ProjectState
-) -> Location | None:
-    """Narrow a location to the line with the value. Return None if its source is unknown."""
-    target = get_document_target(evaluated.workload.object.document)
-    start = location.file, location.span.start.line
-    if target and target.post_renderers and start == (target.file, target.line):
-        # The source map of a post renderer knows only the release, so search its patches.
-        release = state.documents.get(target.declared_by) if target.declared_by else None
-        paths = [
-            path
-            for path, text in walk_fields(release.data if isinstance(release, Document) else None)
-            if "postRenderers" in path and value and isinstance(text, str) and value in text
-        ]
-        if release is None or not paths:
-            return None
-        location = locate_query(LocationQuery(release, paths[-1]))
+def _find_line(location: Location, value: str | None, state: ProjectState) -> Location:
+    """Narrow a location to the line with the value."""
     text = state.read_text(location.file) or ""
     first, last = location.span.start.line, location.span.end.line
     for number, line in enumerate(split_lines(text)[first - 1 : last], start=first):

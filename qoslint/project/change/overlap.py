@@ -11,6 +11,8 @@ A new chart version that moves `resources` to `controller.resources` could be re
 A rule page lists other rules under `explains`. A finding explains the findings of those rules, but
 only for the workloads that it accounts for. This module finds the workloads.
 
+A finding about the change as a whole also gives way to errors that name all its workloads.
+
 This is decided among the findings to report, so a rule that is switched off or suppressed explains
 nothing. An error is never dropped, and neither is a warning in favor of a note.
 """
@@ -23,11 +25,12 @@ from itertools import chain
 
 from qoslint.analysis.priorities import is_priority_field
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.core.findings import ObjectId
+from qoslint.core.findings import ObjectId, Severity
 from qoslint.diff.records import LostSettings, WorkloadChange
 from qoslint.discovery.result import PatchUse
 from qoslint.engine.consequences import find_container_path, is_harmed_by, may_explain
 from qoslint.engine.deduplication import ViolationGroups
+from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.project.change.comparison import ComparedRevisions
 from qoslint.project.selection.types import name_target
@@ -36,12 +39,18 @@ from qoslint.project.selection.types import name_target
 def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) -> list[bool]:
     """Return, for each finding, whether other findings explain all of its occurrences."""
     causes: dict[ObjectId, list[Violation]] = defaultdict(list)
+    failing: set[ObjectId] = set()
     for violation in chain.from_iterable(groups):
+        if violation.severity is Severity.ERROR:
+            named = violation.affected.evaluated
+            failing.add(named.workload.object.id if named else violation.ref.object)
         if violation.rule.page.explains:
             for evaluated in _iter_accounted_workloads(violation, compared):
                 causes[evaluated.workload.object.id].append(violation)
 
     def is_explained(effect: Violation) -> bool:
+        if _is_overview(effect) and failing.issuperset(effect.contributors):
+            return True
         # A finding about a workload can be located in another object, such as its autoscaler.
         evaluated = None if effect.group_key else effect.affected.evaluated
         for cause in causes[evaluated.workload.object.id if evaluated else effect.ref.object]:
@@ -52,6 +61,12 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
         return False
 
     return [all(map(is_explained, group)) for group in groups]
+
+
+def _is_overview(violation: Violation) -> bool:
+    """Return whether a warning or note only lists the workloads that an edit affects."""
+    is_about_change = violation.rule.check.kind.requires is Input.CHANGE
+    return is_about_change and bool(violation.contributors) and violation.severity < Severity.ERROR
 
 
 def _is_other_subject(cause: Violation, effect: Violation) -> bool:

@@ -117,9 +117,9 @@ def _describe_inline_suppressions(change: AuditedChange) -> Iterator[CheckSubjec
 
 
 def _is_changed(location: Location, ref: FieldRef, change: AuditedChange) -> bool:
-    if location.exact:
+    if location.exact and change.head_state.read_text(location.file) is not None:
         return change.touches(location.file, location.span)
-    # A template can assemble a suppression that is on no line. Compare the whole object instead.
+    # A suppression that a template assembles, or in an archive, has no line. Compare its object.
     document = change.head_state.documents[ref.object.source, ref.object.document]
     return not isinstance(document, Document) or document.text not in change.base_texts
 

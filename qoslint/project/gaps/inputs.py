@@ -63,7 +63,7 @@ def iter_target_gaps(
         directory, name = posixpath.split(target.files[-1])
         is_root = name in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES) and not target.declared_by
         remote = failure.remote if failure else None
-        values_advice = failure.help if failure and failure.depends_on_values else ""
+        values_advice = failure.full_help if failure and failure.depends_on_values else ""
         if target.needs_program and not target.is_remote:
             yield replace(gap, cause=Cause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
         elif gap.cause is Cause.FETCH_FAILED and remote and remote.source:

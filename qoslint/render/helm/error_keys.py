@@ -11,7 +11,7 @@ The key is recognized in the text, and counts only if the release sets it:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.span import FieldPath, walk_fields
 from qoslint.render.errors import HelmCause, RenderError
@@ -28,20 +28,29 @@ _NAMED_KEY = re.compile(
 
 
 def find_named_key(cause: HelmCause, layers: Sequence[ValuesLayer]) -> FieldPath:
-    """Return the first key in an error that the layers set, or () if there is none."""
+    """Return the first innermost key in an error that the layers set, or () if there is none."""
     try:
         values = dict(walk_fields(merge_layers(layers)))
     except RenderError:
         return ()
+    keys = list(_iter_set_keys(cause, values))
+    # A schema complains about each section on the way to the wrong key, as in `'allOf' failed`.
+    sections = {key[:end] for key in keys for end in range(len(key))}
+    innermost = (key for key in keys if not (cause.is_schema_error and key in sections))
+    return next(innermost, ())
+
+
+def _iter_set_keys(cause: HelmCause, values: Mapping[FieldPath, object]) -> Iterator[FieldPath]:
     by_name = {tuple(map(str, key)): key for key in values}
     in_subcharts = {name[1:]: key for name, key in by_name.items() if f" {name[0]}:" in cause.text}
     for name in _iter_names(f"{cause.text} {cause.expression}"):
         if key := by_name.get(name) or in_subcharts.get(name):
-            return key
+            yield key
+            continue
         for end in range(len(name) - 1, 0, -1):
             if (parent := by_name.get(name[:end])) and not isinstance(values[parent], dict):
-                return parent
-    return ()
+                yield parent
+                break
 
 
 def _iter_names(message: str) -> Iterator[tuple[str, ...]]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
@@ -95,6 +95,13 @@ class InputLeaf:
         if self.path[-1:] == ("value",):
             return get_last_key(_parse_patch_pointer(self))
         return get_last_key(self.path)
+
+    @property
+    def target_path(self) -> FieldPath:
+        """The path in the object. In a JSON patch, that starts with the operation's `path`."""
+        if self.path[1:2] != ("value",) or not isinstance(self.path[0], int):
+            return self.path
+        return (*_parse_patch_pointer(replace(self, path=self.path[:2])), *self.path[2:])
 
     @property
     def is_structural(self) -> bool:

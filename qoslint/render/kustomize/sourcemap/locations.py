@@ -55,7 +55,7 @@ from qoslint.render.kustomize.sourcemap.patch_removal import (
     remove_patches,
 )
 from qoslint.render.kustomize.sourcemap.trials import TrialBuilds
-from qoslint.render.parsing import get_resource_id
+from qoslint.render.parsing import ResourceId, get_resource_id
 from qoslint.render.records import BuiltOverlay, DocumentOrigin, Overlay
 from qoslint.source.document import (
     Document,
@@ -69,7 +69,7 @@ from qoslint.source.remote import strip_mounts
 _MERGE_KEYS = ("name", "containerPort", "mountPath", "devicePath", "port", "key")
 
 
-def _translate_path(built: object, path: FieldPath, source: object) -> FieldPath:
+def translate_path(built: object, path: FieldPath, source: object) -> FieldPath:
     """Translate a path in `built` to the longest matching path in `source`.
 
     List items are matched by merge key or, if they have none, by value or position.
@@ -163,11 +163,14 @@ def locate_overlay_fields(
     matches = dict(sources.match_unambiguous(targets))
     ambiguous = {target: value for target, value in targets.items() if target not in matches}
     dropped = {item: source for item in fields if (source := sources.find_dropped_source(item))}
-    if not ambiguous and not dropped:
+    is_contested = any(len(sources.list_patched_items(item)) > 1 for item in fields)
+    if not (ambiguous or dropped or is_contested):
         return [sources.locate(item, matches) for item in fields]
 
     with BuildSandbox(checkout, overlay, sources.inputs) as sandbox:
         trials = TrialBuilds(sandbox, overlay, renderer)
+        if is_contested:
+            sources.ask_for_selected_objects(trials)
         culprits = dict(sources.blame_patches(dropped, trials)) if dropped else {}
         search = trials.create_search(sources.leaves, sources.documents)
         search.run(ambiguous)
@@ -186,7 +189,7 @@ def locate_overlay_fields(
 
 def translate_chart_field(field: LocationQuery, original: Document) -> LocationQuery | None:
     """Return a built field in the chart's own output, or None if the build changes the field."""
-    path = _translate_path(field.data, field.path, original.data)
+    path = translate_path(field.data, field.path, original.data)
     missing_steps = field.path[len(path) :]
     # A missing field is judged by its nearest ancestor, which a patch may have added or replaced.
     existing = field.path[: len(path)]
@@ -255,6 +258,8 @@ class _BuildSources:
         self.documents = [item.text for item in kustomize_documents.split_build_output(built.text)]
         self._values: dict[int, object] = {}
         self._parsed: dict[str, tuple[Document, ...]] = {}
+        self._selected: dict[InputLeaf, set[ResourceId]] = defaultdict(set)
+        """For a leaf of a patch, the objects that the patch selects, if Kustomize was asked."""
 
     @cached_property
     def leaves(self) -> list[InputLeaf]:
@@ -312,7 +317,7 @@ class _BuildSources:
             return None
         root = self._built.origins[target.document].root
         authored = get_at_path(source.document.data, root)
-        path = _translate_path(self.load_built(target.document), target.path, authored)
+        path = translate_path(self.load_built(target.document), target.path, authored)
         missing_steps = target.path[len(path) :]
         original = None if missing_steps else get_at_path(authored, path)
         # A renamed list item or a variable can supply the value without containing it here.
@@ -357,7 +362,7 @@ class _BuildSources:
             return False
         authored = get_at_path(origin.document.data, self._built.origins[document].root)
         for path, value in leaves.items():
-            translated = _translate_path(self.load_built(document), path, authored)
+            translated = translate_path(self.load_built(document), path, authored)
             if len(translated) == len(path) and get_at_path(authored, translated) == value:
                 return True
         return False
@@ -387,12 +392,23 @@ class _BuildSources:
                 return source
         return None
 
+    @cached_property
+    def _kustomizations(self) -> dict[str, object]:
+        contents = {item.source.path: item.data for item in self.inputs.kustomizations.values()}
+        return {ADDITIONS_FILE: dict(self.overlay.additions), **contents}
+
+    def ask_for_selected_objects(self, trials: TrialBuilds) -> None:
+        """Record the objects of each patch of containers. This takes one build."""
+        patches = list(iter_removable_patches(self._kustomizations, self.override_leaves))
+        for patch in trials.find_selected_objects(patches):
+            for leaf in patch.leaves:
+                self._selected[leaf].update(patch.objects)
+
     def blame_patches(
         self, dropped: dict[LocationQuery, InputDocument], trials: TrialBuilds
     ) -> Iterator[tuple[LocationQuery, Location]]:
         """Yield the patch that drops each field, and remove that field from `dropped`."""
-        contents = {item.source.path: item.data for item in self.inputs.kustomizations.values()}
-        kustomizations = {ADDITIONS_FILE: dict(self.overlay.additions), **contents}
+        kustomizations = self._kustomizations
         patches = list(iter_removable_patches(kustomizations, self.override_leaves))
         if len(patches) > 1:
             patches = trials.find_selected_objects(patches)
@@ -501,11 +517,11 @@ class _BuildSources:
             return self._locate_generated(field)
         built = self.load_built(field.document.number)
         root = self._built.origins[field.document.number].root
-        matched_path = _translate_path(built, field.path, get_at_path(origin.document.data, root))
+        matched_path = translate_path(built, field.path, get_at_path(origin.document.data, root))
         missing_steps = field.path[len(matched_path) :]
-        if patched := self._find_patched_item(built, field.path, len(matched_path)):
-            source, path = patched
-            return self._locate_path(source, path, field.part)
+        if items := self.list_patched_items(field):
+            leaf, path = max(items, key=lambda item: self._rank_patch(item[0], field))
+            return self._locate_path(leaf.source, path, field.part)
 
         source_path = (*root, *matched_path, *missing_steps)
         location = self._locate_path(origin, source_path, field.part)
@@ -516,27 +532,43 @@ class _BuildSources:
             return location
         return replace(location, exact=False)
 
-    def _find_patched_item(
-        self, built: object, path: FieldPath, matched_depth: int
-    ) -> tuple[InputDocument, FieldPath] | None:
-        """Find the input that adds a list item on `path`, and the field's path in that input.
+    def list_patched_items(self, field: LocationQuery) -> list[tuple[InputLeaf, FieldPath]]:
+        """Find the patches that may add a list item on a field's path, which the manifest lacks.
 
-        Only the items below `matched_depth` are considered, which the manifest lacks.
+        Each result has the item's name in a patch, and the field's path in that patch.
         """
-        for end in range(len(path), matched_depth, -1):
+        origin = self._get_origin_document(field.document.number)
+        if origin is None:
+            return []
+        built, path = self.load_built(field.document.number), field.path
+        authored = get_at_path(
+            origin.document.data, self._built.origins[field.document.number].root
+        )
+        for end in range(len(path), len(translate_path(built, path, authored)), -1):
             item_path, rest = path[:end], path[end:]
-            if not isinstance(item_path[-1], int):
-                continue
             merge_key = get_merge_key(get_at_path(built, item_path))
-            if merge_key is None:
+            if merge_key is None or not isinstance(item_path[-1], int):
                 continue
-            for leaf in self.leaves:
-                if leaf.path[-1:] != (merge_key.key,) or leaf.value != merge_key.value:
-                    continue
-                source_item_path = leaf.path[:-1]
-                if _get_list_name(source_item_path) == _get_list_name(item_path):
-                    return leaf.source, (*source_item_path, *rest)
-        return None
+            items = []
+            for leaf in self.override_leaves:
+                is_name = leaf.path[-1:] == (merge_key.key,) and leaf.value == merge_key.value
+                if is_name and leaf.target_path[-3:-2] == item_path[-2:-1]:
+                    items.append((leaf, (*leaf.path[:-1], *rest)))
+            if items:
+                return items
+        return []
+
+    def _rank_patch(self, leaf: InputLeaf, field: LocationQuery) -> tuple[bool, bool]:
+        """Prefer a patch that selects the object, and then a document that names the object."""
+        number = field.document.number
+        origin = self._get_origin_document(number)
+        names = {
+            get_resource_id(item).name for item in (field.data, origin and origin.document.data)
+        }
+        is_selected = (
+            kustomize_documents.scan_built_id(self.documents[number]) in self._selected[leaf]
+        )
+        return is_selected, get_resource_id(leaf.source.document.data).name in names
 
     def _locate_generated(self, field: LocationQuery) -> Location:
         """Locate the template line or generator entry that produced an object."""
@@ -596,7 +628,7 @@ class _BuildSources:
 
 def _has_field(data: object, built: object, path: FieldPath) -> bool:
     """Return whether another version of a built object sets the field at `path`."""
-    translated = _translate_path(built, path, data)
+    translated = translate_path(built, path, data)
     return len(translated) == len(path) and bool(get_at_path(data, translated))
 
 
@@ -613,11 +645,6 @@ def _is_counterpart(written: object, built: object) -> bool:
     if isinstance(written, dict | list) and isinstance(built, type(written)):
         return True
     return written == built
-
-
-def _get_list_name(item_path: FieldPath) -> str | int | None:
-    """Return `containers` for `spec.containers[0]`."""
-    return item_path[-2] if len(item_path) >= 2 else None
 
 
 def _is_merge_key(built: object, path: FieldPath) -> bool:

@@ -54,7 +54,7 @@ def iter_removable_patches(
     """
     by_patch: dict[object, list[InputLeaf]] = defaultdict(list)
     for leaf in leaves:
-        steps = str(leaf.value).split("/") if leaf.path[-1:] == ("path",) else leaf.path
+        steps = str(leaf.value).split("/") if leaf.path[-1:] == ("path",) else leaf.target_path
         if not _POD_FIELDS.isdisjoint(steps):
             file, parent = leaf.source.file, leaf.source.parent
             by_patch[(file, *parent[1][:2]) if parent else file].append(leaf)

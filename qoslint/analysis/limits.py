@@ -42,6 +42,7 @@ class ResourceBounds(NamedTuple):
     resource: str
     request: Quantity | None
     limit: Quantity | None
+    container: Container | None
 
     @property
     def name(self) -> str:
@@ -78,7 +79,7 @@ def _build_bounds(
     path: FieldPath, container: Container | None, resource: str, block: Resources
 ) -> ResourceBounds:
     request, limit = block.requests.get(resource), block.limits.get(resource)
-    return ResourceBounds(path, describe_container(container), resource, request, limit)
+    return ResourceBounds(path, describe_container(container), resource, request, limit, container)
 
 
 _HUNDRED = 100

@@ -18,14 +18,13 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import BATCH_KINDS
 from qoslint.cluster.assembly.cluster import get_default_priority
-from qoslint.core.fields import as_mapping
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem
 from qoslint.k8s.api.qos import QOSClass
 
 PRIORITY_CLASS_PATH = ("priorityClassName",)
 
-_BATCH_KINDS = frozenset({"Job", "CronJob"})
 _MAX_LISTED = 4
 SERVING_KINDS = frozenset({"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"})
 """Kinds whose controllers replace every terminated pod."""
@@ -71,7 +70,7 @@ def find_batch_classes(cluster: EvaluatedCluster) -> Iterator[BatchClass]:
         return [group for group in serving if _is_selector_compatible(labels, group.selector)]
 
     for (name, priority, policy), users in sorted(by_class.items()):
-        if any(evaluated.workload.object.kind not in _BATCH_KINDS for evaluated in users):
+        if any(evaluated.workload.object.kind not in BATCH_KINDS for evaluated in users):
             continue
         neighbors = list_neighbors(_intersect_node_selectors(users))
         lower = neighbors[: bisect_left(neighbors, priority, key=lambda group: group.priority)]
@@ -154,23 +153,6 @@ class Importance(NamedTuple):
     """A suffix for the workload's name, such as ` (Guaranteed)`; empty for a StatefulSet."""
     strong: bool
     """Whether the evidence is state or priority rather than just the QoS class."""
-
-
-def is_stateful(evaluated: EvaluatedWorkload) -> bool:
-    """Return whether a workload is a StatefulSet, has a stateful role, or claims a volume.
-
-    A job that mounts a claim, such as a backup, does not own the data.
-    """
-    obj, built = evaluated.workload.object, evaluated.workload.built
-    if obj.kind in _BATCH_KINDS:
-        return False
-    if obj.kind == "StatefulSet" or (built and built.is_stateful):
-        return True
-    # Operators keep their volume claims out of the pod template. Roles say which pods get them.
-    if built is None and "storage" in as_mapping(obj.data.get("spec")):
-        return True
-    volumes = evaluated.effective.pod.volumes if evaluated.effective else ()
-    return any(volume.source == "persistentVolumeClaim" for volume in volumes)
 
 
 def is_priority_field(ref: FieldRef, evaluated: EvaluatedWorkload) -> bool:

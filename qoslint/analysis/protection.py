@@ -7,12 +7,12 @@ Two things can be changed, in the order in which the kubelet compares them:
 
     now                                  change                  result
     request 256Mi, limit 1Gi             request 1Gi             cannot exceed its request
-    the same, measured at 400Mi          request 460Mi           within its request, as measured
-    request 256Mi, no limit              limit 256Mi             cannot exceed its request
+    the same, measured at 400Mi          or only request 460Mi   within its request, as measured
+    request 256Mi, no limit              both a measured value   cannot exceed its request
     request 1Gi, limit 1Gi, priority 0   a higher priority       evicted after more pods
 
-A limit is never lowered, since that would turn an eviction into an OOM kill. The resize is tried by
-admitting the edited pod and checking the quotas and nodes again, and is returned with any obstacle.
+The amounts come from `equal_amounts`. A resize is tried by admitting the edited pod and checking
+the quotas and nodes again, and is returned with any obstacle.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
 
+from qoslint.analysis.equal_amounts import plan_equal_amounts
 from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
 from qoslint.analysis.side_effects import ClusterSizes, find_side_effects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -36,8 +37,9 @@ from qoslint.config.loader import DEFAULT_HEADROOM
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
+from qoslint.eviction.exposure import MemoryBounds, list_exposing_bounds
 from qoslint.eviction.generic_node import build_generic_kubelet
-from qoslint.eviction.groups import EvictionGroup, classify_candidate
+from qoslint.eviction.groups import EvictionGroup, classify_candidate, is_group_uncertain
 from qoslint.eviction.node_ranking import build_candidate_set
 from qoslint.eviction.population import (
     NodePod,
@@ -46,20 +48,20 @@ from qoslint.eviction.population import (
     create_population,
     explain_cannot_host,
 )
-from qoslint.eviction.usage import CandidateSet, EvictionCandidate
+from qoslint.eviction.usage import CandidateSet, EvictionCandidate, compute_max_memory
 from qoslint.eviction.workload_rank import replace_workload
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY, ContainerType, Resources
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
 from qoslint.k8s.api.quantity import ZERO, Quantity, format_bytes, parse_quantity
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
-from qoslint.usage.measurements import ClusterMeasurements
-from qoslint.usage.sizing import MEBIBYTE, round_up
+from qoslint.usage.measurements import NO_MEASUREMENTS, ClusterMeasurements
+from qoslint.usage.sizing import MEBIBYTE, MeasuredRequest, round_up
 
 _REQUESTED_RESOURCES = {
     StarvedResource.MEMORY: MEMORY,
     StarvedResource.EPHEMERAL_STORAGE: EPHEMERAL_STORAGE,
 }
-_EXAMPLE_AMOUNT = "128Mi"
+_TRIAL_AMOUNT = "128Mi"
 """The trial value for an amount that the user must choose."""
 
 
@@ -68,7 +70,7 @@ class Resize(NamedTuple):
 
     edits: tuple[TemplateEdit, ...]
     placeholders: frozenset[FieldPath] = frozenset()
-    """Fields set to an example value, which the user must replace."""
+    """Fields set to a trial value, which the user must replace."""
 
 
 class ResizeAttempt(NamedTuple):
@@ -88,8 +90,16 @@ class Protection(NamedTuple):
     """The resource whose request counts; None for inodes and process IDs."""
     has_request: bool
     is_measured: bool
+    is_uncertain: bool
+    """Whether it is within its request only if unknown input adds nothing."""
+    excess: int | None
+    """The bytes by which its limits let it exceed its memory request; None if it has no limit."""
+    exposing: tuple[MemoryBounds, ...]
+    """The causes of that excess, the largest first."""
     resize: ResizeAttempt | None
-    """None unless the pod is exposed, and has resources that its manifest can set."""
+    """None unless the pod can exceed its request, and has resources that its manifest can set."""
+    peak_resize: ResizeAttempt | None
+    """A smaller resize that only covers the peak, if the pod was measured over its request."""
     fixed_containers: tuple[str, ...]
     """Containers that can exceed their request, and are sized by an injector or operator."""
     highest_rival: int | None
@@ -128,40 +138,64 @@ def find_protection(
     cluster: EvaluatedCluster,
     signal: Signal,
     measured: ClusterMeasurements,
+    requests: Sequence[MeasuredRequest],
 ) -> Protection | None:
-    """Classify a workload and find its remedies. Returns None if it is rejected or unknown."""
+    """Classify a workload and find its remedies. Returns None if it is rejected or unknown.
+
+    `requests` are the workload's measured requests, whose history may give a missing limit.
+    """
     subject = _build_subject(evaluated, cluster.whole or cluster, signal, measured)
     if subject is None:
         return None
     group = classify_candidate(subject.candidate, signal)
+    # No measurement shows that a pod cannot exceed its request, so only its limits protect it.
+    unmeasured = replace(subject, measured=NO_MEASUREMENTS)
+    is_exposed = classify_candidate(unmeasured.candidate, signal) is EvictionGroup.EXPOSED
 
-    resize, fixed, reachable_group = None, [], group
-    has_request = subject.candidate.request.nanos > 0
-    autoscaled = []
-    if group is EvictionGroup.EXPOSED and subject.resource == MEMORY:
+    autoscaled, exposing = [], []
+    excess: int | None = 0
+    if is_exposed and subject.resource == MEMORY:
         autoscaled = list_exposing_requests(evaluated.scaled)
+        exposing = list_exposing_bounds(subject.member.worst_case_pod, subject.kubelet.features)
+        excess = _compute_excess(subject)
     if autoscaled:
-        reachable_group = _classify_with_raised_minimums(subject, subject.member)
-    if reachable_group is EvictionGroup.EXPOSED and subject.resource:
+        remaining = _classify_with_raised_minimums(unmeasured, subject.member)
+        is_exposed = remaining is EvictionGroup.EXPOSED
+
+    resize, peak_resize, fixed = None, None, []
+    if is_exposed and subject.resource:
         blocks = list(_iter_blocks(subject, subject.resource))
         fixed = [block.name or "the pod" for block in blocks if _is_fixed(block)]
-        resize = _choose_resize(subject, blocks, subject.resource, fixed)
-        if resize and resize.obstacle is None:
-            reachable_group = EvictionGroup.WITHIN_REQUEST
+        editable = [block for block in blocks if block.path is not None and not block.is_capped]
+        resize = _try_resize(unmeasured, _equalize(editable, subject.resource, requests), fixed)
+        if group is EvictionGroup.EXPOSED and subject.is_measured and not autoscaled:
+            covering = _cover_peak(subject, editable, subject.resource)
+            peak_resize = _try_resize(subject, covering, fixed)
 
     highest_rival = None
     if group is not EvictionGroup.NEVER_EVICTED:
+        is_curable = any(item and item.obstacle is None for item in (resize, peak_resize))
+        reachable_group = EvictionGroup.WITHIN_REQUEST if is_curable or not is_exposed else group
         highest_rival = _find_highest_rival(subject, reachable_group)
     return Protection(
         group=group,
         resource=subject.resource,
-        has_request=has_request,
+        has_request=subject.candidate.request.nanos > 0,
         is_measured=subject.is_measured,
+        is_uncertain=is_group_uncertain(group, evaluated),
+        excess=excess,
+        exposing=tuple(exposing),
         resize=resize,
+        peak_resize=peak_resize,
         fixed_containers=tuple(fixed),
         highest_rival=highest_rival,
         autoscaled=tuple(autoscaled),
     )
+
+
+def _compute_excess(subject: _Subject) -> int | None:
+    limit = compute_max_memory(subject.member.pod, subject.kubelet.features)
+    return None if limit is None else limit - subject.candidate.request.value()
 
 
 def _raise_minimums(member: NodePod) -> NodePod:
@@ -171,7 +205,7 @@ def _raise_minimums(member: NodePod) -> NodePod:
         if item.old_limit.nanos:
             scaled.append(item._replace(request=item.old_limit))
         elif 0 < item.old_request.nanos < item.request.nanos:
-            # The request is advised as the missing limit, so a minimum may only raise it.
+            # The advice adds the missing limit, with a request that a minimum may only raise.
             scaled.append(item)
     return member._replace(evaluated=replace(member.evaluated, scaled=tuple(scaled)))
 
@@ -266,15 +300,7 @@ def _is_fixed(block: _ResourceBlock) -> bool:
     return block.path is None and not block.is_capped
 
 
-def _choose_resize(
-    subject: _Subject, blocks: Sequence[_ResourceBlock], resource: str, fixed: Sequence[str]
-) -> ResizeAttempt | None:
-    editable = [block for block in blocks if block.path is not None and not block.is_capped]
-    is_overwritten = resource == MEMORY and list_exposing_requests(subject.member.evaluated.scaled)
-    if subject.is_measured and not is_overwritten:
-        resize = _cover_peak(subject, editable, resource)
-    else:
-        resize = _equalize(editable, resource)
+def _try_resize(subject: _Subject, resize: Resize, fixed: Sequence[str]) -> ResizeAttempt | None:
     if not resize.edits:
         return None
     after = subject.admit(resize.edits)
@@ -282,20 +308,22 @@ def _choose_resize(
     return ResizeAttempt(resize, after, obstacle)
 
 
-def _equalize(blocks: Sequence[_ResourceBlock], resource: str) -> Resize:
-    """Make each request equal to its limit, by raising the request or adding a missing limit."""
+def _equalize(
+    blocks: Sequence[_ResourceBlock], resource: str, requests: Sequence[MeasuredRequest]
+) -> Resize:
+    """Make each request equal to its limit."""
+    measured = {item.container: item for item in requests if item.resource == resource}
     edits: list[TemplateEdit] = []
     placeholders: set[FieldPath] = set()
     for block in blocks:
         assert block.path is not None
-        request, limit = (*block.path, "requests", resource), (*block.path, "limits", resource)
-        if block.limit.nanos:
-            edits.append(TemplateEdit(request, str(block.limit)))
-        elif block.request.nanos:
-            edits.append(TemplateEdit(limit, str(block.request)))
-        else:
-            edits += (TemplateEdit(path, _EXAMPLE_AMOUNT) for path in (request, limit))
-            placeholders.update((request, limit))
+        sections, amount = plan_equal_amounts(block.limit, measured.get(block.name))
+        paths = [(*block.path, section, resource) for section in sections]
+        if amount is None:
+            # The user will choose at least the request, so what prevents that prevents any value.
+            amount = str(block.request) if block.request.nanos else _TRIAL_AMOUNT
+            placeholders.update(paths)
+        edits += (TemplateEdit(path, amount) for path in paths)
     return Resize(tuple(edits), frozenset(placeholders))
 
 
@@ -333,9 +361,9 @@ def _find_harm(subject: _Subject, after: EvaluatedWorkload) -> str | None:
     key = old.keys[evaluated]
     if effect := find_side_effects(old, new, {}).get(key):
         return effect
-    population = build_population(subject.cluster, kubelet)
+    population = build_population(subject.cluster, kubelet, (evaluated,))
     if population.known and population.fits:
-        population = build_population(changed, kubelet)
+        population = build_population(changed, kubelet, (after,))
         if not (population.known and population.fits):
             return f"it would not fit with the other pods of node {kubelet.node.name}"
     return None

@@ -6,7 +6,9 @@ import json
 import os
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+import textwrap
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple, TypeVar
@@ -19,18 +21,21 @@ from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
 from qoslint.core.escaping import escape_ci_commands
 from qoslint.core.findings import Coverage, Notice, NoticeKind
+from qoslint.core.gaps import GapGroup
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_with_and
 from qoslint.output.formats.gaps import (
+    count_gaps,
     describe_groups,
     format_remark,
     format_unchecked_names,
-    summarize_groups,
 )
-from qoslint.output.formats.summary import MAX_CAVEAT_LINES
 from qoslint.project.api import Result
 
 _Document = TypeVar("_Document")
+_MAX_CAVEAT_LINES = 2
+_CAVEAT_WIDTH = 78
+"""Leaves room in 80 columns for the indent of a second line."""
 
 
 class Output(NamedTuple):
@@ -63,42 +68,37 @@ class Output(NamedTuple):
         return result.document
 
     def print_caveats(self, notices: Sequence[Notice], coverage: Coverage | None = None) -> None:
-        """Print the unchecked input to stderr, even with --quiet, and then the notices."""
+        """Print the unchecked input to stderr, even with --quiet, and then the notices.
+
+        Without -v, what does not fit in two lines is only counted.
+        """
         verbosity = self.style.verbosity
         groups = coverage.unchecked if coverage else ()
-        entries = (
-            describe_groups(groups) if verbosity > 0 else summarize_groups(groups, MAX_CAVEAT_LINES)
-        )
-        lines = [f"not checked: {entry}" for entry in entries]
+        if verbosity < 0:
+            notices = ()
+        lines = [f"qoslint: not checked: {entry}" for entry in describe_groups(groups)]
+        lines += (f"qoslint: {format_remark(notice)}" for notice in notices)
         if verbosity > 0:
-            lines += map(format_remark, notices)
-        elif verbosity == 0:
-            lines = _add_notices(lines, notices, mentions_verbose=len(groups) > len(entries))
+            lines += format_unchecked_names(groups)
+        elif sum(len(textwrap.wrap(line, _CAVEAT_WIDTH)) for line in lines) > _MAX_CAVEAT_LINES:
+            lines = [f"qoslint: {line}" for line in _count_caveats(groups, notices)]
         for line in lines:
-            print_stderr(f"qoslint: {line}")
-        if verbosity > 0:
-            for line in format_unchecked_names(groups):
-                print_stderr(line)
+            print_stderr(line)
 
 
-def _add_notices(
-    lines: Sequence[str], notices: Sequence[Notice], *, mentions_verbose: bool
-) -> list[str]:
-    """Add the notices that fit in `MAX_CAVEAT_LINES`, and count the rest and the assumptions."""
-    notes = [item for item in notices if item.kind is not NoticeKind.ASSUMPTION]
-    assumptions = [item for item in notices if item.kind is NoticeKind.ASSUMPTION]
-    # One about a file, such as a template's `lookup`, rarely concerns the answer.
-    if len(assumptions) == 1 and assumptions[0].file is None:
-        notes += assumptions
-    shown = notes[: MAX_CAVEAT_LINES - len(lines)]
-    result = [*lines, *map(format_remark, shown)]
-    hidden = {"more notice": len(notes) - len(shown), "assumption": len(notices) - len(notes)}
-    counts = join_with_and(format_count(count, noun) for noun, count in hidden.items() if count)
-    if counts and len(result) < MAX_CAVEAT_LINES:
-        result.append(f"Add -v to see {counts}.")
-    elif counts and not mentions_verbose:
-        result[-1] += " Add -v for details."
-    return result
+def _count_caveats(groups: Sequence[GapGroup], notices: Sequence[Notice]) -> Iterator[str]:
+    if groups:
+        yield f"not checked: {count_gaps(groups)}. Add -v for details."
+    counts = Counter(map(_get_notice_noun, notices))
+    if counts:
+        parts = [format_count(count, noun) for noun, count in counts.items()]
+        yield f"Add -v to see {join_with_and(parts)}."
+
+
+def _get_notice_noun(notice: Notice) -> str:
+    if notice.is_usage_mismatch:
+        return "usage warning"
+    return "assumption" if notice.kind is NoticeKind.ASSUMPTION else "notice"
 
 
 def choose_style(color: str, verbosity: int = 0) -> Style:

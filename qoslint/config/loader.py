@@ -223,8 +223,11 @@ def _parse_expect_section(file: ConfigFile) -> tuple[ConfiguredExpectations, ...
         field = ("expect", index)
         origin = f"{format_field_path(field)} of {file.name}"
         conditions = _parse_expect_entry(file, field)
-        expectations = tuple(Expectation(condition, None, origin) for condition in conditions)
-        entries.append(ConfiguredExpectations(build_pod_selector(entry["pods"]), expectations))
+        pods = build_pod_selector(entry["pods"])
+        expectations = tuple(
+            Expectation(condition, None, origin, pods.has_exact_name) for condition in conditions
+        )
+        entries.append(ConfiguredExpectations(pods, expectations))
     return tuple(entries)
 
 

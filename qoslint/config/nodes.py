@@ -129,7 +129,8 @@ def build_node_reader(file: ConfigFile, presets: Presets) -> NodeListReader:
                 )
             else:
                 data = presets[_resolve_preset(file, field, presets)]
-                yield parse_node_profile(data, version, file.field_ref(field))
+                profile = parse_node_profile(data, version, file.field_ref(field))
+                yield replace(profile, own_kubelet_fields=frozenset())
 
     return read_nodes
 
@@ -176,6 +177,8 @@ def _parse_profile(
     replaced = {key for source in sources if source.from_flags for key in source.fields}
     try:
         profile = parse_node_profile(data, version, file.field_ref(field), fields)
+        if "extends" in data:
+            profile = replace(profile, own_kubelet_fields=frozenset(profile.kubelet))
         if provider:
             defaults = build_image_defaults(provider, profile)
             if not load_provider(provider).get("mergesMappings", True):
@@ -289,6 +292,8 @@ def override_nodes(
         profiles = []
         for name, file in files.items():
             profile = _parse_profile(file, (), KubernetesVersion.parse(version), presets)
+            if name in presets:
+                profile = replace(profile, own_kubelet_fields=frozenset())
             # An instance type or a list of capacities cannot state the labels of a node pool.
             profiles.append(replace(profile, has_all_labels=name not in unlabeled))
         return tuple(profiles)

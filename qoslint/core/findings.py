@@ -345,6 +345,8 @@ class Notice:
     kind: NoticeKind = NoticeKind.INFO
     may_hide_pods: bool = False
     """Whether it answers a template's condition. A change that adds such a condition has a gap."""
+    is_usage_mismatch: bool = False
+    """Whether it is about a measurement that matches no workload or container, or several."""
     assumed_remote: tuple[str, str] | None = None
     """The URL that it assumes to be this repository, and its directory, as in `remotes`."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload, Fact
@@ -26,6 +26,7 @@ from qoslint.diff.records import (
     WorkloadChange,
     WorkloadChangeType,
 )
+from qoslint.eviction.exposure import iter_memory_bounds
 from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.k8s.admission.resize import (
     find_lowered_memory_limits,
@@ -114,30 +115,56 @@ def compare_clusters(
         workload_pairs = list(pair_workloads(clusters))
         paired_changes = zip(workload_pairs, _compare_pairs(clusters, workload_pairs), strict=True)
         for pair, change in paired_changes:
-            exposure = _compare_exposure(pair)
+            exposure, containers = _compare_exposure(pair)
             if change is None and exposure is None:
                 unchanged += 1
                 continue
             workload_change = change or WorkloadChange(pair.change_type, pair.before, pair.after)
-            changes.append(replace(workload_change, exposure=exposure))
+            changes.append(
+                replace(workload_change, exposure=exposure, exposed_containers=containers)
+            )
         nodes.extend(diff_nodes(clusters))
     return Comparison(tuple(sorted(changes, key=_get_sort_key)), tuple(nodes), unchanged)
 
 
-def _compare_exposure(pair: WorkloadPair) -> ExposureChange | None:
-    match _find_eviction_group(pair.before), _find_eviction_group(pair.after):
+def _compare_exposure(pair: WorkloadPair) -> tuple[ExposureChange | None, tuple[str | None, ...]]:
+    """Return the change, and the containers that could not exceed their request but now can."""
+    before, after = _find_exposure(pair.before), _find_exposure(pair.after)
+    if before is None or after is None:
+        return None, ()
+    # A container that is new, or was not running, has no earlier state to compare with.
+    containers = tuple(name for name in after.exceeding if name in before.capped)
+    match before.group, after.group:
         case EvictionGroup.WITHIN_REQUEST, EvictionGroup.EXPOSED:
-            return ExposureChange.EXPOSED
-        case EvictionGroup.EXPOSED, EvictionGroup.WITHIN_REQUEST:
-            return ExposureChange.PROTECTED
-    return None
+            return ExposureChange.EXPOSED, containers
+        case EvictionGroup.EXPOSED, EvictionGroup.EXPOSED if containers:
+            return ExposureChange.FURTHER_EXPOSED, containers
+        case EvictionGroup.EXPOSED, EvictionGroup.WITHIN_REQUEST if not after.is_uncertain:
+            return ExposureChange.PROTECTED, ()
+    return None, ()
 
 
-def _find_eviction_group(evaluated: EvaluatedWorkload | None) -> EvictionGroup | None:
+class _Exposure(NamedTuple):
+    """A pod's group, and its running containers by whether they can exceed their request."""
+
+    group: EvictionGroup
+    is_uncertain: bool
+    exceeding: list[str | None]
+    capped: list[str | None]
+
+
+def _find_exposure(evaluated: EvaluatedWorkload | None) -> _Exposure | None:
     if evaluated is None or evaluated.effective is None or not evaluated.is_known(Fact.AMOUNTS):
         return None
     pod = apply_least_requests(evaluated.effective.pod, evaluated.scaled)
-    return compute_eviction_group(pod, evaluated.effective.features)
+    features = evaluated.effective.features
+    bounds = list(iter_memory_bounds(pod, features))
+    return _Exposure(
+        group=compute_eviction_group(pod, features),
+        is_uncertain=evaluated.has_unknown_amounts,
+        exceeding=[item.name for item in bounds if item.can_exceed_request],
+        capped=[item.name for item in bounds if not item.can_exceed_request],
+    )
 
 
 def _get_sort_key(change: WorkloadChange) -> tuple[str, str, str, str, str]:

@@ -25,6 +25,7 @@ _PRESENT = "present"
 ADMISSION_LABELS: Mapping[object, str] = {True: "admitted", False: "rejected", None: "unknown"}
 EXPOSURE_CLAUSES: Mapping[str, str] = {
     ExposureChange.EXPOSED: "can now exceed its memory request, and is then evicted first",
+    ExposureChange.FURTHER_EXPOSED: "can now exceed its memory request by more",
     ExposureChange.PROTECTED: "can no longer exceed its memory request",
 }
 NO_MEMORY_EVICTION = (

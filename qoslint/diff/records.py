@@ -133,6 +133,8 @@ class ExposureChange(StrEnum):
     """A move between the pods that can exceed their memory request and those that cannot."""
 
     EXPOSED = "exposed"
+    FURTHER_EXPOSED = "furtherExposed"
+    """The pod was already exposed, and now is through a container that could not exceed before."""
     PROTECTED = "protected"
 
 
@@ -156,7 +158,9 @@ class WorkloadChange:
     resize: ResizeAssessment | None = None
     """None unless both revisions have the pod and its resources differ."""
     exposure: ExposureChange | None = None
-    """None unless the change decides whether the pod can exceed its memory request."""
+    """None unless the change decides whether the pod or a container can exceed its request."""
+    exposed_containers: tuple[str | None, ...] = ()
+    """The containers that can newly exceed their memory request. None is the pod level."""
     locations: Mapping[RevisionRef, Location] = field(default_factory=dict)
     """Source locations of the causes' fields."""
     base: str = ""

@@ -15,8 +15,8 @@ Charts leave sizing to their users by convention, and choose the rest deliberate
 
 from __future__ import annotations
 
-from qoslint.analysis.priorities import is_stateful
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import is_hook, is_stateful
 from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.findings import Location, Severity
@@ -32,10 +32,7 @@ def is_minor_advice(
     """Return whether the rule's warning about a workload should be a note."""
     if not page.advice or evaluated is None:
         return False
-    workload = evaluated.workload
-    if workload.object.is_example:
-        return True
-    if "hook" in workload.tags and workload.object.kind in ("Job", "Pod"):
+    if evaluated.workload.object.is_example or is_hook(evaluated):
         return True
     if page.advice == "tuning":
         return _is_third_party(location)

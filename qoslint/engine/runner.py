@@ -168,6 +168,8 @@ def _bind_to_objects(
     for rule, subject, problem in problems:
         for affected in subject.affected_objects:
             bound = _state_assumptions(rule, _bind_problem(problem, affected), affected)
+            if subject.is_from_preset and subject.is_from_preset(bound.ref):
+                bound = replace(bound, severity=Severity.NOTE)
             if subject.may_be_unused:
                 bound = _mark_fragment(rule, bound)
             if _is_repeated_warning(rule, bound, affected):

@@ -62,6 +62,8 @@ class CheckSubject(NamedTuple):
     """The location to report problems at, for subjects such as comments that are not objects."""
     may_be_unused: bool = False
     """Whether it may never reach a cluster as written, so that no problem is an error."""
+    is_from_preset: Callable[[FieldRef], bool] | None = None
+    """The test of which fields the repository has no line for, so that a problem is a note."""
     is_selected: Callable[[ObjectId], bool] | None = None
     """For a subject with many objects, the test of which ones to report problems for."""
     build_view: Callable[[Any], object] | None = None
@@ -230,7 +232,10 @@ def collect_nodes(run: CheckInput) -> Iterator[CheckSubject]:
         run.inventory, run.config.clusters, run.whole_clusters, run.selected
     ):
         yield CheckSubject(
-            node, (AffectedObject(node.name, node.cluster),), may_be_unused=node.is_fragment
+            node,
+            (AffectedObject(node.name, node.cluster),),
+            may_be_unused=node.is_fragment,
+            is_from_preset=node.is_from_preset,
         )
 
 

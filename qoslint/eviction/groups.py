@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from enum import StrEnum
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.eviction.usage import (
     EvictionCandidate,
     UsageCaps,
@@ -54,6 +55,11 @@ def classify_candidate(
     if is_above_request or signal is Signal.PID or not candidate.has_stats:
         return EvictionGroup.EXPOSED
     return EvictionGroup.WITHIN_REQUEST
+
+
+def is_group_uncertain(group: EvictionGroup, evaluated: EvaluatedWorkload) -> bool:
+    """Return whether unknown input, such as an injected container, may expose the pod."""
+    return group is EvictionGroup.WITHIN_REQUEST and evaluated.has_unknown_amounts
 
 
 def compute_eviction_group(pod: Pod, features: Features) -> EvictionGroup:

@@ -63,6 +63,8 @@ class RankingQuery(NamedTuple):
     leaking: tuple[EvaluatedWorkload, ...] = ()
     measured: Mapping[str, ClusterMeasurements] = MappingProxyType({})
     """Measurements by cluster name."""
+    named: tuple[EvaluatedWorkload, ...] = ()
+    """The workloads that the user asks about, which are ranked even if they are hooks."""
 
     def get_measurements(self, cluster: EvaluatedCluster) -> ClusterMeasurements:
         """Return the measurements of a cluster, which may be empty."""
@@ -110,7 +112,7 @@ def rank_node(
 ) -> NodeRanking | None:
     """Rank the pods of one node; return None if the leaking pods are not on it."""
     measured = query.get_measurements(cluster)
-    population = observe_population(cluster, kubelet, measured)
+    population = observe_population(cluster, kubelet, measured, (*query.named, *query.leaking))
     pressure = compute_pressure(kubelet, query.signal)
     replicas = [i for i, pod in enumerate(population.members) if pod.evaluated in query.leaking]
     leaking = replicas[:1]  # One replica leaks, and the others stay at their baseline.

@@ -14,10 +14,11 @@ An export of the pods settles the question, because it has the node of each.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import is_hook
 from qoslint.cluster.admission.pod_names import POD_KIND, build_pod_owner
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
@@ -39,10 +40,16 @@ _CAPACITY_TOLERANCE = 0.05
 
 
 def observe_population(
-    cluster: EvaluatedCluster, kubelet: Kubelet, measured: ClusterMeasurements
+    cluster: EvaluatedCluster,
+    kubelet: Kubelet,
+    measured: ClusterMeasurements,
+    named: Collection[EvaluatedWorkload] = (),
 ) -> Population:
-    """Return the pods that share a node, with the names and states that are known."""
-    declared = build_population(cluster, kubelet)
+    """Return the pods that share a node, with the names and states that are known.
+
+    A hook counts if it is in `named`, or if the usage shows it running.
+    """
+    declared = build_population(cluster, kubelet, {*named, *list_running_hooks(cluster, measured)})
     if sample := find_node_sample(cluster, kubelet, measured):
         return _build_sampled_population(cluster, kubelet, declared, measured, sample)
     members: list[NodePod] = []
@@ -50,6 +57,18 @@ def observe_population(
         named = _name_measured_replicas(replicas, measured)
         members += named or _mark_crashed_replicas(replicas, cluster)
     return create_population(declared.kind, members, declared.excluded, kubelet)
+
+
+def list_running_hooks(
+    cluster: EvaluatedCluster, measured: ClusterMeasurements
+) -> list[EvaluatedWorkload]:
+    """Return the hooks that are in a sample of usage. A history also has those that have ended."""
+    running = []
+    for evaluated in filter(is_hook, cluster.workloads):
+        usages = measured.usages.get(build_pod_owner(evaluated), ())
+        if any(not usage.has_history for usage in usages):
+            running.append(evaluated)
+    return running
 
 
 def find_node_sample(
@@ -79,7 +98,7 @@ def _build_sampled_population(
     sample: NodeSample,
 ) -> Population:
     eligible = group_by(declared.members, lambda member: member.evaluated)
-    reasons = dict(declared.excluded)
+    exclusions = {item.evaluated: item for item in declared.excluded}
     evaluations = cluster.index_evaluations()
     members: list[NodePod] = []
     excluded: list[ExcludedWorkload] = []
@@ -94,7 +113,7 @@ def _build_sampled_population(
         members += pods
         if not pods:
             absent = f"it has no pod in the stats summary of {truncate_label(sample.name)}"
-            excluded.append(ExcludedWorkload(evaluated, reasons.get(evaluated, absent)))
+            excluded.append(exclusions.get(evaluated, ExcludedWorkload(evaluated, absent)))
     return create_population(PopulationKind.MEASURED, members, excluded, kubelet)
 
 
@@ -121,7 +140,7 @@ def _list_stopped_pods(
         return [stopped._replace(name=name) for name in sorted(missing)]
 
     pod, workload = stopped.pod, stopped.evaluated.workload
-    if workload.object.kind != POD_KIND and pod.restart_policy in ("Never", "OnFailure"):
+    if workload.object.kind != POD_KIND and stopped.is_job:
         return []  # The pods of a Job have usually completed.
     belongs_here = pod.node_name == sample.name if pod.node_name else declared.known
     return [stopped] * (len(replicas) - len(running)) if belongs_here else []

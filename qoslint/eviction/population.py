@@ -9,6 +9,7 @@ Deployments `web`, with three replicas, and `db`, with one:
     neither               possible   web, db
 
 Only the last is an assumption. A workload whose pod cannot run on the node is excluded in any case.
+So is a hook of Helm or Argo CD, which runs for a moment, unless it is named or seen running.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import is_hook, is_stateful
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
 from qoslint.cluster.admission.vertical_scaling import apply_least_requests
 from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
@@ -36,9 +38,13 @@ from qoslint.cluster.nodes.fit import (
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch
 from qoslint.core.span import FieldPath
-from qoslint.k8s.api.pod import Pod, ResourceList
-from qoslint.k8s.api.quantity import ZERO
+from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO
 from qoslint.k8s.kubelet.allocatable import PODS
+
+UNREQUESTED_USAGE = 64 * 2**20
+"""The bytes that an unmeasured pod without a memory request is assumed to use."""
+_HOOK_REASON = "it is a hook, which runs only for a moment"
 
 
 class PopulationKind(StrEnum):
@@ -81,12 +87,28 @@ class NodePod(NamedTuple):
         """The requests that the scheduler checks."""
         return compute_requests(self.evaluation.effective.pod, self.evaluation.features)
 
+    @property
+    def is_job(self) -> bool:
+        """Whether the pod runs to completion."""
+        return self.pod.restart_policy in ("Never", "OnFailure")
+
+
+class ExclusionCause(StrEnum):
+    """The kind of reason why a workload has no pod on a node."""
+
+    HOOK = "hook"
+    UNKNOWN = "unknown"
+    REJECTED = "rejected"
+    ABSENT = "absent"
+    """It cannot run on the node, has no pods, or was not observed there."""
+
 
 class ExcludedWorkload(NamedTuple):
     """A workload with no pod on the node, and the reason as a clause."""
 
     evaluated: EvaluatedWorkload
     reason: str
+    cause: ExclusionCause = ExclusionCause.ABSENT
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -110,15 +132,22 @@ class Population:
         return not self.excess
 
 
-def build_population(cluster: EvaluatedCluster, kubelet: Kubelet) -> Population:
-    """Return the pods that share a node, ordered by namespace, kind and name."""
+def build_population(
+    cluster: EvaluatedCluster, kubelet: Kubelet, included: Collection[EvaluatedWorkload] = ()
+) -> Population:
+    """Return the pods that share a node, ordered by namespace, kind and name.
+
+    The `included` workloads count even if they are hooks.
+    """
     evaluations = cluster.index_evaluations()
     members: list[NodePod] = []
     excluded: list[ExcludedWorkload] = []
     for evaluated in cluster.workloads:
         evaluation = evaluations.get(evaluated)
-        if evaluation is None:
-            excluded.append(ExcludedWorkload(evaluated, _explain_unevaluated(evaluated)))
+        if evaluated not in included and is_absent_hook(evaluated, kubelet):
+            excluded.append(ExcludedWorkload(evaluated, _HOOK_REASON, ExclusionCause.HOOK))
+        elif evaluation is None:
+            excluded.append(_exclude_unevaluated(evaluated))
         elif reason := explain_cannot_host(kubelet, NodePod(evaluated, evaluation)):
             excluded.append(ExcludedWorkload(evaluated, reason))
         else:
@@ -136,7 +165,8 @@ def select_fitting_members(
 ) -> set[int]:
     """Return the indexes of the pods known to share the node, or else of a set that fits on it.
 
-    DaemonSets and the `required` pods are always selected. Jobs get the room that is left last.
+    DaemonSets and the `required` pods are always selected. Stateful pods get the remaining room
+    first, and Jobs last. A pod without a memory request takes `UNREQUESTED_USAGE`.
     """
     members = population.members
     if population.known:
@@ -146,18 +176,36 @@ def select_fitting_members(
         if member.evaluated.workload.object.kind == DAEMON_SET:
             kept.add(index)
 
-    def get_precedence(index: int) -> tuple[bool, bool]:
-        return index not in kept, members[index].pod.restart_policy in ("Never", "OnFailure")
+    def get_precedence(index: int) -> tuple[bool, bool, bool]:
+        member = members[index]
+        return index not in kept, not is_stateful(member.evaluated), member.is_job
 
     order = sorted(range(len(members)), key=get_precedence)
-    requests = (members[index].requests for index in order)
+    requests = (_estimate_needs(members[index]) for index in order)
     return kept | {order[place] for place in select_fitting(requests, get_allocatable(kubelet))}
 
 
-def _explain_unevaluated(evaluated: EvaluatedWorkload) -> str:
+def _estimate_needs(member: NodePod) -> Requests:
+    requests = member.requests
+    return {**requests, MEMORY: requests.get(MEMORY) or UNREQUESTED_USAGE * NANOS_PER_UNIT}
+
+
+def is_absent_hook(evaluated: EvaluatedWorkload, kubelet: Kubelet) -> bool:
+    """Return whether a workload is a hook that neither an export nor the profile has."""
+    obj, labels = evaluated.workload.object, evaluated.workload.pod_labels
+    if not is_hook(evaluated) or obj.is_exported:
+        return False
+    return not any(
+        selector.has_exact_name
+        and selector.selects(evaluated.namespace, obj.kind, obj.name, labels)
+        for selector in kubelet.node.pods
+    )
+
+
+def _exclude_unevaluated(evaluated: EvaluatedWorkload) -> ExcludedWorkload:
     if evaluated.admitted is False:
-        return "its pods are rejected"
-    return "its pod spec is unknown"
+        return ExcludedWorkload(evaluated, "its pods are rejected", ExclusionCause.REJECTED)
+    return ExcludedWorkload(evaluated, "its pod spec is unknown", ExclusionCause.UNKNOWN)
 
 
 def get_exclusion_reason(
@@ -181,8 +229,6 @@ def get_exclusion_reason(
 
 def explain_cannot_host(kubelet: Kubelet, member: NodePod) -> str | None:
     """Return why the pod cannot stay even on the profile's largest node when empty, or None."""
-    if "test" in member.evaluated.workload.tags:
-        return "it is a Helm test, which runs only for a moment"
     if reason := get_exclusion_reason(kubelet, member.evaluated, member.evaluation):
         return reason
     for excess in find_excesses(member.requests, kubelet.max_allocatable):

@@ -20,6 +20,7 @@ from functools import partial
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, find_workload
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import ContainerOomScore, evaluate_pod
 from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.cluster.manifests.objects import truncate_label
@@ -36,9 +37,11 @@ from qoslint.eviction.node_ranking import (
 )
 from qoslint.eviction.observed_pods import find_node_sample, observe_population
 from qoslint.eviction.population import (
+    UNREQUESTED_USAGE,
     ExcludedWorkload,
     NodePod,
     Population,
+    build_population,
     create_population,
     select_fitting_members,
 )
@@ -69,8 +72,6 @@ _RANGE, _RATE, _PER_SECOND, _INCREASE = "..", "@", "/s", "+"
 _MAX_DEFAULT_SECONDS = 3600
 _TRAILING_SECONDS = 60
 _LEAK_PREFIX = "leak:"
-_UNREQUESTED_USAGE = 64 * MEBIBYTE
-"""The bytes that an unmeasured pod without a memory request is assumed to use."""
 
 
 class MemoryGrowth(NamedTuple):
@@ -276,6 +277,14 @@ class SimulationPlan(NamedTuple):
     seconds: int | None = None
     """The duration; None to run until growth ends and the kubelet has reacted."""
 
+    @property
+    def workloads(self) -> list[str]:
+        """The names of the workloads that grow or leak."""
+        names = [growth.workload for growth in self.growths]
+        if self.scenario.startswith(_LEAK_PREFIX):
+            names.append(self.scenario.removeprefix(_LEAK_PREFIX))
+        return names
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Simulation:
@@ -307,26 +316,41 @@ class Simulation:
     alternatives: tuple[Alternative, ...]
 
 
-def select_node(clusters: Sequence[EvaluatedCluster]) -> tuple[EvaluatedCluster, Kubelet]:
-    """Return the only node profile, or else a generic node. Raise UsageError for several."""
-    profiles = [(cluster, kubelet) for cluster in clusters for kubelet in cluster.kubelets]
-    if not profiles:
-        populated = [cluster for cluster in clusters if cluster.evaluations]
-        if not populated:
-            raise UsageError("no pods to simulate; see `qoslint check -v`")
-        if len(populated) > 1:
-            names = join_truncated([cluster.cluster.name for cluster in populated])
-            raise UsageError(f"choose the pods to simulate with --cluster NAME: {names}")
-        return populated[0], build_generic_kubelet(populated[0])
-    if len(profiles) > 1:
-        labels = [
-            f"{kubelet.node.name} (cluster {owner.cluster.name})" for owner, kubelet in profiles
-        ]
-        node_names = {kubelet.node.name for _, kubelet in profiles}
-        option = "--node" if len(node_names) > 1 else "--cluster"
-        listed = join_truncated(labels)
-        raise UsageError(f"choose one of {len(profiles)} nodes with {option} NAME: {listed}")
-    return profiles[0]
+def select_node(
+    clusters: Sequence[EvaluatedCluster], plan: SimulationPlan
+) -> tuple[EvaluatedCluster, Kubelet]:
+    """Return the first node profile that runs the pods that the plan names, or a generic node.
+
+    Raises:
+        UsageError: A name is unknown, or no profile decides between several clusters.
+    """
+    candidates = [cluster for cluster in clusters if cluster.evaluations]
+    for name in plan.workloads[:1]:
+        candidates = list(dict.fromkeys(owner for _, owner in find_workload(name, clusters)))
+    if not candidates:
+        candidates = [cluster for cluster in clusters if cluster.kubelets]
+    if not candidates:
+        raise UsageError("no pods to simulate; see `qoslint check -v`")
+
+    profiles = [(cluster, kubelet) for cluster in candidates for kubelet in cluster.kubelets]
+    for cluster, kubelet in profiles:
+        named = _find_named(plan, cluster)
+        excluded = build_population(cluster, kubelet, named).excluded
+        if not any(item.evaluated in named for item in excluded):
+            return cluster, kubelet
+    if profiles:
+        return profiles[0]  # The simulation says which pod cannot run there.
+    if len(candidates) > 1:
+        names = join_truncated([cluster.cluster.name for cluster in candidates])
+        raise UsageError(f"choose the pods to simulate with --cluster NAME: {names}")
+    return candidates[0], build_generic_kubelet(candidates[0])
+
+
+def _find_named(plan: SimulationPlan, cluster: EvaluatedCluster) -> set[EvaluatedWorkload]:
+    named = set()
+    for name in plan.workloads:
+        named.update(evaluated for evaluated, _ in find_workload(name, (cluster,)))
+    return named
 
 
 @stage("simulating the node")
@@ -341,7 +365,7 @@ def run_simulation(
     node = kubelet.node
     if node.os != "linux":
         raise UsageError(f"node {node.name} runs {node.os}: only Linux nodes can be simulated")
-    population = observe_population(cluster, kubelet, measured)
+    population = observe_population(cluster, kubelet, measured, _find_named(plan, cluster))
     if not population.members:
         raise UsageError(f"no pods run on node {node.name}{_explain_empty_population(population)}")
 
@@ -353,7 +377,7 @@ def run_simulation(
     usages = list(scenario.resolve_usages(candidate_set.candidates))
     growths = _assign_growths(plan.growths, cluster, population)
     sample = find_node_sample(cluster, kubelet, measured)
-    machine = _build_node(kubelet, plan.daemons, sample, candidate_set)
+    machine = build_node(kubelet, plan.daemons, sample, candidate_set)
 
     unrequested = []
     for index, member in enumerate(population.members):
@@ -363,8 +387,7 @@ def run_simulation(
             usages[index] = candidate_set.baseline[index]
             if not member.requests.get(MEMORY) and growths[index] is None:
                 unrequested.append(index)
-    free = _compute_room_for_pods(kubelet, machine) - sum(usages)
-    unrequested_usage = _share_free_memory(free, len(unrequested))
+    unrequested_usage = estimate_unrequested_usage(kubelet, machine, sum(usages), len(unrequested))
     for index in unrequested:
         usages[index] = unrequested_usage
     pods: list[SimulatedPod] = []
@@ -431,12 +454,18 @@ def _compute_room_for_pods(kubelet: Kubelet, machine: SimulatedNode) -> int:
     return room - machine.other_pods - max(levels)
 
 
-def _share_free_memory(free: int, count: int) -> int:
-    """Return the bytes for each of `count` pods without a request, without overfilling the node."""
+def estimate_unrequested_usage(
+    kubelet: Kubelet, machine: SimulatedNode, used: int, count: int
+) -> int:
+    """Return the bytes for each of `count` pods without a request, without overfilling the node.
+
+    `used` is the bytes that the other pods use.
+    """
     if count == 0:
         return 0
+    free = _compute_room_for_pods(kubelet, machine) - used
     whole_mebibytes = free // count // MEBIBYTE * MEBIBYTE
-    return max(1, min(_UNREQUESTED_USAGE, whole_mebibytes))
+    return max(1, min(UNREQUESTED_USAGE, whole_mebibytes))
 
 
 def _find_leaking_pod(
@@ -448,7 +477,7 @@ def _find_leaking_pod(
     return _find_member_indexes(scenario.removeprefix(_LEAK_PREFIX), cluster, population)[:1]
 
 
-def _build_node(
+def build_node(
     kubelet: Kubelet, daemon_ramp: str | None, sample: NodeSample | None, pods: CandidateSet
 ) -> SimulatedNode:
     """Build the node, with the memory that is in use outside the simulated pods."""

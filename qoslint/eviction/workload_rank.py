@@ -59,7 +59,7 @@ def explain_absence(
     evaluated: EvaluatedWorkload, cluster: EvaluatedCluster, kubelet: Kubelet
 ) -> str | None:
     """Return why the workload has no pod on the node, or None if it has one."""
-    excluded = build_population(cluster, kubelet).excluded
+    excluded = build_population(cluster, kubelet, (evaluated,)).excluded
     return next(
         (exclusion.reason for exclusion in excluded if exclusion.evaluated is evaluated), None
     )
@@ -77,7 +77,9 @@ def rank_workload(
     evicting.discard(Signal.ALLOCATABLE_MEMORY)
     others = [entry for entry in Signal if entry in evicting and entry is not query.signal]
     for signal in (query.signal, *others):
-        node_ranking = rank_node(cluster, kubelet, query._replace(signal=signal))
+        node_ranking = rank_node(
+            cluster, kubelet, query._replace(signal=signal, named=(evaluated,))
+        )
         if node_ranking is None:
             raise UsageError(
                 f"the pods of {query.leaking[0].label} do not run on node {kubelet.node.name}"

@@ -58,6 +58,8 @@ class Column:
     shrink: int = 0
     has_names: bool = False
     """Whether to cut the cells in the middle and keep them distinct, instead of at the end."""
+    hidden_names: tuple[str, ...] = ()
+    """With `has_names`, the names without a row, from which the cells must differ too."""
     min_width: int = _MIN_WIDTH
     """The width below which it is shortened only as a last resort."""
     wraps: bool = False
@@ -243,7 +245,7 @@ def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int)
 
 def _fit_cells(cells: Sequence[Text], column: Column, width: int, room: int) -> None:
     if column.has_names:
-        shortened = shorten_names((cell.plain for cell in cells), room)
+        shortened = shorten_names([*(cell.plain for cell in cells), *column.hidden_names], room)
         for cell in cells:
             cell.plain = shortened[cell.plain]
     for cell in cells:

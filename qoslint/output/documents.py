@@ -51,6 +51,10 @@ class HelmValueJson(TypedDict):
     """The Helm value that controls a field, as the key to set in a file of the repository."""
 
     key: str
+    name: str
+    """The key as it is written among the values: without a prefix such as `spec.values`."""
+    isSet: bool
+    """Whether the user's values or the chart's defaults already set it."""
     file: str | None
     """None if no file can set it. The key is then relative to the values of the chart."""
 

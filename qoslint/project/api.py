@@ -223,7 +223,7 @@ class Project:
         detailed = tuple(workload for name in pods for workload, _ in find_workload(name, selected))
         clusters = [include_context(item) for item in selected]
         query, notices = _build_query(clusters, signal, scenario, self._load_usage(clusters))
-        rankings = rank_nodes(self._add_generic_nodes(clusters), query)
+        rankings = rank_nodes(self._add_generic_nodes(clusters), query._replace(named=detailed))
         own = {workload for item in selected for workload in item.workloads}
 
         def is_listed(item: EvaluatedWorkload) -> bool:
@@ -263,7 +263,9 @@ class Project:
             raise UsageError("--scenario requires --node")
         query, notices = _build_query(clusters, signal, scenario, self._load_usage(whole.values()))
         targets = self.state.discovery.plan.targets
-        document = build_explain_document(matches, assignments, query, targets)
+        document = build_explain_document(
+            matches, assignments, query, targets, self.config.headroom
+        )
         # What is assumed about other workloads does not concern this answer.
         general = set(report_assumptions(self.state.clusters))
         shared = (item for item in self.state.notices if item not in general)
@@ -303,7 +305,7 @@ class Project:
         daemons: str | None = None,
         seconds: int | None = None,
     ) -> Result[SimulationDocument]:
-        """Simulate growing memory usage on the only node profile, or else on a generic node.
+        """Simulate growing memory usage on the node of the ramped pod, or else the first profile.
 
         `ramps` are like `api=900Mi..2Gi@10Mi/s`, and `daemons` like `512Mi..2Gi@5Mi/s`. `scenario`
         sets the usage of the other pods; it defaults to `usage` if measured, else to `requests`.
@@ -325,11 +327,14 @@ class Project:
         if daemons is not None:
             parse_ramp(daemons)  # Report a mistake before the project is rendered.
         plan = SimulationPlan(scenario, tuple(map(parse_growth, ramps)), daemons, seconds)
-        selected, kubelet = select_node(self._select_clusters(cluster))
-        owner = include_context(selected)
+        clusters = [include_context(item) for item in self._select_clusters(cluster)]
+        if self.config.has_node_option:
+            clusters = [item for item in clusters if item.kubelets]
+        owner, kubelet = select_node(clusters, plan)
         measured = self._load_usage((owner,))
         simulation = run_simulation(owner, kubelet, plan, measured.for_cluster(owner))
-        return self._build_result(build_simulation_document(simulation), measured.notices)
+        document = build_simulation_document(simulation, clusters)
+        return self._build_result(document, measured.notices)
 
     def report(self) -> Result[str]:
         """Build the self-contained HTML report."""

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import cache
 
 from qoslint.core.findings import FieldRef, Location
-from qoslint.core.span import format_field_path
+from qoslint.core.span import format_field_path, get_at_path
 from qoslint.output.documents import HelmValueJson
 from qoslint.project.state import ProjectState
-from qoslint.source.document import LocationQuery
+from qoslint.source.document import LocationQuery, parse_if_text
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.paths import PathSet
 from qoslint.targets.field_sources import FieldSources
@@ -31,13 +32,31 @@ def find_helm_values(
     editable = PathSet.from_paths([state.config.directory or "."])
     sources = build_field_sources(state, SourceFiles(state.read_text), editable.contains)
     fields = sources.find(queries.values())
+
+    @cache
+    def parse(file: str) -> object:
+        return parse_if_text(state.read_text(file))
+
+    def has_value(location: Location) -> bool:
+        values = parse(location.remote_file or location.file)
+        return get_at_path(values, location.values_key) is not None
+
     values: dict[FieldRef, HelmValueJson] = {}
     for ref, query in queries.items():
         field = next(iter(fields[query]), None)
+        location = locations[ref]
+        keys, file = location.values_key, None
         if field and field.keys:
-            values[ref] = {"key": format_field_path(field.keys), "file": field.file}
-        else:
-            values[ref] = {"key": format_field_path(locations[ref].values_key), "file": None}
+            keys, file = field.keys, field.file
+        is_in_deployer = (
+            keys[0] == "spec" and keys[-len(location.values_key) :] == location.values_key
+        )
+        values[ref] = {
+            "key": format_field_path(keys),
+            "name": format_field_path(location.values_key if is_in_deployer else keys),
+            "isSet": (location.exact and location.file == file) or has_value(location),
+            "file": file,
+        }
     return values
 
 

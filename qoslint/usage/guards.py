@@ -141,6 +141,15 @@ class Guards:
         is_near = self.need * 100 > limit * OOM_RISK_PERCENT
         return is_near or limit <= (usage.oom_limit or 0) or limit < usage.recommended
 
+    @property
+    def has_evidence_for_limit(self) -> bool:
+        """Whether the history bounds the memory. It does not for a heap, which may still grow."""
+        if self.resource is not UsageResource.MEMORY or not self.usage.peak:
+            return False
+        if self._explain_missing_history() or self._explain_narrow_scope():
+            return False
+        return not any(self._list_heaps(container) != [] for container in self._iter_containers())
+
     def _ignore_cache(
         self, wanted: Amounts, formula: Callable[[int], Amounts]
     ) -> tuple[Amounts, str]:
@@ -222,10 +231,8 @@ class Guards:
             return wanted, reason
         least = wanted.request
         for container in self._iter_containers():
-            # A heap that the container only may get must fit too.
-            inputs = resolve_program_inputs(container, self.evaluated.find_config_maps)
-            heaps = [heap for item in inputs for heap in item.list_heap_limits()]
-            if not heaps and JVM_HINT.search(str([container, *(item.value for item in inputs)])):
+            heaps = self._list_heaps(container)
+            if heaps is None:
                 return current, "it may run a JVM, whose maximum heap is not declared"
             for heap in heaps:
                 if (needed := self._measure_heap(heap)) > least:
@@ -234,6 +241,14 @@ class Guards:
         if reason and least * 100 > current.request * (100 - _MIN_HEAP_SAVING_PERCENT):
             return current, reason
         return Amounts(least, wanted.limit), reason
+
+    def _list_heaps(self, container: Fields) -> list[HeapLimit] | None:
+        """Return the heaps that a container may get; None if it may run a JVM without any."""
+        inputs = resolve_program_inputs(container, self.evaluated.find_config_maps)
+        heaps = [heap for item in inputs for heap in item.list_heap_limits()]
+        if not heaps and JVM_HINT.search(str([container, *(item.value for item in inputs)])):
+            return None
+        return heaps
 
     def _measure_heap(self, heap: HeapLimit) -> int:
         """Return the bytes that hold a full heap and the peak."""

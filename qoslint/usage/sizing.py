@@ -7,6 +7,9 @@ With the default headroom of 15%, a container that peaks at 400Mi gets a request
 limit of 528Mi. If its request equals its limit, both become 528Mi, so that a Guaranteed pod stays
 Guaranteed. A missing limit is not added, because that could cause the first OOM kill.
 
+An OOM kill hides how much more the container needed. So the limit at the kill is at least doubled
+if the request is lower than the limit, since only the request reserves memory.
+
 A recommendation of another tool already includes headroom, and is only rounded. `guards` then
 decides how much of a size is safe.
 """
@@ -122,7 +125,16 @@ class MeasuredRequest:
     def compute_limit(self, peak: int) -> int:
         """Return the limit for a peak by the formula, without the guards."""
         needed = max(peak, self.usage.oom_limit or 0)
-        return self._add_headroom(needed, max(2 * self.headroom, _MIN_LIMIT_HEADROOM))
+        limit = self._add_headroom(needed, max(2 * self.headroom, _MIN_LIMIT_HEADROOM))
+        if self.is_killed_at_limit and self.request < self.limit:
+            return max(limit, self.resource.round_up(2 * (self.usage.oom_limit or 0)))
+        return limit
+
+    def fit_new_limit(self) -> int | None:
+        """Return the bytes for a missing memory limit and its request; None without the history."""
+        if not self.guards.has_evidence_for_limit:
+            return None
+        return max(self.request, self.compute_limit(self.usage.peak))
 
     def _apply_guards(self, formula: Callable[[int], Amounts]) -> SuggestedSize:
         amounts, refusal = self.guards.apply(formula)

@@ -13,6 +13,7 @@ from qoslint.analysis.expectations.evaluation import (
 )
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
+from qoslint.cluster.admission.lifecycle import is_hook
 from qoslint.cluster.assembly.expectations import ExpectedCondition
 from qoslint.cluster.manifests.selectors import PodSelector
 from qoslint.cluster.nodes.fit import Requests, find_excesses
@@ -23,6 +24,7 @@ from qoslint.eviction.population import (
     build_population,
     explain_cannot_host,
     get_allocatable,
+    is_absent_hook,
 )
 from qoslint.eviction.usage import (
     EvictionCandidate,
@@ -93,11 +95,13 @@ class PlacementContext:
 
     def _find_schedulable(self, index: int) -> Mapping[EvaluatedWorkload, NodePod]:
         kubelet = self.cluster.kubelets[index]
-        return {
-            evaluated: member
-            for evaluated, member in self.known.items()
-            if not explain_cannot_host(kubelet, member)
-        }
+        members = {}
+        for evaluated, member in self.known.items():
+            is_named = any(expectation.is_by_name for expectation in evaluated.expectations)
+            is_present = is_named or not is_absent_hook(evaluated, kubelet)
+            if is_present and not explain_cannot_host(kubelet, member):
+                members[evaluated] = member
+        return members
 
     def _compute_pressure(self, index: int, signal: Signal) -> NodePressure:
         kubelet = self.cluster.kubelets[index]
@@ -130,13 +134,16 @@ def evaluate_expectations(
 ) -> Iterator[ExpectationResult]:
     """Apply `evaluate` to each expectation of `kind`, in workload order.
 
-    Rejected workloads are skipped, and unknown pods give `Undetermined`.
+    Rejected workloads are skipped, as are hooks that the expectation does not name. Unknown pods
+    give `Undetermined`.
     """
     for evaluated in context.cluster.workloads:
         if evaluated.admitted is False:
             continue
         for expectation in evaluated.expectations:
             if not isinstance(expectation.condition, kind):
+                continue
+            if is_hook(evaluated) and not expectation.is_by_name:
                 continue
             if member := context.known.get(evaluated):
                 outcome = evaluate(member, expectation.condition)

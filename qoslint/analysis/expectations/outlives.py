@@ -239,7 +239,7 @@ def _suggest_fix(violation: OrderViolation) -> str:
     if other.critical:
         return f"Exclude {member.evaluated.label} from the expectation."
     if candidate.priority > other.priority:
-        return "Set its requests equal to its limits."
+        return "Raise its requests to its limits. Set a missing limit well above the measured peak."
     return f"Raise its priority above {other.priority} and keep it within its requests."
 
 

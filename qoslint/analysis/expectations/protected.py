@@ -7,7 +7,8 @@ before all pods within their requests (`pkg/kubelet/eviction/helpers.go rankMemo
 same applies to the minimum reclaim as long as it fits in the remaining memory. So a pod that cannot
 exceed its request is never the victim.
 
-Each premise that fails gives one kind of finding. The second is only a note, because it is not
+Each premise that fails gives one kind of finding. The first needs no node, and holds without a
+threshold too, because the kernel then kills the pod. The second is only a note, because it is not
 the fault of the workload or its node:
 
     the pod has request 1Gi and limit 2Gi                    it can exceed its own request
@@ -21,8 +22,8 @@ from collections.abc import Iterator
 from functools import cache
 from typing import NamedTuple
 
+from qoslint.analysis.equal_amounts import describe_equal_amounts
 from qoslint.analysis.expectations.context import (
-    NO_NODES,
     NodePressure,
     PlacementContext,
     evaluate_expectations,
@@ -51,10 +52,14 @@ from qoslint.cluster.assembly.expectations import ExpectProtected
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import OBJECT
 from qoslint.core.text import join_truncated, join_with_and
+from qoslint.eviction.exposure import list_exposing_bounds
+from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.eviction.population import NodePod, get_allocatable
-from qoslint.eviction.usage import EvictionCandidate, PressureRange
+from qoslint.eviction.usage import EvictionCandidate, PressureRange, compute_max_memory
+from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, QuantityFormat, new_quantity
+from qoslint.k8s.eviction.ranking import get_signal_request
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal, get_threshold_quantity
 
 
@@ -147,15 +152,6 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
             if entry.admitted is not False and entry not in context.known
         ]
 
-    def find_violation(member: NodePod, index: int) -> Violated | None:
-        node_pressure = context.pressure_on(index, _SIGNAL)
-        subject = node_pressure.to_candidate(member.worst_case_pod)
-        if can_exceed_request(subject) and (
-            reason := _describe_own_excess(member, subject, node_pressure)
-        ):
-            return reason
-        return find_excessive_reclaim(node_pressure.kubelet)
-
     def find_caveat(member: NodePod, index: int) -> Caveat | None:
         node_pressure = context.pressure_on(index, _SIGNAL)
         subject = node_pressure.to_candidate(member.worst_case_pod)
@@ -170,13 +166,20 @@ def evaluate_protected(cluster: EvaluatedCluster) -> Iterator[ExpectationResult]
     def evaluate(member: NodePod, _: ExpectProtected) -> ExpectationOutcome:
         if is_critical_pod(member.evaluation.effective.pod):  # It is never evicted.
             return None
-        if not cluster.kubelets:
-            return NO_NODES
+        hosts = {
+            index: kubelet
+            for index, kubelet in enumerate(cluster.kubelets)
+            if member.evaluated in context.pods_on(index)
+        }
+        # The version of a kubelet decides whether it counts the requests of sidecars.
+        versions = [kubelet.features for kubelet in hosts.values()]
+        for features in versions or [member.evaluation.features]:
+            if violation := _find_own_excess(member, features):
+                return violation
         is_evictable, caveat = False, None
-        for index in range(len(cluster.kubelets)):
-            evicts = context.pressure_on(index, _SIGNAL).pressure.thresholds
-            if evicts and member.evaluated in context.pods_on(index):
-                if violation := find_violation(member, index):
+        for index, kubelet in hosts.items():
+            if context.pressure_on(index, _SIGNAL).pressure.thresholds:
+                if violation := find_excessive_reclaim(kubelet):
                     return violation
                 is_evictable = True
                 caveat = caveat or find_caveat(member, index)
@@ -194,23 +197,35 @@ def can_exceed_request(candidate: EvictionCandidate) -> bool:
     return candidate.usage.hi * NANOS_PER_UNIT > candidate.request.nanos
 
 
-def _describe_own_excess(
-    member: NodePod, subject: EvictionCandidate, node_pressure: NodePressure
-) -> Violated | None:
-    """Describe how the pod can exceed its request, or return None if that is infeasible."""
-    usages = find_excess_usages(subject, 0, node_pressure.pressure.pressure_range)
-    if usages is None:
+def _find_own_excess(member: NodePod, features: Features) -> Violated | None:
+    """Describe how the pod can exceed its request, or return None if it cannot."""
+    pod = member.worst_case_pod
+    if compute_eviction_group(pod, features) is not EvictionGroup.EXPOSED:
         return None
-    verb, remedy = "requests", "its memory requests equal to its limits"
-    if scaled := list_exposing_requests(member.evaluated.scaled):
+    limit, request = compute_max_memory(pod, features), get_signal_request(pod, _SIGNAL, features)
+    usage = "has no memory limit" if limit is None else f"can use {_format_memory(limit)}"
+    verb = "requests"
+    if list_exposing_requests(member.evaluated.scaled):
         verb = "its autoscaler may request only"
-        remedy = join_with_and(map(describe_needed_minimum, scaled))
-        if not all(item.old_limit.nanos for item in scaled):
-            remedy = f"a memory limit for each container, and {remedy}"
     return Violated(
-        f"{OBJECT} is not protected from eviction on node {node_pressure.kubelet.node.name}: it "
-        f"can use {_format_memory(usages.first)} but {verb} {subject.request.canonical()}.",
-        f"Set {remedy}.{_describe_other_pods(usages)}",
+        f"{OBJECT} is not protected from eviction: it {usage} but {verb} {request.canonical()}.",
+        _describe_protection(member, features),
+    )
+
+
+def _describe_protection(member: NodePod, features: Features) -> str:
+    """Return the sentences that keep an exposed pod within its request."""
+    bounds = list_exposing_bounds(member.pod, features)
+    sentences = []
+    if bounds:
+        limits = [(item.container, item.limit) for item in bounds]
+        sentences.append(describe_equal_amounts(MEMORY, limits))
+    if scaled := list_exposing_requests(member.evaluated.scaled):
+        sentences.append(f"Set {join_with_and(map(describe_needed_minimum, scaled))}.")
+    # Equal amounts are not enough if the kubelet leaves some of them out of the request.
+    return " ".join(sentences) or (
+        "Before Kubernetes 1.34, the kubelet counts neither pod-level requests nor those of "
+        "sidecars. Upgrade the nodes, or use only regular containers with their own resources."
     )
 
 
@@ -226,13 +241,13 @@ def _describe_critical_excess(
     usages = find_excess_usages(exceeding, requested, node_pressure.pressure.pressure_range)
     if usages is None:
         return None
+    advice = _describe_protection(other, node_pressure.kubelet.features)
     place = "on" if known_to_share else "if they share"
     return Caveat(
         f"Critical {other.evaluated.label} can use {_format_memory(usages.first)} (request "
         f"{exceeding.request.canonical()}) and get {OBJECT} evicted at "
         f"{_format_memory(requested)} {place} node {node_pressure.kubelet.node.name}.",
-        f"Set the memory requests of {other.evaluated.label} equal to its "
-        f"limits.{_describe_other_pods(usages)}",
+        f"In {other.evaluated.label}: {advice}{_describe_other_pods(usages)}",
     )
 
 

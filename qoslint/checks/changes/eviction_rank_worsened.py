@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
+from functools import partial
 
+from qoslint.analysis.equal_amounts import describe_equal_amounts
 from qoslint.analysis.priorities import PRIORITY_CLASS_PATH, is_priority_field
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.vertical_scaling import (
@@ -12,20 +14,22 @@ from qoslint.cluster.admission.vertical_scaling import (
     describe_needed_minimum,
     list_exposing_requests,
 )
+from qoslint.cluster.admission.wording import describe_container
 from qoslint.core.findings import OBJECT, FieldRef, Problem
 from qoslint.core.span import get_at_path
+from qoslint.core.text import join_truncated
 from qoslint.diff.messages import EXPOSURE_CLAUSES, describe_change_causes
 from qoslint.diff.records import CauseKind, ExposureChange, WorkloadChange
 from qoslint.engine.consequences import find_container_path
+from qoslint.eviction.exposure import MemoryBounds, iter_memory_bounds, list_exposing_bounds
 from qoslint.k8s.api.pod import MEMORY
-from qoslint.k8s.api.quantity import ZERO
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:
-    """Report a pod that can newly exceed its memory request, and one whose priority falls."""
+    """Report a pod or container that can newly exceed its memory request, and a lower priority."""
     if change.after is None or change.after.evictable is None:
         return
-    if change.exposure is ExposureChange.EXPOSED:
+    if change.exposure in (ExposureChange.EXPOSED, ExposureChange.FURTHER_EXPOSED):
         yield _describe_exposure(change)
     priority = change.find_difference("priority")
     if priority is None:
@@ -42,11 +46,16 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
 
 
 def _describe_exposure(change: WorkloadChange) -> Problem:
+    bounds = _list_causes(change)
+    names = {item.name for item in bounds}
     claim = f"{OBJECT} {EXPOSURE_CLAUSES[ExposureChange.EXPOSED]}"
-    change = _select_edits(change, _may_expose)
+    if change.exposure is ExposureChange.FURTHER_EXPOSED:
+        containers = join_truncated([describe_container(item.container) for item in bounds])
+        claim = f"{OBJECT} can now exceed its memory request through {containers} too"
+    change = _select_edits(change, partial(_may_expose, names))
     ref = change.primary_ref
     for scaled in list_exposing_requests(change.subject.scaled):
-        if scaled.old_limit.nanos:
+        if scaled.old_limit.nanos and scaled.container in names:
             return Problem(
                 ref if MEMORY in ref.path else scaled.ref,
                 f"{claim}: its autoscaler may request only {scaled.request} of the limit "
@@ -54,7 +63,19 @@ def _describe_exposure(change: WorkloadChange) -> Problem:
                 help=f"Set {describe_needed_minimum(scaled)}.",
             )
     cause = describe_change_causes(change) if change.causes else "its autoscaler changed"
-    return Problem(ref, f"{claim}: {cause}.")
+    advice = describe_equal_amounts(MEMORY, [(item.container, item.limit) for item in bounds])
+    return Problem(ref, f"{claim}: {cause}.", help=advice)
+
+
+def _list_causes(change: WorkloadChange) -> list[MemoryBounds]:
+    """Return the containers through which the change exposes the pod."""
+    effective = change.subject.effective
+    assert effective is not None
+    pod = apply_least_requests(effective.pod, change.subject.scaled)
+    if change.exposure is ExposureChange.EXPOSED:
+        return list_exposing_bounds(pod, effective.features)
+    bounds = iter_memory_bounds(pod, effective.features)
+    return [item for item in bounds if item.name in change.exposed_containers]
 
 
 def _select_edits(
@@ -75,17 +96,12 @@ def _select_edits(
     return replace(change, causes=tuple(causes)) if causes else change
 
 
-def _may_expose(ref: FieldRef, evaluated: EvaluatedWorkload) -> bool:
-    """Return whether an edit may affect the memory of a container that can exceed its request."""
+def _may_expose(names: Collection[str | None], ref: FieldRef, evaluated: EvaluatedWorkload) -> bool:
+    """Return whether an edit may affect the memory of one of the named containers."""
     is_other_amount = "resources" in ref.path[:-2] and MEMORY not in ref.path
     if is_other_amount or is_priority_field(ref, evaluated):
         return False
     assert evaluated.effective is not None
     name = get_at_path(evaluated.workload.object.data, (*find_container_path(ref), "name"))
-    pod = apply_least_requests(evaluated.effective.pod, evaluated.scaled)
-    for _, container in pod.containers_with_paths():
-        if container.name == name:
-            request = container.resources.requests.get(MEMORY, ZERO)
-            limit = container.resources.limits.get(MEMORY, ZERO)
-            return not 0 < limit.nanos <= request.nanos
-    return True
+    containers = {item.name for _, item in evaluated.effective.pod.containers_with_paths()}
+    return name in names or name not in containers

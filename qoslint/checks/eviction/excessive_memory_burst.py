@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.equal_amounts import describe_equal_amounts
 from qoslint.analysis.limits import find_loosest_bounds
 from qoslint.plugin import MEMORY, OBJECT, PodView, Problem, RuleOptions
 
@@ -26,5 +27,5 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
         pod.ref(*bounds.path, "limits", MEMORY),
         f"{OBJECT} (priority {pod.priority}) requests {request.canonical()} of memory but can use "
         f"{usage}.",
-        help=f"Set the memory request and limit of {bounds.owner} closer together.",
+        help=describe_equal_amounts(MEMORY, [(bounds.container, bounds.limit)]),
     )

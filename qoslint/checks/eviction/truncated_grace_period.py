@@ -13,6 +13,7 @@ from qoslint.core.findings import OBJECT, Problem, Severity
 from qoslint.core.text import join_truncated
 
 _FIELD = "terminationGracePeriodSeconds"
+_KUBELET_FIELDS = ("evictionSoft", "evictionMaxPodGracePeriod")
 
 
 def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:
@@ -34,14 +35,18 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
         if evaluated not in placement.known or not (importance or options["pods"] == "all"):
             continue
         nodes_by_reason: dict[str, list[str]] = {}
+        has_own_setting = False
         for index, (seconds, reason) in enumerate(allowed_graces):
             if (
                 seconds is not None
                 and seconds < requested
                 and evaluated in placement.pods_on(index)
             ):
-                nodes_by_reason.setdefault(reason, []).append(cluster.kubelets[index].node.name)
+                node = cluster.kubelets[index].node
+                nodes_by_reason.setdefault(reason, []).append(node.name)
+                has_own_setting |= not node.is_left_to_preset(_KUBELET_FIELDS)
         if nodes_by_reason:
+            is_warning = has_own_setting and importance is not None and importance.strong
             nodes = "; ".join(
                 f"{reason} on {join_truncated(names)}" for reason, names in nodes_by_reason.items()
             )
@@ -49,7 +54,7 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
                 evaluated.field_ref((_FIELD,)),
                 f"{OBJECT}{importance.label if importance else ''} has a {requested}s grace "
                 f"period, but eviction allows {nodes}.",
-                severity=None if importance and importance.strong else Severity.NOTE,
+                severity=None if is_warning else Severity.NOTE,
                 object_label=evaluated.label,
             )
 

@@ -11,6 +11,12 @@ from qoslint.core.findings import Problem
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.priority import PREEMPT_LOWER_PRIORITY, PRIORITY_CLASS_KIND
 
+# Admission rejects a pod whose preemptionPolicy differs from that of its class.
+_OWN_CLASS_HELP = (
+    "Create a PriorityClass of your own with `preemptionPolicy: Never`, and name it in "
+    "`priorityClassName`. Do not set the policy in the pod."
+)
+
 
 def check_priorities(cluster: EvaluatedCluster) -> Iterator[Problem]:
     """Report each preempting, batch-only PriorityClass that outranks serving workloads."""
@@ -28,4 +34,5 @@ def check_priorities(cluster: EvaluatedCluster) -> Iterator[Problem]:
                 f"preempt {format_count(batch_class.outranked, 'serving workload')}: "
                 f"{victim_names}.",
                 object_label=f"{PRIORITY_CLASS_KIND} {batch_class.name}",
+                help="" if batch_class.name in refs else _OWN_CLASS_HELP,
             )

@@ -40,5 +40,5 @@ def _suggest_fix(demotions: list[InjectedDemotion]) -> str:
         return "Exclude the workload from the policy. If it only sets defaults, declare requests."
     keys = dict.fromkeys(key for demotion in demotions for key in demotion.annotations)
     if not keys:
-        return "Set equal requests and limits in the injector's configuration."
-    return f"Set equal requests and limits with these annotations: {', '.join(keys)}."
+        return "Raise the requests to the limits in the injector's configuration."
+    return f"Raise the requests to the limits with these annotations: {', '.join(keys)}."

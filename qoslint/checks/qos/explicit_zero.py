@@ -15,7 +15,11 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
         return
     first, *others = zeros
     settings = [zero.description for zero in zeros if zero.container is first.container]
-    fix = "Remove the zeros." if qos_without_zeros else "Set limits above 0; 0 means no limit."
+    fix = (
+        "Remove the zeros."
+        if qos_without_zeros
+        else "Set each limit well above the measured peak usage; 0 means no limit."
+    )
     yield Problem(
         pod.ref(*first.path),
         f"{OBJECT} is {pod.qos}, not {qos_without_zeros or QOSClass.GUARANTEED}: "

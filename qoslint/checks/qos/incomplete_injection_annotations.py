@@ -39,4 +39,4 @@ def _suggest_fix(demotion: InjectedDemotion) -> str:
     missing = [key for key in demotion.annotations if key not in demotion.active.size_annotations]
     if missing:
         return f"Add the missing annotations: {', '.join(missing)}."
-    return "Set the request and limit annotations to equal values."
+    return "Set the request and limit annotations to one value, well above the peak usage."

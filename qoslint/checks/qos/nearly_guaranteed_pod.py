@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.analysis.equal_amounts import describe_equal_amounts
 from qoslint.analysis.qos_class import find_significant_zeros
 from qoslint.cluster.admission.wording import describe_block
 from qoslint.plugin import CPU, OBJECT, PodView, Problem, QOSClass
@@ -34,4 +35,5 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
         f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: "
         f"{describe_block([obstacle])}.",
         related=pod.find_defaults(*obstacle.path),
+        help=describe_equal_amounts(obstacle.resource, [(obstacle.container, obstacle.limit)]),
     )

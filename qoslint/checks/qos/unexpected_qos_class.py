@@ -18,8 +18,8 @@ _CLASSES = {qos.lower(): qos for qos in QOSClass}
 _MAX_VALUE_LENGTH = 40
 # Ask for all four amounts: setting only some can replace a chart's preset, and drop the rest.
 _GUARANTEED_HELP = (
-    "Give each listed container CPU and memory requests, and equal limits. "
-    "Or update the expectation."
+    "Give each listed container CPU and memory limits, and raise its requests to them. Set a "
+    "missing limit well above the measured peak. Or update the expectation."
 )
 
 

@@ -40,5 +40,5 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
             yield Problem(
                 pod.ref(*path),
                 f"{OBJECT} violates `cpu-limits: required`: {bounds.owner} has no CPU limit.",
-                help="Set a CPU limit.",
+                help="Set a CPU limit well above the measured peak usage.",
             )

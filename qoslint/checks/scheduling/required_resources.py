@@ -58,4 +58,4 @@ def _iter_violations(
             violation = (
                 f"{format_resource_name(resource)} request {request} below its limit {limit}"
             )
-            yield ("requests", resource), violation, "Make the request and the limit equal."
+            yield ("requests", resource), violation, "Raise the request to the limit."

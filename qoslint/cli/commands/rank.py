@@ -37,9 +37,10 @@ from qoslint.reports.rank.text import render_rankings, render_rankings_markdown
 def command(project: Project, output: Output, **query: Any) -> int:  # noqa: ANN401
     """Show the order in which the kubelet evicts pods.
 
-    Groups the pods of each node profile, or of a generic node, by whether they can exceed their
-    request. For a large cluster, -v lists every pod. PATH defaults to the current directory; - is
-    standard input.
+    Prints a table for each node profile, or for a generic node. Pods over their request go first,
+    then those of lower priority, then those with the larger usage minus request; = marks a tie.
+    By default, one pod of each workload runs at its limit, and hooks are left out. A table keeps
+    20 rows, and -v lists every pod. PATH defaults to the current directory; - is standard input.
 
     \b
     Examples:

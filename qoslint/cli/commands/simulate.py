@@ -52,8 +52,9 @@ def command(project: Project, output: Output, **plan: Any) -> int:  # noqa: ANN4
 
     The kubelet checks every 10 seconds and evicts one pod at a time while available memory is below
     its threshold. If memory runs out between checks, the kernel kills by oom_score_adj and size,
-    regardless of priority. It also kills a container that passes its limit. Without a node
-    profile, the node is generic. PATH defaults to the current directory; - is standard input.
+    regardless of priority. It also kills a container that passes its limit. The node is the
+    first profile that can run the ramped pods, or a generic one if there is no profile. PATH
+    defaults to the current directory; - is standard input.
 
     \b
     Examples:

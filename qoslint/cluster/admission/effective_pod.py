@@ -279,6 +279,14 @@ class EvaluatedWorkload:
         return self.workload.data_ref((*metadata, *trigger.field))
 
     @property
+    def has_unknown_amounts(self) -> bool:
+        """Whether unknown input may change a request or limit, or add a container."""
+        effective = self.effective
+        if effective is None or effective.has_unknown_containers:
+            return True
+        return not self.is_known(Fact.AMOUNTS)
+
+    @property
     def evictable(self) -> EffectivePod | None:
         """The effective pod, or None if it is unknown, rejected or critical."""
         effective = self.effective

@@ -76,8 +76,7 @@ def evaluate_node_configurations(
         is_checked = (document.source.id, document.number) in checked_documents
         for source in read_kindless_sources(document):
             if is_checked and source.ref.object not in used_by_profiles:
-                for configuration in _evaluate_source(source, document.source.path, specs):
-                    yield replace(configuration, is_fragment=True)
+                yield from _evaluate_source(source, document.source.path, specs)
 
 
 def _evaluate_profile(
@@ -178,6 +177,7 @@ def _validate_source(
         os="linux",
         defaults=source.defaults,
         from_flags=source.from_flags,
+        is_fragment=source.is_fragment,
         configuration=configuration,
         resources=resources,
         rejections=tuple(

@@ -76,6 +76,8 @@ class Expectation(NamedTuple):
     """The annotation, or None for an expectation from the config."""
     origin: str
     """A phrase that names the source in messages."""
+    is_by_name: bool = True
+    """False if it comes from a selector that does not name the workload."""
 
 
 class ConfiguredExpectations(NamedTuple):

@@ -54,6 +54,11 @@ class PodSelector(NamedTuple):
             pattern is None or matches_wildcard(text, pattern) for text, pattern in pairs
         ) and all(labels.get(key) == value for key, value in self.labels)
 
+    @property
+    def has_exact_name(self) -> bool:
+        """Whether it names a workload without a wildcard."""
+        return self.name is not None and "*" not in self.name
+
 
 def build_pod_selector(data: Mapping[str, Json]) -> PodSelector:
     """Build a selector from schema-valid config data."""

@@ -172,6 +172,16 @@ class NodeConfiguration:
         """Return the capacity that the signal's percentages refer to, or None if unknown."""
         return self.kubelet.resources.capacities.get(signal) if self.kubelet else None
 
+    def is_from_preset(self, ref: FieldRef) -> bool:
+        """Return whether `ref` is about a preset's settings, for which there is no line to edit."""
+        if self.kubelet is None:
+            return False
+        names = []
+        for name, setting in self.fields.items():
+            if setting.ref == FieldRef(ref.object, ref.path[: len(setting.ref.path)]):
+                names.append(name)
+        return self.kubelet.node.is_left_to_preset(names)
+
     def field_ref(self, name: str, *subpath: str) -> FieldRef:
         """Return a reference to a field or its entry, or to the whole object if it is unset."""
         if name not in self.fields:

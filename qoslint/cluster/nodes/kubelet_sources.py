@@ -64,6 +64,8 @@ class KubeletSource(NamedTuple):
     """The node group's name, which is matched against profile names."""
     provider: str = ""
     """The preset provider that has the defaults, if the format identifies one."""
+    is_fragment: bool = False
+    """Whether other files may supply what it omits, as with Talos patches and k3s drop-in files."""
 
 
 KubeletSourceReader: TypeAlias = Callable[[KubeObject], Iterator[KubeletSource]]
@@ -86,7 +88,8 @@ def read_kindless_sources(document: Document) -> Iterator[KubeletSource]:
     if "kind" not in as_mapping(document.data):
         obj = _wrap_kindless_document(document)
         yield from _read_k3s(obj)
-        yield from _read_talos(obj)
+        if isinstance(get_at_path(obj.data, TALOS_KUBELET), dict):
+            yield from _read_talos(TALOS_CONFIG, TALOS_FLAGS, obj)
 
 
 def read_kubelet_sources(obj: KubeObject) -> Iterator[KubeletSource]:
@@ -232,30 +235,40 @@ def _read_k3s(obj: KubeObject) -> Iterator[KubeletSource]:
             from_flags=True,
             defaults=DefaultsProvider.TOOL,
             provider="k3s",
+            is_fragment=True,
         )
 
 
-def _read_talos(obj: KubeObject) -> Iterator[KubeletSource]:
-    """`pkg/machinery/config/types/v1alpha1 KubeletConfig` of Talos."""
-    if not isinstance(get_at_path(obj.data, TALOS_KUBELET), dict):
-        return
+def _read_talos(
+    config_path: FieldPath, flags_path: FieldPath, obj: KubeObject
+) -> Iterator[KubeletSource]:
+    """Read `machine.kubelet` of Talos, or the KubeletConfig document that replaces it in 1.14."""
     name = "Talos machine configuration"
     fields = {}
-    for key, field in _read_fields(obj, TALOS_CONFIG).items():
+    for key, field in _read_fields(obj, config_path).items():
         if key != _PATCH_DIRECTIVE and not _has_patch_directive(field.value):
             fields[key] = field
     yield KubeletSource(
-        name, obj.field_ref(TALOS_KUBELET), fields, defaults=DefaultsProvider.TOOL, provider="talos"
+        name,
+        obj.field_ref(config_path[:-1]),
+        fields,
+        defaults=DefaultsProvider.TOOL,
+        provider="talos",
+        is_fragment=True,
     )
     raw_flags: list[_RawFlag] = []
-    for flag, values in as_mapping(get_at_path(obj.data, TALOS_FLAGS)).items():
+    for flag, values in as_mapping(get_at_path(obj.data, flags_path)).items():
         # A list repeats the flag.
         for value in values if isinstance(values, list) else [values]:
-            raw_flags.append((flag, value, obj.field_ref((*TALOS_FLAGS, flag))))
+            raw_flags.append((flag, value, obj.field_ref((*flags_path, flag))))
     if raw_flags:
         flags = parse_kubelet_flags(raw_flags)
         yield KubeletSource(
-            f"{name}, extraArgs", obj.field_ref(TALOS_FLAGS), flags, from_flags=True
+            f"{name}, extraArgs",
+            obj.field_ref(flags_path),
+            flags,
+            from_flags=True,
+            is_fragment=True,
         )
 
 
@@ -305,6 +318,7 @@ def _build_kubeadm_reader(*path: str) -> KubeletSourceReader:
 KUBELET_SOURCE_READERS: Mapping[tuple[str, str], KubeletSourceReader] = MappingProxyType(
     {
         ("kubelet.config.k8s.io", "KubeletConfiguration"): _read_kubelet_configuration,
+        ("", "KubeletConfig"): partial(_read_talos, ("config",), ("extraArgs",)),
         ("karpenter.sh", "NodePool"): _read_node_pool,
         ("karpenter.k8s.aws", "EC2NodeClass"): partial(
             _read_embedded, ("spec", "kubelet"), DefaultsProvider.IMAGE

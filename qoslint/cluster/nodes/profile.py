@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import NamedTuple
@@ -154,6 +154,12 @@ class NodeProfile:
     """Whether its cluster declares further profiles, even if `--node` selects only this one."""
     is_generic: bool = False
     """Whether the node is only assumed, because its cluster has no profile."""
+    own_kubelet_fields: frozenset[str] | None = field(default=None, compare=False)
+    """For a profile from a preset, the kubelet fields that the user sets. None without a preset."""
+
+    def is_left_to_preset(self, names: Iterable[str]) -> bool:
+        """Return whether a preset decides all of these kubelet fields, even by omitting them."""
+        return self.own_kubelet_fields is not None and self.own_kubelet_fields.isdisjoint(names)
 
     @property
     def memory_bytes(self) -> int:

@@ -14,7 +14,9 @@ from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
 from qoslint.output.console import Table, render
 from qoslint.usage.sizing import MEBIBYTE, MeasuredRequest, format_rounded
 
-_COLUMNS = ("", "BEFORE", "AFTER", "USAGE", "KILLS", "DAYS")
+_HISTORY_COLUMNS = ("KILLS", "DAYS")
+"""Only a snapshot has these, so they are hidden if no row does."""
+_COLUMNS = ("", "BEFORE", "AFTER", "USAGE", *_HISTORY_COLUMNS)
 _MAX_WIDTH = 80
 _UNKNOWN = "?"
 _GIBIBYTE = 2**30
@@ -81,11 +83,18 @@ def _build_table(changes: Sequence[ResizedAmounts], notes: list[str]) -> Table:
     for (evaluated, container), own in groupby(changes, attrgetter("evaluated", "container")):
         names[len(rows)] = _format_container(evaluated, container)
         rows += (_build_cells(item, notes) for item in own)
+    columns = list(_COLUMNS)
+    for header in _HISTORY_COLUMNS:
+        position = columns.index(header)
+        if all(row[position] == _UNKNOWN for row in rows):
+            del columns[position]
+            for row in rows:
+                del row[position]
     named_rows = [[names.get(index, ""), *row] for index, row in enumerate(rows)]
-    table = Table(("CONTAINER", *_COLUMNS), named_rows)
+    table = Table(("CONTAINER", *columns), named_rows)
     if table.measure_width() <= _MAX_WIDTH:
         return table
-    return Table(_COLUMNS, rows, indent=2, headings=names)
+    return Table(columns, rows, indent=2, headings=names)
 
 
 def _build_cells(item: ResizedAmounts, notes: list[str]) -> list[str]:

@@ -293,7 +293,8 @@ def _rank_importance(workload: WorkloadChangeJson) -> tuple[bool, ...]:
 
 def _is_regression(workload: WorkloadChangeJson) -> bool:
     """Return whether the pod is rejected, evicted, killed or throttled sooner than before."""
-    if _is_newly_rejected(workload) or workload["exposure"] == ExposureChange.EXPOSED:
+    is_exposed = workload["exposure"] in (ExposureChange.EXPOSED, ExposureChange.FURTHER_EXPOSED)
+    if _is_newly_rejected(workload) or is_exposed:
         return True
     return any(map(_is_worse, workload["differences"]))
 

@@ -5,6 +5,7 @@ Locations are deferred until `resolve_document_refs` fills them in.
 
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import groupby
 from typing import Annotated, Final, Literal, TypedDict
 
@@ -86,6 +87,7 @@ from qoslint.reports.facts.document import (
     split_container_path,
 )
 from qoslint.reports.usage import ContainerUsageJson, serialize_usage
+from qoslint.usage.sizing import iter_measured_requests
 
 NODE_CRITICAL = "node-critical"
 
@@ -395,16 +397,19 @@ def build_explain_document(
     assignments: Sequence[WhatIfAssignment],
     query: RankingQuery,
     targets: Sequence[TargetStatus],
+    headroom: int,
 ) -> ExplainDocument:
     """Build the derivation of each matching pod template.
 
     `assignments` add a what-if result. In a cluster with one node profile, the pod is also ranked.
+    `headroom` is the percentage that the sizing formula adds to measured usage.
 
     Raises:
         UsageError: An assignment does not apply to the manifest.
     """
     pods = [
-        _serialize_pod(evaluated, cluster, assignments, query) for evaluated, cluster in matches
+        _serialize_pod(evaluated, cluster, assignments, query, headroom)
+        for evaluated, cluster in matches
     ]
     shared = _find_shared_files([evaluated.workload.object for evaluated, _ in matches], targets)
     return {"schemaVersion": SCHEMA_VERSION, "pods": pods, "sharedFiles": shared}
@@ -429,16 +434,19 @@ def _serialize_pod(
     cluster: EvaluatedCluster,
     assignments: Sequence[WhatIfAssignment],
     query: RankingQuery,
+    headroom: int,
 ) -> PodExplanation:
     workload, effective = evaluated.workload, evaluated.effective
     created = get_created_pod(evaluated)
+    measurements = query.get_measurements(cluster)
+    alone = replace(cluster, workloads=(evaluated,))
+    requests = list(iter_measured_requests(alone, measurements, headroom))
     guaranteed = what_if = None
     if created:
-        guaranteed = serialize_guaranteed_edits(evaluated, created, cluster.cluster)
+        guaranteed = serialize_guaranteed_edits(evaluated, created, cluster.cluster, requests)
     if assignments:
         what_if = _serialize_what_if(evaluated, cluster, assignments, query)
-    measurements = query.get_measurements(cluster)
-    protection = find_protection(evaluated, cluster, query.signal, measurements)
+    protection = find_protection(evaluated, cluster, query.signal, measurements, requests)
     hosts = _list_hosts(evaluated, cluster)
     if what_if:  # Ranks before and after an edit are comparable only on the same node.
         rank = _serialize_rank(evaluated, cluster, query)

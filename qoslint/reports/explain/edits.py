@@ -40,13 +40,6 @@ class EditJson(TypedDict):
     """The field of a custom resource that sets it, if an operator builds the pod."""
 
 
-class ProposedEditJson(EditJson):
-    """If the user must choose the value, `after` is None and `example` is the one tested."""
-
-    example: str | None
-    """The value tested if `after` is None."""
-
-
 class RequestChangeJson(TypedDict):
     """A pod's requests before and after an edit."""
 
@@ -65,7 +58,7 @@ class CostJson(TypedDict):
 class EditSetJson(TypedDict):
     """Edits to apply together, and the other rendered resources of the same containers."""
 
-    changes: list[ProposedEditJson]
+    changes: list[EditJson]
     unchanged: list[EditJson]
 
 
@@ -95,14 +88,11 @@ def _format_value(value: object) -> str | None:
 def serialize_edit_set(
     edits: Sequence[TemplateEdit], placeholders: Collection[FieldPath], workload: Workload
 ) -> EditSetJson:
-    """Serialize edits. The values at the paths in `placeholders` are only examples."""
-    changes: list[ProposedEditJson] = []
+    """Serialize edits. The values at the paths in `placeholders` are left to the user."""
+    changes: list[EditJson] = []
     for edit in edits:
-        change: ProposedEditJson = {**serialize_edit(edit, workload), "example": None}
-        if edit.path in placeholders:
-            change["after"], change["example"] = None, edit.value
-        else:
-            change["after"] = _restore_spelling(edit, workload)
+        change = serialize_edit(edit, workload)
+        change["after"] = None if edit.path in placeholders else _restore_spelling(edit, workload)
         changes.append(change)
     unchanged = [serialize_edit(edit, workload) for edit in _iter_unchanged(edits, workload)]
     return {"changes": changes, "unchanged": unchanged}

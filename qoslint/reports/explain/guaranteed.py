@@ -1,40 +1,33 @@
 """Edits that make a pod Guaranteed, verified by admitting the edited pod.
 
-A request and a limit that differ can be made equal in three ways, which are tried in this order:
-
-    manifest                          preferred      opposite       both
-    request 1Gi, limit 2Gi            request 2Gi    limit 1Gi      2Gi and 2Gi
-    request 1Gi, default limit 2Gi    limit 1Gi      request 2Gi    2Gi and 2Gi
-
-The preferred edit keeps what the manifest declares, and the limit if it declares both. Setting both
-fields is a last resort, for namespaces in which the order of several LimitRanges decides.
+The amounts come from `analysis/equal_amounts.py`, which raises a request to its limit. If the order
+of several LimitRanges decides that limit, the request alone is not enough. A second attempt then
+writes the limit too.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
-from typing import NamedTuple, TypeAlias, TypedDict
+from typing import NamedTuple, TypedDict
 
+from qoslint.analysis.equal_amounts import plan_equal_amounts
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.expectations import ExpectQos
 from qoslint.cluster.manifests.workloads import Workload
-from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath, Pod, Resources
+from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath, Pod
 from qoslint.k8s.api.pod_resources import aggregate_container_limits, aggregate_container_requests
 from qoslint.k8s.api.qos import GuaranteedObstacle, QOSClass, find_guaranteed_obstacles
-from qoslint.k8s.api.quantity import ZERO, Quantity, parse_quantity
+from qoslint.k8s.api.quantity import ZERO, parse_quantity
 from qoslint.k8s.kubelet.oom import GUARANTEED_OOM_SCORE_ADJ
 from qoslint.output.documents import RejectionJson, serialize_rejections
 from qoslint.reports.explain.edits import CostJson, EditSetJson, serialize_cost, serialize_edit_set
+from qoslint.usage.sizing import MeasuredRequest
 
-_EXAMPLE_AMOUNTS = {CPU: "100m", MEMORY: "128Mi"}
+_TRIAL_AMOUNTS = {CPU: "100m", MEMORY: "128Mi"}
 """Trial values for amounts that the user must choose."""
 
 _MAX_LISTED = 5
-_MIN_MEMORY_LIMIT = 1024
-"""Bytes; a smaller limit is a mistyped suffix."""
-
-_FieldChooser: TypeAlias = Callable[[str, Resources], tuple[str, ...]]
-"""Given a resource and the declared block, returns `requests`, `limits` or both to overwrite."""
 
 
 class ObstacleJson(TypedDict):
@@ -57,15 +50,17 @@ class ProposalJson(EditSetJson):
 
 
 class GuaranteedJson(TypedDict):
-    """Proposals, the preferred one first, and injected containers that they cannot change."""
+    """The edits for the class Guaranteed, and injected containers that they cannot change."""
 
     alreadyGuaranteed: bool
     oomScoreAdj: int
     """Score of every container in a Guaranteed pod."""
     injected: list[str]
     """Injected containers that prevent the Guaranteed class."""
-    edits: list[ProposalJson]
-    """Proposals, the preferred one first."""
+    expected: bool
+    """Whether an expectation asks for the class Guaranteed."""
+    proposal: ProposalJson | None
+    """None if the manifest has nothing to change."""
 
 
 class GuaranteedProposal(NamedTuple):
@@ -73,7 +68,7 @@ class GuaranteedProposal(NamedTuple):
 
     edits: tuple[TemplateEdit, ...]
     placeholders: frozenset[FieldPath]
-    """Fields set to an example value, which the user must replace."""
+    """Fields set to a trial value, which the user must replace."""
     after: EvaluatedWorkload
 
     @property
@@ -88,99 +83,64 @@ class GuaranteedProposal(NamedTuple):
 
 
 def serialize_guaranteed_edits(
-    evaluated: EvaluatedWorkload, effective: EffectivePod, cluster: Cluster
+    evaluated: EvaluatedWorkload,
+    effective: EffectivePod,
+    cluster: Cluster,
+    requests: Sequence[MeasuredRequest],
 ) -> GuaranteedJson:
     """Serialize the edits that make an admitted pod Guaranteed, with their cost."""
+    proposal = propose_guaranteed_edits(evaluated.workload, effective, cluster, requests)
+    conditions = [expectation.condition for expectation in evaluated.expectations]
     return {
         "alreadyGuaranteed": effective.possible_classes == (QOSClass.GUARANTEED,),
         "oomScoreAdj": GUARANTEED_OOM_SCORE_ADJ,
         "injected": list(_iter_injected_blockers(effective)),
-        "edits": [
-            _serialize_proposal(proposal, evaluated, effective)
-            for proposal in propose_guaranteed_edits(evaluated.workload, effective, cluster)
-        ],
+        "expected": ExpectQos(QOSClass.GUARANTEED) in conditions,
+        "proposal": _serialize_proposal(proposal, evaluated, effective) if proposal else None,
     }
 
 
 def propose_guaranteed_edits(
-    workload: Workload, effective: EffectivePod, cluster: Cluster
-) -> Iterator[GuaranteedProposal]:
-    """Yield the preferred proposal, then any working alternative.
+    workload: Workload,
+    effective: EffectivePod,
+    cluster: Cluster,
+    requests: Sequence[MeasuredRequest] = (),
+) -> GuaranteedProposal | None:
+    """Return the edits that make a pod Guaranteed, or that fail to; None if there are none.
 
-    The preferred one raises requests to limits, or adds limits where only requests exist.
+    `requests` are the workload's measured requests, whose history may give a missing limit.
     """
-    tried: list[GuaranteedProposal] = []
-    for choose_fields in (_choose_preferred_field, _choose_opposite_field, _choose_both_fields):
-        if choose_fields is _choose_both_fields and any(proposal.works for proposal in tried):
-            return
-        edits, placeholders = _plan_edits(effective, choose_fields)
-        if not edits or any(edits == other.edits for other in tried):
-            continue
-        after = admit_with_edits(workload, edits, cluster)
-        proposal = GuaranteedProposal(edits, placeholders, after)
-        # The preferred proposal is shown even if it fails, together with the reason.
-        is_usable = proposal.works and not any(map(_is_tiny_memory_limit, edits))
-        if is_usable or not tried:
-            yield proposal
-        tried.append(proposal)
-
-
-def _choose_preferred_field(resource: str, authored: Resources) -> tuple[str, ...]:
-    only_requested = resource in authored.requests and resource not in authored.limits
-    return ("limits",) if only_requested else ("requests",)
-
-
-def _choose_opposite_field(resource: str, authored: Resources) -> tuple[str, ...]:
-    prefers_limit = _choose_preferred_field(resource, authored) == ("limits",)
-    return ("requests",) if prefers_limit else ("limits",)
-
-
-def _choose_both_fields(resource: str, authored: Resources) -> tuple[str, ...]:
-    """Set both fields, so that the order of LimitRanges no longer matters."""
-    return ("requests", "limits")
-
-
-def _is_tiny_memory_limit(edit: TemplateEdit) -> bool:
-    is_limit = edit.path[-2:] == ("limits", MEMORY) and edit.value is not None
-    return is_limit and parse_quantity(edit.value).value() < _MIN_MEMORY_LIMIT
+    edits, placeholders = _plan_edits(effective, requests)
+    if not edits:
+        return None
+    proposal = GuaranteedProposal(edits, placeholders, admit_with_edits(workload, edits, cluster))
+    if proposal.works:
+        return proposal
+    limits = [edit._replace(path=(*edit.path[:-2], "limits", edit.path[-1])) for edit in edits]
+    both = tuple(dict.fromkeys((*edits, *limits)))
+    explicit = GuaranteedProposal(both, placeholders, admit_with_edits(workload, both, cluster))
+    return explicit if explicit.works else proposal
 
 
 def _plan_edits(
-    effective: EffectivePod, choose_fields: _FieldChooser
+    effective: EffectivePod, requests: Sequence[MeasuredRequest]
 ) -> tuple[tuple[TemplateEdit, ...], frozenset[FieldPath]]:
-    """Return the edits that remove every obstacle, and the paths of those with example values."""
+    """Return the edits that remove every obstacle, and the paths of those with trial values."""
     blocks = _map_authored_blocks(effective)
-    edits, placeholders = [], set()
+    measured = {(item.container, item.resource.value): item for item in requests}
+    edits: list[TemplateEdit] = []
+    placeholders: set[FieldPath] = set()
     for obstacle in _collect_obstacles(effective):
-        container = _get_container_name(obstacle)
+        container, resource = _get_container_name(obstacle), obstacle.resource
         if container not in blocks:  # It is injected.
             continue
-        block_path, authored = blocks[container]
-        fields, amount = _equalize(obstacle, authored, choose_fields)
-        value = _choose_example(obstacle, effective.pod) if amount is None else str(amount)
-        for field in fields:
-            path = (*block_path, "resources", field, obstacle.resource)
-            edits.append(TemplateEdit(path, value))
-            if amount is None:
-                placeholders.add(path)
+        sections, amount = plan_equal_amounts(obstacle.limit, measured.get((container, resource)))
+        paths = [(*blocks[container], "resources", section, resource) for section in sections]
+        if amount is None:
+            amount = _choose_trial_amount(obstacle, effective.pod)
+            placeholders.update(paths)
+        edits += (TemplateEdit(path, amount) for path in paths)
     return tuple(edits), frozenset(placeholders)
-
-
-def _equalize(
-    obstacle: GuaranteedObstacle, authored: Resources, choose_fields: _FieldChooser
-) -> tuple[tuple[str, ...], Quantity | None]:
-    """Return the fields to set and their value, which is None if the user must choose it."""
-    resource, request, limit = obstacle.resource, obstacle.request or ZERO, obstacle.limit or ZERO
-    if request.nanos > 0 and limit.nanos > 0:
-        fields = choose_fields(resource, authored)
-        return fields, request if fields == ("limits",) else limit
-    if limit.nanos > 0:
-        return ("requests",), limit
-    if request.nanos > 0:
-        return ("limits",), request
-    # A container's request defaults to its limit unless declared.
-    needs_request = resource in authored.requests or obstacle.container is None
-    return ("requests", "limits") if needs_request else ("limits",), None
 
 
 def _collect_obstacles(effective: EffectivePod) -> Iterable[GuaranteedObstacle]:
@@ -195,22 +155,18 @@ def _collect_obstacles(effective: EffectivePod) -> Iterable[GuaranteedObstacle]:
     return unique.values()
 
 
-def _map_authored_blocks(
-    effective: EffectivePod,
-) -> Mapping[str | None, tuple[FieldPath, Resources]]:
-    """Map container names, and None for the pod level, to (path, declared resources)."""
-    pod = effective.authored
-    blocks: dict[str | None, tuple[FieldPath, Resources]] = {
-        container.name: (path, container.resources)
-        for path, container in pod.containers_with_paths()
-    }
-    return blocks | {None: ((), pod.resources or Resources())}
+def _map_authored_blocks(effective: EffectivePod) -> Mapping[str | None, FieldPath]:
+    """Map container names, and None for the pod level, to their paths in the manifest."""
+    containers = effective.authored.containers_with_paths()
+    return {None: (), **{container.name: path for path, container in containers}}
 
 
-def _choose_example(obstacle: GuaranteedObstacle, pod: Pod) -> str:
-    """Return a trial amount; at pod level, at least the containers' total."""
+def _choose_trial_amount(obstacle: GuaranteedObstacle, pod: Pod) -> str:
+    """Return the least that the user would choose; at pod level, at least the containers' total."""
     resource = obstacle.resource
-    example = parse_quantity(_EXAMPLE_AMOUNTS[resource])
+    example = parse_quantity(_TRIAL_AMOUNTS[resource])
+    if obstacle.request and obstacle.request.nanos > 0:
+        example = obstacle.request
     if obstacle.container is None:
         lists = (aggregate_container_requests(pod), aggregate_container_limits(pod))
         declared = (amounts.get(resource, ZERO) for amounts in lists)

@@ -8,7 +8,9 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.vertical_scaling import describe_needed_minimum
 from qoslint.cluster.admission.what_if import TemplateEdit
 from qoslint.cluster.manifests.autoscalers import ScaledAmounts
+from qoslint.eviction.exposure import MemoryBounds
 from qoslint.eviction.groups import EvictionGroup
+from qoslint.k8s.api.quantity import format_bytes
 from qoslint.output.documents import Choices, LocationJson, defer_location
 from qoslint.reports.explain.edits import (
     CostJson,
@@ -48,6 +50,15 @@ class PriorityAdviceJson(TypedDict):
     """The highest priority among the other pods of its group, after the resize."""
 
 
+class ExposureCauseJson(TypedDict):
+    """A running container that can exceed its memory request."""
+
+    container: str | None
+    """None for the pod-level resources."""
+    excess: str | None
+    """Its limit minus its request; None if it has no limit."""
+
+
 class ProtectionJson(TypedDict):
     """A workload's eviction group, and the changes that would make it later."""
 
@@ -57,8 +68,18 @@ class ProtectionJson(TypedDict):
     hasRequest: bool
     measured: bool
     """Whether the group follows from the measured peak instead of the limits."""
+    uncertain: bool
+    """Whether it is within its request only if unknown input, such as an injector, adds nothing."""
+    excess: str | None
+    """By how much its limits let it exceed its memory request; None if it has no limit. 0 for a
+    critical pod, and for other signals.
+    """
+    causes: list[ExposureCauseJson]
+    """The causes of the excess, the largest first."""
     resize: ResizeJson | None
-    """Edits that keep an exposed pod within its request."""
+    """Edits after which the pod cannot exceed its request."""
+    peakResize: ResizeJson | None
+    """Edits that only cover the peak, if the pod was measured over its request."""
     minimums: list[MinimumJson]
     """Changes to an autoscaler that overwrites requests but not limits."""
     fixedContainers: list[str]
@@ -70,17 +91,29 @@ class ProtectionJson(TypedDict):
 
 def serialize_protection(protection: Protection, evaluated: EvaluatedWorkload) -> ProtectionJson:
     """Serialize the result of `find_protection` for a workload."""
-    resize, priority = protection.resize, protection.highest_rival
+    resize, peak_resize = protection.resize, protection.peak_resize
+    priority = protection.highest_rival
     return {
         "group": str(protection.group),
         "resource": protection.resource,
         "hasRequest": protection.has_request,
         "measured": protection.is_measured,
+        "uncertain": protection.is_uncertain,
+        "excess": None if protection.excess is None else format_bytes(protection.excess),
+        "causes": [_serialize_cause(bounds) for bounds in protection.exposing],
         "resize": _serialize_resize(resize, evaluated) if resize else None,
+        "peakResize": _serialize_resize(peak_resize, evaluated) if peak_resize else None,
         "minimums": [_serialize_minimum(item) for item in protection.autoscaled],
         "fixedContainers": list(protection.fixed_containers),
         "priority": _serialize_priority(priority, evaluated) if priority is not None else None,
     }
+
+
+def _serialize_cause(bounds: MemoryBounds) -> ExposureCauseJson:
+    excess = None
+    if bounds.limit.nanos:
+        excess = format_bytes(bounds.limit.value() - bounds.request.value())
+    return {"container": bounds.name, "excess": excess}
 
 
 def _serialize_resize(attempt: ResizeAttempt, evaluated: EvaluatedWorkload) -> ResizeJson:

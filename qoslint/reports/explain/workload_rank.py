@@ -80,7 +80,7 @@ def serialize_workload_rank(
         "node": kubelet.node.name,
         "scenario": query.scenario,
         "absenceReason": explain_absence(evaluated, cluster, kubelet),
-        "population": serialize_population(build_population(cluster, kubelet)),
+        "population": serialize_population(build_population(cluster, kubelet, (evaluated,))),
         "signals": [
             _serialize_signal(workload_rank)
             for workload_rank in rank_workload(evaluated, cluster, kubelet, query)

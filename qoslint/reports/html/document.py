@@ -5,22 +5,25 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from typing import TypedDict
 
-from qoslint.analysis.priorities import has_raised_priority, is_stateful
+from qoslint.analysis.priorities import has_raised_priority
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import (
     EffectivePod,
     EvaluatedWorkload,
     explain_unknown_rank,
 )
+from qoslint.cluster.admission.lifecycle import is_stateful
 from qoslint.cluster.admission.vertical_scaling import list_unpaired_requests
+from qoslint.cluster.admission.wording import format_size
 from qoslint.cluster.manifests.autoscalers import ScaledAmounts
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.text import format_count
 from qoslint.eviction.generic_node import build_generic_kubelet
-from qoslint.eviction.groups import classify_candidate
+from qoslint.eviction.groups import classify_candidate, is_group_uncertain
 from qoslint.eviction.node_ranking import build_candidate_set
-from qoslint.eviction.observed_pods import find_node_sample, observe_population
+from qoslint.eviction.observed_pods import find_node_sample, list_running_hooks, observe_population
 from qoslint.eviction.population import (
+    ExclusionCause,
     NodePod,
     Population,
     build_population,
@@ -28,7 +31,8 @@ from qoslint.eviction.population import (
     get_allocatable,
     select_fitting_members,
 )
-from qoslint.eviction.usage import compute_max_memory
+from qoslint.eviction.simulation import build_node, estimate_unrequested_usage
+from qoslint.eviction.usage import CandidateSet, compute_max_memory
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import CPU, MEMORY, NO_RESOURCES, FieldPath, Pod, Resources
 from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
@@ -94,7 +98,7 @@ class ExplorerWorkload(TypedDict):
     priority: int | None
     pod: ExplorerPod | None
     eviction: ExplorerEviction | None
-    """None if no node would run the pod, as with zero replicas."""
+    """None for a hook, if no node would run the pod, or if unknown input decides its group."""
     usage: dict[str, ContainerUsageJson]
 
 
@@ -248,15 +252,17 @@ def _classify_workloads(
 ) -> dict[EvaluatedWorkload, ExplorerEviction]:
     """Classify each workload on the first profile that can run it, or else on a generic node."""
     evictions: dict[EvaluatedWorkload, ExplorerEviction] = {}
+    running_hooks = list_running_hooks(cluster, measured)
     for kubelet in (*cluster.kubelets, build_generic_kubelet(cluster)):
-        population = build_population(cluster, kubelet)
+        population = build_population(cluster, kubelet, running_hooks)
         candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
         for index, member in enumerate(population.members):
-            if member.evaluated in evictions:
-                continue
             candidate = candidate_set.candidates[index]
+            group = classify_candidate(candidate, Signal.MEMORY)
+            if member.evaluated in evictions or is_group_uncertain(group, member.evaluated):
+                continue
             evictions[member.evaluated] = {
-                "group": str(classify_candidate(candidate, Signal.MEMORY)),
+                "group": str(group),
                 "request": candidate.request.value(),
                 "limit": compute_max_memory(member.pod, kubelet.features),
                 "peak": candidate.usage.hi if index in candidate_set.measured else None,
@@ -288,12 +294,20 @@ def _serialize_node(
             f"Omitted: {format_count(stopped, 'pod')} without a running container, which the "
             "kubelet evicts first."
         )
-    daemons = kubelet.node.daemons.get(MEMORY, ZERO).value()
-    sample = find_node_sample(cluster, kubelet, measured)
-    if sample is not None and sample.daemons is not None:
-        daemons = sample.daemons
     candidates = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
     selected = select_fitting_members(population, kubelet)
+    machine = build_node(kubelet, None, find_node_sample(cluster, kubelet, measured), candidates)
+    usages = list(candidates.baseline)
+    if unrequested := _list_unrequested(population, candidates):
+        used = sum(usages[index] for index in selected)
+        assumed = estimate_unrequested_usage(
+            kubelet, machine, used, len(selected.intersection(unrequested)) or 1
+        )
+        for index in unrequested:
+            usages[index] = min(assumed, candidates.max_usages[index])
+        assumptions.append(
+            f"Unmeasured pods without a memory request start at {format_size(str(assumed))}."
+        )
     assumptions += _describe_assumptions(population, kubelet, len(candidates.measured))
     return {
         "name": kubelet.node.name,
@@ -302,7 +316,7 @@ def _serialize_node(
         "minor": kubelet.features.version.minor,
         "podLevelResources": kubelet.features.is_enabled("PodLevelResources"),
         "memory": kubelet.node.memory_bytes,
-        "daemons": daemons,
+        "daemons": machine.daemons[0].memory.start,
         "thresholds": list(_serialize_thresholds(kubelet)),
         "totals": [
             _sum_resource(name, population, kubelet)
@@ -310,11 +324,19 @@ def _serialize_node(
             if get_allocatable(kubelet).get(name, ZERO).nanos
         ],
         "members": [
-            (indexes[member.evaluated], candidates.baseline[index], index in selected)
+            (indexes[member.evaluated], usages[index], index in selected)
             for index, member in enumerate(population.members)
         ],
         "assumptions": assumptions,
     }
+
+
+def _list_unrequested(population: Population, candidates: CandidateSet) -> list[int]:
+    return [
+        index
+        for index, member in enumerate(population.members)
+        if index not in candidates.measured and not member.requests.get(MEMORY)
+    ]
 
 
 def _serialize_thresholds(kubelet: Kubelet) -> Iterator[ExplorerThreshold]:
@@ -358,13 +380,16 @@ def _describe_assumptions(population: Population, kubelet: Kubelet, measured: in
     if not population.known:
         yield "The node starts with one pod of each eligible workload, as far as the requests fit."
     if measured < len(population.members):
-        yield "Pods without measured usage (--usage) start at their memory request."
+        yield "Pods without measured usage (--usage) start at their memory request, if any."
     if any(list_unpaired_requests(member.evaluated.scaled) for member in population.members):
         yield (
             "If a vertical autoscaler rewrites only requests, the eviction order uses the smallest "
             "memory request that it may set, even if you edit the request."
         )
-    if excluded := len(population.excluded):
+    hooks = sum(item.cause is ExclusionCause.HOOK for item in population.excluded)
+    if hooks:
+        yield f"Omitted: {format_count(hooks, 'hook')} of Helm or Argo CD."
+    if excluded := len(population.excluded) - hooks:
         yield f"Omitted: {format_count(excluded, 'workload')} (rejected, unknown or not eligible)."
     if uncertain := sum(bool(explain_unknown_rank(pod.evaluated)) for pod in population.members):
         yield (

@@ -7,15 +7,16 @@ from dataclasses import replace
 from itertools import islice
 from typing import Annotated, Literal, TypedDict
 
-from qoslint.analysis.priorities import has_raised_priority, is_stateful
+from qoslint.analysis.priorities import has_raised_priority
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import is_stateful
 from qoslint.cluster.nodes.fit import RequestExcess
 from qoslint.cluster.nodes.kubelet import find_configured_threshold
 from qoslint.cluster.nodes.profile import get_capacity_key
 from qoslint.eviction.bounds import RankBoundKind, Witness
-from qoslint.eviction.groups import EvictionGroup
+from qoslint.eviction.groups import EvictionGroup, is_group_uncertain
 from qoslint.eviction.node_ranking import NodeRanking, format_qualified_name
-from qoslint.eviction.population import Population, PopulationKind
+from qoslint.eviction.population import ExclusionCause, Population, PopulationKind
 from qoslint.eviction.preemption import compute_preemption_order
 from qoslint.eviction.ranking import DecidingKey, RankBound, RankingRow
 from qoslint.eviction.usage import DefaultUsage, SignalPressure, compute_usage_limit
@@ -90,6 +91,8 @@ class ExclusionJson(TypedDict):
     """The workload: namespace/Kind/name."""
     reason: str
     """The reason for the exclusion."""
+    cause: Annotated[str, Choices(*ExclusionCause)]
+    """The kind of reason. `absent` means that it cannot run on the node, or has no pod there."""
 
 
 class PopulationJson(TypedDict):
@@ -174,6 +177,12 @@ class RankingRowJson(SortKeysJson, UsageRangeJson):
     """Whether `request` is the least that a vertical autoscaler may set, not the written one."""
     stateful: bool
     """Whether the pod is of a StatefulSet or an operator's database, or has a volume claim."""
+    job: bool
+    """Whether the pod runs to completion."""
+    highPriority: bool
+    """Whether its priority is positive and above the default."""
+    uncertain: bool
+    """Whether it is within its request only if unknown input, such as an injector, adds nothing."""
     limit: str | None
     """The most that the pod's limits allow. None if it has no limit."""
     measured: bool
@@ -290,12 +299,6 @@ class RankingJson(SignalPressureJson):
     """Pods that exceed their requests at any usage."""
     measuredAboveRequest: PodListJson
     """Other pods that exceed their requests in every measurement."""
-    exposedStateful: PodListJson
-    """The stateful pods in the group `exposed`."""
-    exposedHighPriority: PodListJson
-    """The pods in the group `exposed` whose priority is above the default, highest first."""
-    uncertain: PodListJson
-    """Pods within their request that unknown input, such as an injected container, may expose."""
     rows: list[RankingRowJson]
     """The pods under the selected paths, in eviction order for the scenario."""
     omitted: int
@@ -335,7 +338,6 @@ def _serialize_ranking(
     population, ranking = node_ranking.population, node_ranking.ranking
     rows = [row for row in ranking.rows if is_listed(population.members[row.pod].evaluated)]
     excluded = tuple(item for item in population.excluded if is_listed(item.evaluated))
-    exposed = [row.pod for row in rows if ranking.get_group(row) is EvictionGroup.EXPOSED]
 
     node, pressure = node_ranking.kubelet.node, node_ranking.pressure
     allocatable = node_ranking.kubelet.resources.allocatable
@@ -376,33 +378,10 @@ def _serialize_ranking(
         "measuredAboveRequest": _serialize_pods(
             node_ranking.bystanders.measured_above, node_ranking
         ),
-        "exposedStateful": _serialize_pods(_filter_stateful(exposed, node_ranking), node_ranking),
-        "exposedHighPriority": _serialize_pods(
-            _filter_high_priority(exposed, node_ranking), node_ranking
-        ),
-        "uncertain": _serialize_pods(_list_uncertain(rows, node_ranking), node_ranking),
         "rows": [serialize_row(row, node_ranking, detailed) for row in rows],
         "omitted": len(ranking.rows) - len(rows),
         "preemption": _serialize_preemption(node_ranking),
     }
-
-
-def _filter_stateful(pods: Iterable[int], node_ranking: NodeRanking) -> list[int]:
-    members = node_ranking.population.members
-    return [index for index in pods if is_stateful(members[index].evaluated)]
-
-
-def _filter_high_priority(pods: Iterable[int], node_ranking: NodeRanking) -> list[int]:
-    """Return the pods whose priority was raised, the highest first."""
-    members, candidates = node_ranking.population.members, node_ranking.ranking.candidates
-    raised = [index for index in pods if has_raised_priority(members[index].evaluation.effective)]
-    return sorted(raised, key=lambda index: -candidates[index].priority)
-
-
-def _list_uncertain(rows: Iterable[RankingRow], node_ranking: NodeRanking) -> list[int]:
-    members, ranking = node_ranking.population.members, node_ranking.ranking
-    within = (row.pod for row in rows if ranking.get_group(row) is EvictionGroup.WITHIN_REQUEST)
-    return [index for index in within if members[index].evaluated.unknowns]
 
 
 def _serialize_preemption(node_ranking: NodeRanking) -> PreemptionJson:
@@ -478,7 +457,11 @@ def serialize_population(population: Population) -> PopulationJson:
         "fits": population.fits,
         "excess": [_serialize_excess(entry) for entry in population.excess],
         "excluded": [
-            {"pod": format_qualified_name(entry.evaluated), "reason": entry.reason}
+            {
+                "pod": format_qualified_name(entry.evaluated),
+                "reason": entry.reason,
+                "cause": str(entry.cause),
+            }
             for entry in population.excluded
         ],
     }
@@ -498,7 +481,7 @@ def serialize_row(
     """Serialize a ranked pod, with per-pod witness usages if it is in `detailed`."""
     signal, candidate = node_ranking.ranking.signal, node_ranking.ranking.candidates[row.pod]
     member = node_ranking.population.members[row.pod]
-    bystanders = node_ranking.bystanders
+    bystanders, group = node_ranking.bystanders, node_ranking.ranking.get_group(row)
     overage = quantity_from_nanos(row.overage_nanos, usage_to_quantity(signal, 0).format)
     written = get_signal_request(member.pod, signal, node_ranking.kubelet.features)
     limit = compute_usage_limit(member.evaluation.effective.pod, signal, node_ranking.kubelet)
@@ -511,9 +494,12 @@ def serialize_row(
         "victimLatest": row.victim_latest and _serialize_bound(row.victim_latest),
         "pod": node_ranking.names[row.pod],
         "qosClass": str(member.evaluation.qos),
-        "group": str(node_ranking.ranking.get_group(row)),
+        "group": str(group),
         "autoscaled": candidate.request.nanos != written.nanos,
         "stateful": is_stateful(member.evaluated),
+        "job": member.is_job,
+        "highPriority": has_raised_priority(member.evaluation.effective),
+        "uncertain": is_group_uncertain(group, member.evaluated),
         "limit": None if limit is None else usage_to_quantity(signal, limit).canonical(),
         "measured": row.pod in node_ranking.measured,
         "hasStats": candidate.has_stats,

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from qoslint.core.text import format_count, join_with_and
+from qoslint.eviction.population import ExclusionCause
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.output.prose import format_mebibytes
 from qoslint.reports.rank.document import (
@@ -134,6 +135,22 @@ def describe_population(population: PopulationJson, count: int) -> str:
         for item in population["excess"]
     )
     return f"{text} Their requests exceed allocatable: {excess}." if excess else text
+
+
+def describe_exclusions(counts: Mapping[str, int], absence: str) -> str:
+    """Count workloads by `ExclusionCause`, as in `12 hooks and 1 unknown pod`.
+
+    `absence` is the phrase for the cause `absent`.
+    """
+    nouns = {
+        ExclusionCause.HOOK: "hook",
+        ExclusionCause.UNKNOWN: "unknown pod",
+        ExclusionCause.REJECTED: "rejected pod",
+    }
+    parts = [format_count(counts[cause], noun) for cause, noun in nouns.items() if cause in counts]
+    if absent := counts.get(ExclusionCause.ABSENT):
+        parts.append(f"{format_count(absent, 'pod')} {absence}")
+    return join_with_and(parts)
 
 
 def describe_deciding_key(

@@ -7,10 +7,11 @@ keeps those in which something happens: of passes at 0, 10, 20, 30, 31 and 41 s 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Annotated, Literal, TypedDict
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.nodes.placement import DAEMON_SET
 from qoslint.core.text import format_count, join_truncated
 from qoslint.eviction.node_ranking import format_pod_name
@@ -292,6 +293,10 @@ class SimulationDocument(TypedDict):
     schemaVersion: Literal[1]
     cluster: str
     node: SimulatedNodeJson
+    otherNodes: list[str]
+    """The cluster's other node profiles, which --node selects."""
+    otherClusters: list[str]
+    """The other clusters with pods, which --cluster selects."""
     population: PopulationJson
     eligible: int
     """The number of pods that can run on the node, of which those that fit are simulated."""
@@ -643,12 +648,26 @@ def _serialize_oom_candidate(
     return document
 
 
-def build_simulation_document(simulation: Simulation) -> SimulationDocument:
-    """Build the document, with pods by namespace, kind and name and steps by time."""
+def build_simulation_document(
+    simulation: Simulation, clusters: Sequence[EvaluatedCluster]
+) -> SimulationDocument:
+    """Build the document, with pods by namespace, kind and name and steps by time.
+
+    `clusters` are those from which the simulated node was chosen.
+    """
+    other_nodes, other_clusters = [], []
+    for cluster in clusters:
+        if cluster.cluster.name == simulation.cluster:
+            names = [kubelet.node.name for kubelet in cluster.kubelets]
+            other_nodes = [name for name in names if name != simulation.kubelet.node.name]
+        elif cluster.evaluations:
+            other_clusters.append(cluster.cluster.name)
     return {
         "schemaVersion": 1,
         "cluster": simulation.cluster,
         "node": _serialize_node(simulation),
+        "otherNodes": other_nodes,
+        "otherClusters": other_clusters,
         "eligible": simulation.eligible,
         "unrequestedUsage": format_bytes(simulation.unrequested_usage),
         "population": serialize_population(simulation.population),

@@ -21,6 +21,7 @@ from qoslint.output.markdown_blocks import render_markdown
 from qoslint.output.prose import format_mebibytes
 from qoslint.reports.rank.prose import (
     describe_deciding_key,
+    describe_exclusions,
     describe_missing_threshold,
     describe_population,
     shorten_pod_names,
@@ -85,8 +86,12 @@ def _build_blocks(document: SimulationDocument, verbosity: int) -> Iterator[Cell
 
 
 def _describe_selection(document: SimulationDocument) -> Iterator[Cell]:
-    """Say if the node has only some of the pods, or more than it could schedule."""
+    """Say which node was chosen, and if it has only some of the pods, or too many."""
     population, count = document["population"], len(document["pods"])
+    if others := document["otherClusters"]:
+        yield f"In cluster {document['cluster']}. Pass --cluster for {join_truncated(others)}."
+    if others := document["otherNodes"]:
+        yield f"On node {document['node']['name']}. Pass --node for {join_truncated(others)}."
     if count < document["eligible"]:
         yield (
             f"Selected {count} of {document['eligible']} eligible pods to fit the node. "
@@ -310,8 +315,9 @@ def _describe_inputs(document: SimulationDocument, names: Sequence[str]) -> Iter
         yield styled(describe_missing_threshold(Signal.MEMORY), "warning")
     if population["kind"] == "possible" and len(names) == document["eligible"]:
         yield describe_population(population, len(names))
-    if excluded := [item["pod"] for item in population["excluded"]]:
-        yield f"Not simulated: {join_truncated(excluded)}"
+    causes = Counter(item["cause"] for item in population["excluded"])
+    if causes:
+        yield f"Not simulated: {describe_exclusions(causes, 'not on the node')}."
 
 
 def _describe_summary(document: SimulationDocument) -> Iterator[str]:

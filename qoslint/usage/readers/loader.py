@@ -44,7 +44,8 @@ class UsageFile(NamedTuple):
 
     def build_notice(self, unused: MeasurementNotice) -> Notice:
         """Return a notice at the line of an unused entry."""
-        return Notice(unused.message, self.name, self.find_line(unused.ref.path))
+        line = self.find_line(unused.ref.path)
+        return Notice(unused.message, self.name, line, is_usage_mismatch=True)
 
 
 _Parser: TypeAlias = Callable[

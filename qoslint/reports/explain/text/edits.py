@@ -17,21 +17,35 @@ from qoslint.reports.explain.text.labels import label_container
 _CHOSEN_BY_USER = "<value>"
 
 
+def has_placeholder(edit_set: EditSetJson) -> bool:
+    """Return whether the user must choose one of the values."""
+    return any(change["after"] is None for change in edit_set["changes"])
+
+
+def adds_limit(edit_set: EditSetJson) -> bool:
+    """Return whether one of the edits writes a limit."""
+    return any("limits" in change["field"].split(".") for change in edit_set["changes"])
+
+
 def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[str]:
     """Yield one line per container and file, such as `app: limits.cpu=1 (web.yaml:12)`."""
     groups: dict[tuple[str | None, str | None], list[EditJson]] = {}
     for change in edit_set["changes"]:
         groups.setdefault((change["container"], _get_file(change)), []).append(change)
+    presets = set()
     for edit in edit_set["unchanged"]:
-        # A value that another file sets is merged, so the chart is not using a preset.
+        # An amount that no values set is from a preset, which the edit would switch off.
         group = groups.get((edit["container"], _get_file(edit)))
-        if group and edit["helmValue"]:
+        if group and edit["helmValue"] and not edit["helmValue"]["isSet"]:
             group.append(edit)
+            presets.add((edit["container"], _get_file(edit)))
     # One key can size several containers.
     labels: dict[str, list[str]] = {}
-    for (container, _), edits in groups.items():
+    for (container, file), edits in groups.items():
         assignments = _format_resources_value(edits) or ", ".join(map(format_assignment, edits))
         advice = f"{assignments} ({format_source(edits[0])})"
+        if (container, file) in presets:
+            advice += ". The other amounts repeat the chart's preset, which this replaces."
         labels.setdefault(advice, []).append(label_container(pod, container))
     for advice, containers in labels.items():
         yield f"{join_with_and(containers)}: {advice}"
@@ -57,7 +71,7 @@ def _format_resources_value(edits: Sequence[EditJson]) -> str:
 
 def _get_key(edit: EditJson) -> str:
     if edit["helmValue"]:
-        return edit["helmValue"]["key"]
+        return edit["helmValue"]["name"]
     return edit["objectField"] or edit["field"]
 
 

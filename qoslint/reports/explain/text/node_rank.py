@@ -36,7 +36,7 @@ def describe_rank(rank: WorkloadRankJson, verbose: bool) -> Iterator[Block]:
         basis = "measured usage"
     position = f"{_format_position(row)} of {ranking['count']}"
     earliest = row["earliest"]["bound"]
-    if row["evictable"] and earliest < row["position"]:
+    if verbose and row["evictable"] and earliest < row["position"]:
         position = f"as early as {earliest} of {ranking['count']}"
         basis = f"{_format_position(row)} at {basis}"
     yield join(

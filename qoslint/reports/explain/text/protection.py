@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.text import join_with_and
+from qoslint.cluster.admission.wording import format_size
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.output.console import Block, Role, join, styled
@@ -12,10 +13,12 @@ from qoslint.output.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.protection import PriorityAdviceJson, ProtectionJson, ResizeJson
 from qoslint.reports.explain.text.edits import (
+    adds_limit,
     describe_cost,
     format_assignment,
     format_edit_set,
     format_source,
+    has_placeholder,
 )
 from qoslint.reports.explain.text.labels import abridge
 
@@ -28,11 +31,19 @@ GROUP_NAMES: dict[str, str] = {
 }
 
 
-def describe_group(protection: ProtectionJson) -> Block:
-    """State the group and its reason in one sentence."""
-    role: Role = "warning" if protection["group"] == EvictionGroup.EXPOSED else "good"
-    name = styled(GROUP_NAMES[protection["group"]], role)
-    return join("Eviction: ", name, f". {_explain_group(protection)}")
+def describe_group(protection: ProtectionJson) -> Iterator[Block]:
+    """State the group and its reason, and then the containers that can exceed their request."""
+    is_safe = protection["group"] != EvictionGroup.EXPOSED and not protection["uncertain"]
+    role: Role = "good" if is_safe else "warning"
+    name = "unknown" if protection["uncertain"] else GROUP_NAMES[protection["group"]]
+    yield join("Eviction: ", styled(name, role), f". {_explain_group(protection)}")
+    causes = []
+    for cause in protection["causes"]:
+        excess = f"by {format_size(cause['excess'])}" if cause["excess"] else "no limit"
+        causes.append(f"{cause['container'] or 'the pod'} ({excess})")
+    if causes:
+        label = "Can still exceed it" if is_safe else "Cause"
+        yield f"{label}: {join_truncated(causes)}."
 
 
 def _explain_group(protection: ProtectionJson) -> str:
@@ -41,23 +52,31 @@ def _explain_group(protection: ProtectionJson) -> str:
         return "It is critical, so the kubelet skips it."
     if protection["resource"] is None:
         return "No request protects against this signal."
+    if protection["uncertain"]:
+        return f"Unknown input may let it exceed its {request}."
+    if group == EvictionGroup.WITHIN_REQUEST and protection["measured"]:
+        return f"It was measured within its {request}."
     if group == EvictionGroup.WITHIN_REQUEST:
-        verb = "was measured within" if protection["measured"] else "cannot exceed"
-        return f"It {verb} its {request}, so it is evicted late."
+        return f"It cannot exceed its {request}, so it goes late."
     if protection["minimums"]:
         return f"Its autoscaler may lower its {request}, and then it goes first."
     if not protection["hasRequest"]:
         return f"It has no {request}, so it is among the first to go."
     if protection["measured"]:
         return f"It was measured over its {request}, so it goes first."
-    return f"It can exceed its {request}, and then goes first."
+    amount = ""
+    if protection["resource"] == MEMORY:
+        amount = (
+            f" by {format_size(protection['excess'])}" if protection["excess"] else " by any amount"
+        )
+    return f"It can exceed its {request}{amount}, and then goes first."
 
 
 def describe_remedies(
     pod: PodExplanation, protection: ProtectionJson, verbose: bool
 ) -> Iterator[str]:
-    """Describe the change of resources, and then that of the priority."""
-    resize, priority = protection["resize"], protection["priority"]
+    """Describe the changes of resources that protect the pod."""
+    resize = protection["resize"]
     if pod["result"]["unknowns"] and protection["group"] != EvictionGroup.NEVER_EVICTED:
         yield "  This assumes that the unknown input changes neither resources nor priority."
     is_resolved = resize is not None and resize["obstacle"] is None
@@ -65,6 +84,11 @@ def describe_remedies(
         yield "To protect it, set:"
         yield from abridge(format_edit_set(pod, resize), verbose, _MAX_LISTED_EDITS)
         yield from _describe_consequences(pod, protection, resize, verbose)
+    peak_resize = protection["peakResize"]
+    if peak_resize and not (resize and resize["changes"] == peak_resize["changes"]):
+        yield "To cover only its measured peak, set:"
+        yield from abridge(format_edit_set(pod, peak_resize), verbose, _MAX_LISTED_EDITS)
+        yield from _describe_consequences(pod, protection, peak_resize, verbose)
     if minimums := protection["minimums"]:
         yield "Also set:" if resize else "To protect it, set:"
         for minimum in minimums:
@@ -75,8 +99,6 @@ def describe_remedies(
             f"To protect it, the {owner} must give {fixed} a {protection['resource']} request "
             "equal to its limit."
         )
-    if priority:
-        yield from _describe_priority(priority)
 
 
 def _describe_consequences(
@@ -88,14 +110,12 @@ def _describe_consequences(
             yield "  With --usage FILE, the request only has to cover the measured peak."
         return
     yield from describe_cost(pod, resize["cost"], verbose)
-    effect = "OOM-killed" if protection["resource"] == MEMORY else "evicted"
-    if any(change["after"] is None for change in resize["changes"]):
-        yield f"  Use one value for both. Beyond it, the pod is {effect}."
-    elif any("limits." in change["field"] for change in resize["changes"]):
-        yield f"  Beyond the limit it is {effect}. If it needs more, raise both values."
+    if adds_limit(resize) and not has_placeholder(resize):
+        yield "  The new limit is the peak in its history, plus headroom."
 
 
-def _describe_priority(advice: PriorityAdviceJson) -> Iterator[str]:
+def describe_priority(advice: PriorityAdviceJson) -> Iterator[str]:
+    """Say which priority would make the pod last in its group."""
     change = advice["change"]
     yield f"To outlast similar pods, it needs a priority above {advice['highestRival']}:"
     yield f"  - {format_assignment(change, '<name>')} ({format_source(change)})"

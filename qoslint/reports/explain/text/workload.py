@@ -16,6 +16,7 @@ from qoslint.reports.explain.document import (
     QosJson,
     QosResourceJson,
 )
+from qoslint.reports.explain.edits import EditSetJson
 from qoslint.reports.explain.text.admission import (
     describe_admission,
     describe_manifest,
@@ -23,7 +24,8 @@ from qoslint.reports.explain.text.admission import (
     describe_scaling,
     describe_unknowns,
 )
-from qoslint.reports.explain.text.guaranteed import describe_guaranteed_edits
+from qoslint.reports.explain.text.edits import has_placeholder
+from qoslint.reports.explain.text.guaranteed import describe_guaranteed_edits, is_recipe_relevant
 from qoslint.reports.explain.text.labels import (
     abridge,
     build_section,
@@ -32,7 +34,11 @@ from qoslint.reports.explain.text.labels import (
     label_container,
 )
 from qoslint.reports.explain.text.node_rank import describe_rank
-from qoslint.reports.explain.text.protection import describe_group, describe_remedies
+from qoslint.reports.explain.text.protection import (
+    describe_group,
+    describe_priority,
+    describe_remedies,
+)
 from qoslint.reports.explain.text.runtime import (
     describe_node,
     describe_scheduling,
@@ -122,24 +128,37 @@ def _describe_pod(pod: PodExplanation, verbose: bool) -> Iterator[Block]:
     if evaluation and pod["qos"]:
         label = "Why" if pod["result"]["qosClass"] else "In the case shown"
         yield f"{label}: {_explain_class(pod['qos'])}."
+    if protection := pod["eviction"]:
+        yield from describe_group(protection)
+    yield from _describe_advice(pod, verbose)
+    if evaluation and pod["qos"]:
         yield from _tabulate_resources(pod, evaluation, pod["qos"], verbose)
         yield from _describe_memory_qos(pod, evaluation, verbose)
         if warnings := abridge(dict.fromkeys(_list_warnings(pod, evaluation, verbose)), verbose):
             yield styled("Warning:", "warning")
             yield from warnings
     yield from describe_scaling(pod["scaled"], verbose)
-    if pod["guaranteed"]:
-        yield from describe_guaranteed_edits(pod, pod["guaranteed"], verbose)
-    if protection := pod["eviction"]:
-        yield describe_group(protection)
-        if pod["rank"]:
-            yield from describe_rank(pod["rank"], verbose)
-        yield from describe_remedies(pod, protection, verbose)
-        resize = protection["resize"]
-        if resize and not pod["usage"] and any(not edit["after"] for edit in resize["changes"]):
-            yield "For a <value>, run `qoslint snapshot` or pass `--usage FILE`."
+    if protection and pod["rank"]:
+        yield from describe_rank(pod["rank"], verbose)
     if verbose:
         yield from _describe_derivation(pod)
+
+
+def _describe_advice(pod: PodExplanation, verbose: bool) -> Iterator[str]:
+    """Give the edits that protect the pod, those for Guaranteed, and then a better priority."""
+    protection, guaranteed = pod["eviction"], pod["guaranteed"]
+    shown: list[EditSetJson | None] = []
+    if protection:
+        yield from describe_remedies(pod, protection, verbose)
+        shown.append(protection["resize"])
+    if guaranteed and (verbose or is_recipe_relevant(guaranteed)):
+        yield from describe_guaranteed_edits(pod, guaranteed, verbose)
+        shown.append(guaranteed["proposal"])
+    if any(edit_set and has_placeholder(edit_set) for edit_set in shown):
+        yield "  For <value>, measure the peak usage (`qoslint snapshot`) and add headroom."
+    # No priority helps a pod that is over its request, so the resize comes first.
+    if protection and protection["priority"] and (verbose or not protection["resize"]):
+        yield from describe_priority(protection["priority"])
 
 
 def _explain_class(qos: QosJson) -> str:
@@ -230,7 +249,7 @@ def _tabulate_resources(
         yield f"and {len(owners) - len(shown)} more containers"
     for count, (source, location) in enumerate(footnotes.items(), start=1):
         yield styled(f"{'*' * count} from {source}{location}", "faint")
-    if any(".." in scores for _, _, scores in shown):
+    if verbose and any(".." in scores for _, _, scores in shown):
         yield styled("oom_score_adj depends on the memory of the node.", "faint")
     if not pod["nodes"]:
         yield styled(

@@ -31,12 +31,14 @@ export function renderGroups(workloads) {
   const legend = counts.map(
     ({ group, label }) => html`<span><i class=${group}></i>${label}</span>`,
   );
+  const unranked = workloads.length - ranked.length;
   const exposed = groups.get("exposed") ?? [];
   return html`<section id="exposed">
     <h2>Exposed to eviction: ${exposed.length} of ${ranked.length} workloads</h2>
     <p class="muted">
       The kubelet evicts a pod that is over its memory request before all pods that are not,
       whatever their priorities.
+      ${unranked ? `Not ranked: ${unranked} (hooks, and pods that are unknown or do not run).` : ""}
     </p>
     <div class="bar" role="img" aria-label=${counts.map(({ label }) => label).join(", ")}>${segments}</div>
     <p class="legend">${legend}</p>

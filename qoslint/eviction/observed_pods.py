@@ -54,8 +54,8 @@ def observe_population(
         return _build_sampled_population(cluster, kubelet, declared, measured, sample)
     members: list[NodePod] = []
     for replicas in group_by(declared.members, lambda member: member.evaluated).values():
-        named = _name_measured_replicas(replicas, measured)
-        members += named or _mark_crashed_replicas(replicas, cluster)
+        measured_replicas = _name_measured_replicas(replicas, measured)
+        members += measured_replicas or _mark_crashed_replicas(replicas, cluster)
     return create_population(declared.kind, members, declared.excluded, kubelet)
 
 

@@ -347,7 +347,7 @@ def select_node(
 
 
 def _find_named(plan: SimulationPlan, cluster: EvaluatedCluster) -> set[EvaluatedWorkload]:
-    named = set()
+    named: set[EvaluatedWorkload] = set()
     for name in plan.workloads:
         named.update(evaluated for evaluated, _ in find_workload(name, (cluster,)))
     return named

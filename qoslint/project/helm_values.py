@@ -11,6 +11,7 @@ from qoslint.output.documents import HelmValueJson
 from qoslint.project.state import ProjectState
 from qoslint.source.document import LocationQuery, parse_if_text
 from qoslint.source.edit.fields import SourceFiles
+from qoslint.source.encoding import read_text
 from qoslint.source.paths import PathSet
 from qoslint.targets.field_sources import FieldSources
 
@@ -33,9 +34,12 @@ def find_helm_values(
     sources = build_field_sources(state, SourceFiles(state.read_text), editable.contains)
     fields = sources.find(queries.values())
 
+    # The defaults of a remote chart are in its mount.
+    tree = state.loader.tree.with_mounts(state.loader.fetcher.mounts.open)
+
     @cache
     def parse(file: str) -> object:
-        return parse_if_text(state.read_text(file))
+        return parse_if_text(read_text(tree, file))
 
     def has_value(location: Location) -> bool:
         values = parse(location.remote_file or location.file)

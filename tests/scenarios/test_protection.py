@@ -5,11 +5,21 @@ import json
 import pytest
 
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
-from tests.usage.snapshot.manifests import autoscaler, build_object, deployment, limit_range, memory
+from tests.usage.snapshot.manifests import (
+    PEAK,
+    autoscaler,
+    build_object,
+    deployment,
+    limit_range,
+    memory,
+    snapshot,
+)
 
 NODE = "nodes: [{name: a, capacity: {memory: 8Gi}}]\n"
 PROTECTED = NODE + "expect: [{pods: {name: db}, protected: true}]\n"
 TALOS = "machine:\n  kubelet:\n    extraConfig:\n      evictionHard: {memory.available: 750Mi}\n"
+TALOS_DOCUMENT = "apiVersion: v1alpha1\nkind: KubeletConfig\nconfig:\n  evictionHard: {memory.available: 750Mi}\n"
+EXPORTER = "        - {name: exporter, image: i, resources: %s}\n"
 
 
 def make_workload(name="db", request="2Gi", limit="2Gi", kind="Deployment", spec=""):
@@ -117,13 +127,13 @@ def test_only_the_exposing_edit_is_named(history):
     )
 
 
-@pytest.mark.parametrize(("written", "limit"), [(None, "<value>"), (8, "16Mi"), (900, "900Mi")])
-def test_a_small_minimum_is_not_advised_as_the_limit(qoslint, repository, written, limit):
+@pytest.mark.parametrize("written", [None, 8, 900])
+def test_a_small_minimum_is_not_advised_as_the_limit(qoslint, repository, written):
     repository.write(
         {"db.yaml": deployment("db", memory(written)), "vpa.yaml": autoscaler("db", "16Mi")}
     )
     advice = qoslint("explain", "db").stdout.partition("To protect it")[2]
-    assert f"limits.memory={limit}" in advice
+    assert "limits.memory=<value>" in advice
 
 
 @pytest.mark.parametrize("written", ["512Mi", "2Gi"])
@@ -153,7 +163,7 @@ def test_deployment_with_a_claim_is_stateful(qoslint, repository):
         }
     )
     (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
-    assert ranking["exposedStateful"]["pods"] == ["shop/Deployment/db"]
+    assert [row["pod"] for row in ranking["rows"] if row["stateful"]] == ["shop/Deployment/db"]
 
 
 def test_only_the_roles_with_data_are_stateful(qoslint, repository):
@@ -171,7 +181,7 @@ def test_two_single_nodes(qoslint, repository):
         for name in "ab"
     ]
     repository.write({".qoslint.yaml": json.dumps({"nodes": nodes}), "db.yaml": make_workload()})
-    assert "The order is the same on b." in qoslint("rank").stdout
+    assert qoslint("rank").stdout.count("shop/db") == 2
     (ranking,) = json.loads(qoslint("rank", "--node=a", "-ojson").stdout)["rankings"]
     assert ranking["population"]["kind"] == "possible"
     assert "Eviction rank on a:" in qoslint("explain", "db").stdout
@@ -194,8 +204,9 @@ def test_simulation_selects_pods_unless_they_are_stated(qoslint, repository):
     ("config", "severity"),
     [("{}", "warning"), (NODE.replace("name: a", "name: a, kubeletConfig: talos.yaml"), "error")],
 )
-def test_talos_patch_is_reported_at_its_line(qoslint, repository, config, severity):
-    repository.write({".qoslint.yaml": config, "talos.yaml": TALOS, "db.yaml": make_workload()})
+@pytest.mark.parametrize("patch", [TALOS, TALOS_DOCUMENT])
+def test_talos_patch_is_reported_at_its_line(qoslint, repository, config, severity, patch):
+    repository.write({".qoslint.yaml": config, "talos.yaml": patch, "db.yaml": make_workload()})
     assert list_findings(qoslint("check", "-ojson")) == [("QOS601", severity)]
     assert "talos.yaml:4" in qoslint("check").stdout
 
@@ -282,3 +293,157 @@ def test_a_file_without_a_kind_that_mentions_the_kubelet_need_not_parse():
     text = "kubelet: {enabled: true}\ningress:\n  apiVersion: v1\n  host: @HOST@\n"
     parsed = parse_file_text("values.yaml", text, KindFilter(frozenset(), frozenset()))
     assert parsed == ParsedFile(reason=UnreadReason.NO_KIND)
+
+
+def test_a_request_cut_beside_an_exporter_warns_at_the_cut(history):
+    before = deployment("db", memory(2048, 2048)) + EXPORTER % memory(128, 192)
+    after = deployment("db", memory(256, 2048)) + EXPORTER % memory(100, 192)
+    (finding,) = check_change(history, {"db.yaml": before}, {"db.yaml": after})
+    assert (finding["rule"], finding["at"]["line"]) == ("QOS002", 16)
+    assert "exporter" not in finding["message"]
+    assert finding["help"] == "Raise the memory request of container 'app' to its limit 2Gi."
+
+
+@pytest.mark.parametrize(("base_request", "rules"), [(2048, ["QOS002"]), (256, [])])
+def test_a_new_container_warns_only_if_the_pod_was_protected(history, base_request, rules):
+    before = deployment("db", memory(base_request, 2048))
+    after = before + EXPORTER % memory(128, 192)
+    findings = check_change(history, {"db.yaml": before}, {"db.yaml": after})
+    assert [item["rule"] for item in findings] == rules
+
+
+@pytest.mark.parametrize("nodes", ["", "nodes: [k3s/4cpu-8gi]\n"])
+@pytest.mark.parametrize(("written", "expected"), [("1Gi", [("QOS401", "error")]), ("2Gi", [])])
+def test_protected_needs_no_node_or_threshold(qoslint, repository, nodes, written, expected):
+    config = PROTECTED.replace(NODE, nodes)
+    repository.write({".qoslint.yaml": config, "db.yaml": make_workload(request=written)})
+    assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == expected
+
+
+@pytest.mark.parametrize(
+    ("node", "rule", "severity"),
+    [
+        ("k3s/4cpu-8gi", "QOS602", "note"),
+        ("{extends: k3s/4cpu-8gi, kubelet: {maxPods: 50}}", "QOS602", "note"),
+        (
+            "{extends: k3s/4cpu-8gi, kubelet: {evictionHard: {pid.available: 5%}}}",
+            "QOS602",
+            "error",
+        ),
+        ("eks/m6i.large", "QOS409", "note"),
+        ("{extends: eks/m6i.large, kubelet: {evictionMaxPodGracePeriod: 5}}", "QOS409", "warning"),
+    ],
+)
+def test_a_finding_about_a_preset_is_a_note(qoslint, repository, node, rule, severity):
+    workload = make_workload(kind="StatefulSet", spec="terminationGracePeriodSeconds: 90")
+    repository.write({".qoslint.yaml": f"nodes: [{node}]", "db.yaml": workload})
+    assert list_findings(qoslint("check", f"--select={rule}", "-ojson")) == [(rule, severity)]
+
+
+def test_the_help_for_a_built_in_class_does_not_edit_the_pod(qoslint, repository):
+    job = make_job("compact", spec={"priorityClassName": "system-cluster-critical"})
+    repository.write({"job.json": job, "db.yaml": make_workload()})
+    (finding,) = json.loads(qoslint("check", "--select=QOS308", "-ojson").stdout)["findings"]
+    assert finding["help"].startswith("Create a PriorityClass of your own")
+
+
+def test_explain_names_the_excess_and_its_cause(qoslint, repository):
+    repository.write(
+        {"db.yaml": deployment("db", memory(2048, 2048)) + EXPORTER % memory(128, 192)}
+    )
+    _, _, *lines = qoslint("explain", "db").stdout.splitlines()
+    assert lines[:4] == [
+        "Eviction: exposed. It can exceed its memory request by 64Mi, and then goes first.",
+        "Cause: exporter (by 64Mi).",
+        "To protect it, set:",
+        "  - exporter: requests.memory=192Mi (db.yaml:17)",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("usage", "environment", "amount"),
+    [
+        (PEAK, "", "528Mi"),
+        ({**PEAK, "memory": "40Mi"}, "", "256Mi"),
+        ({**PEAK, "days": 2}, "", None),
+        ({"memory": "400Mi"}, "", None),
+        (PEAK, "          env: [{name: JAVA_TOOL_OPTIONS, value: -Xmx2g}]\n", None),
+    ],
+)
+def test_only_history_gives_a_new_limit(qoslint, repository, usage, environment, amount):
+    repository.write(
+        {
+            ".qoslint.yaml": "snapshot: snapshot.json",
+            "snapshot.json": snapshot({"shop/db": {**usage, "cpu": "20m"}}),
+            "db.yaml": deployment("db", memory(256)) + environment,
+        }
+    )
+    (pod,) = json.loads(qoslint("explain", "db", "-ojson").stdout)["pods"]
+    protecting, guaranteeing = (
+        {change["field"]: change["after"] for change in edits["changes"]}
+        for edits in (pod["eviction"]["resize"], pod["guaranteed"]["proposal"])
+    )
+    assert protecting == {"requests.memory": amount, "limits.memory": amount}
+    assert guaranteeing == {**protecting, "requests.cpu": None, "limits.cpu": None}
+
+
+def make_job(name, annotations=None, spec=None):
+    pod = {"restartPolicy": "Never", "containers": [{"name": "app", "image": "i"}], **(spec or {})}
+    job = build_object("Job", name, api_version="batch/v1", spec={"template": {"spec": pod}})
+    job["metadata"]["annotations"] = annotations or {}
+    return json.dumps(job)
+
+
+@pytest.mark.parametrize("key", ["helm.sh/hook", "argocd.argoproj.io/hook"])
+def test_a_hook_counts_only_if_it_is_named_or_running(qoslint, repository, key):
+    repository.write(
+        {
+            ".qoslint.yaml": NODE + "expect: [{pods: {namespace: shop}, protected: true}]",
+            "db.yaml": make_workload(),
+            "hook.json": make_job("migrate", {key: "pre-install"}),
+            "top.txt": "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nshop migrate-x2k9l app 1m 9Mi\n",
+        }
+    )
+    assert "Not ranked: 1 hook." in qoslint("rank").stdout
+    assert "Not simulated: 1 hook." in qoslint("simulate").stdout
+    assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == []
+    for command in (["rank", "--usage=top.txt"], ["rank", "--pod=migrate"]):
+        assert "1  shop/migrate" in qoslint(*command).stdout
+    assert "Simulated 2 pods" in qoslint("simulate", "--ramp=migrate=1Gi").stdout
+    assert "Eviction rank on a: 1 of 2" in qoslint("explain", "migrate").stdout
+    repository.write({".qoslint.yaml": "expect: [{pods: {name: migrate}, protected: true}]"})
+    assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == [("QOS401", "error")]
+
+
+def test_a_cut_table_keeps_services_and_exposed_stateful_pods(qoslint, repository):
+    repository.write({f"job{n}.json": make_job(f"job{n:02}") for n in range(12)})
+    services = "".join(deployment(f"web{n:02}", memory(100 + n, 1000)) for n in range(15))
+    database = deployment("db", memory(999, 1000), kind="StatefulSet")
+    repository.write({"all.yaml": services + database})
+    lines = qoslint("rank").stdout.splitlines()
+    rows = [line.split() for line in lines if "shop/" in line]
+    jobs, webs = [f"job{n:02}" for n in range(9)], [f"web{n:02}" for n in range(10)]
+    assert [row[1].removeprefix("shop/") for row in rows] == [*jobs, *webs, "db"]
+    assert (rows[-1][0], rows[-1][-1]) == ("28", "stateful")
+    assert lines[-3] == "Not shown: 8 exposed."
+    assert len(json.loads(qoslint("rank", "-ojson").stdout)["rankings"][0]["rows"]) == 28
+
+
+def test_simulation_uses_the_node_of_the_ramped_pod(qoslint, repository):
+    nodes = [
+        {"name": name, "capacity": {"memory": "5Gi"}, "labels": {"pool": name}} for name in "ab"
+    ]
+    repository.write(
+        {
+            ".qoslint.yaml": json.dumps({"nodes": nodes}),
+            "web.yaml": make_workload("api") + make_workload("web", spec="nodeSelector: {pool: b}"),
+            "db.yaml": make_workload(kind="StatefulSet"),
+        }
+    )
+    assert qoslint("simulate").stdout.startswith("On node a. Pass --node for b.")
+    document = json.loads(qoslint("simulate", "--ramp=web=1Gi", "-ojson").stdout)
+    assert document["node"]["name"] == "b"
+    assert [pod["pod"] for pod in document["pods"]] == [
+        "shop/Deployment/web",
+        "shop/StatefulSet/db",
+    ]

@@ -1,4 +1,4 @@
-"""Proposed edits make a pod Guaranteed when applied to its manifest."""
+"""Proposed edits make a pod Guaranteed or protected, and never guess a limit."""
 
 from __future__ import annotations
 
@@ -8,14 +8,19 @@ import random
 
 import pytest
 
+from qoslint.analysis.protection import find_protection
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.quantity import ZERO, parse_quantity
+from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.load import load_request
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.guaranteed import propose_guaranteed_edits
+from qoslint.usage.measurements import NO_MEASUREMENTS
 
 NAMESPACES = 12
 PODS = 240
@@ -37,24 +42,21 @@ def test_every_proposed_edit_makes_the_pod_guaranteed(tmp_path, version):
         effective = evaluated.effective
         if effective is None or effective.admitted is False:
             continue
-        all_proposals = list(
-            propose_guaranteed_edits(evaluated.workload, effective, cluster.cluster)
-        )
+        proposal = propose_guaranteed_edits(evaluated.workload, effective, cluster.cluster)
         if effective.possible_classes == (QOSClass.GUARANTEED,):
-            assert all_proposals == []
+            assert proposal is None
             continue
-        assert all_proposals
         possible += 1
-        for proposal in all_proposals:
-            if proposal.works:
-                edited = apply_edits(evaluated.workload.object.data, proposal.edits)
-                edited["metadata"]["name"] = f"edit-{len(improved)}"
-                improved.append(edited)
-            else:
-                after = proposal.after
-                assert after.rejections or len(after.effective.possible_classes) > 1
+        assert_no_new_limit(proposal.edits, proposal.placeholders, effective)
+        if proposal.works:
+            edited = apply_edits(evaluated.workload.object.data, proposal.edits)
+            edited["metadata"]["name"] = f"edit-{len(improved)}"
+            improved.append(edited)
+        else:
+            after = proposal.after
+            assert after.rejections or len(after.effective.possible_classes) > 1
     assert possible > PODS // 5
-    assert len(improved) > possible
+    assert len(improved) > possible // 2
     effective_pods = {
         evaluated.workload.object.name: evaluated.effective
         for evaluated, _ in evaluate_objects(tmp_path / "after", [*scopes, *improved], version)
@@ -63,6 +65,49 @@ def test_every_proposed_edit_makes_the_pod_guaranteed(tmp_path, version):
     for effective in effective_pods.values():
         assert effective.admitted is not False
         assert effective.possible_classes == (QOSClass.GUARANTEED,)
+
+
+@pytest.mark.parametrize("version", ["1.33", "1.36"])
+def test_advice_protects_the_pod_without_guessing_a_limit(tmp_path, version):
+    rng = random.Random(version)
+    scopes = [item for n in range(NAMESPACES) for item in generate_scope(rng, f"n{n}")]
+    pods = [generate_pod(rng, number) for number in range(PODS // 2)]
+    protected, filled = [], 0
+    for evaluated, cluster in evaluate_objects(tmp_path / "before", [*scopes, *pods], version):
+        protection = find_protection(evaluated, cluster, Signal.MEMORY, NO_MEASUREMENTS, ())
+        if protection is None or protection.resize is None:
+            continue
+        edits, placeholders = protection.resize.resize
+        assert_no_new_limit(edits, placeholders, evaluated.effective)
+        if protection.resize.obstacle is None:
+            # The user measures a peak that qoslint cannot know, unless the namespace bounds it.
+            is_bounded = bool(evaluated.effective.namespace_scope.scope.limit_ranges)
+            chosen = [
+                (path, "3Gi" if path in placeholders and not is_bounded else value)
+                for path, value in edits
+            ]
+            filled += bool(placeholders)
+            protected.append(apply_edits(evaluated.workload.object.data, chosen))
+    assert filled > 5
+    assert len(protected) > filled + 5
+    for evaluated, _ in evaluate_objects(tmp_path / "after", [*scopes, *protected], version):
+        effective = evaluated.effective
+        assert effective.admitted is not False
+        group = compute_eviction_group(effective.pod, effective.features)
+        assert group is EvictionGroup.WITHIN_REQUEST
+
+
+def assert_no_new_limit(edits, placeholders, effective):
+    """Require that each advised amount is a limit that admission already gives that block."""
+    for path, value in edits:
+        if path in placeholders:
+            continue
+        limits = set()
+        for outcome in effective.outcomes:
+            blocks = {key: item.resources for key, item in outcome.pod.containers_with_paths()}
+            block = {(): outcome.pod.resources, **blocks}[path[:-3]]
+            limits.add(block.limits.get(path[-1], ZERO).nanos)
+        assert parse_quantity(value).nanos in limits - {0}
 
 
 def evaluate_objects(directory, items, version):

@@ -88,7 +88,13 @@ class Output(NamedTuple):
 
 def _count_caveats(groups: Sequence[GapGroup], notices: Sequence[Notice]) -> Iterator[str]:
     if groups:
-        yield f"not checked: {count_gaps(groups)}. Add -v for details."
+        named = f"not checked: {'; '.join(entry.text for entry in describe_groups(groups))}"
+        fits = len(f"qoslint: {named}. Add -v.") <= _CAVEAT_WIDTH
+        yield (
+            f"{named}. Add -v."
+            if fits
+            else f"not checked: {count_gaps(groups)}. Add -v for details."
+        )
     counts = Counter(map(_get_notice_noun, notices))
     if counts:
         parts = [format_count(count, noun) for noun, count in counts.items()]

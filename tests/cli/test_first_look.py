@@ -74,13 +74,16 @@ def test_advice_for_a_request_holds_with_and_without_usage(qoslint, repository):
     assert "warning QOS412" in output
 
 
-def test_advice_for_guaranteed_warns_of_a_new_limit(qoslint, repository):
+def test_advice_for_guaranteed_is_hidden_if_it_needs_a_new_limit(qoslint, repository):
     limited = REQUESTS.replace("limits: {", "limits: {cpu: 1, ")
     repository.write(
         {"a.yaml": DEPLOYMENT % ("a", REQUESTS), "b.yaml": DEPLOYMENT % ("b", limited)}
     )
-    assert "throttled" in qoslint("explain", "a").stdout
-    assert "throttled" not in qoslint("explain", "b").stdout
+    assert "For Guaranteed" not in qoslint("explain", "a").stdout
+    assert "limits.cpu=<value>" in qoslint("explain", "a", "-v").stdout
+    assert "For Guaranteed" in qoslint("explain", "b").stdout
+    repository.write({".qoslint.yaml": "expect: [{pods: {name: a}, qos: Guaranteed}]"})
+    assert "For Guaranteed" in qoslint("explain", "a").stdout
 
 
 def test_clusters_lists_directories_of_plain_manifests(qoslint, repository):
@@ -165,9 +168,10 @@ def test_explain_names_the_key_of_a_custom_resource_once(qoslint, repository):
             "web.yaml": DEPLOYMENT % ("web", "{limits: {memory: 1Gi}}"),
         }
     )
-    output = qoslint("explain", "ceph:mgr").stdout
-    assert "(init) and mgr: spec.resources.mgr: {limits: {cpu: <value>, memory: <value>}}" in output
     verbose = qoslint("explain", "ceph:mgr", "-v").stdout
+    assert "(init) and mgr: spec.resources.mgr: {requests: {cpu: <value>," in " ".join(
+        verbose.split()
+    )
     assert "it needs a priority above 0" in verbose
     assert "spec.priorityClassNames.mgr=<name>" in verbose
 

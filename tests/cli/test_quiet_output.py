@@ -167,7 +167,7 @@ def test_missing_namespace_is_one_assumption(qoslint, repository):
 
 
 @pytest.mark.parametrize("command", ["pods", "rank --node m6i.2xlarge"])
-def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repository):
+def test_coverage_takes_two_lines_after_the_answer(command, qoslint, repository):
     repository.write(
         {
             "a.yaml": pod("a"),
@@ -179,11 +179,10 @@ def test_coverage_takes_three_lines_after_the_answer(command, qoslint, repositor
     )
     result = run_in_process(*command.split(), cwd=repository.root, stderr=subprocess.STDOUT)
     assert result.returncode == 0
-    output = result.stdout.lower()
-    lines = output.split("qoslint: ")[-3:]
-    assert output.count("not checked:") == 3
-    assert "pod default/b (qos class unknown) in b.yaml" in lines[0]
-    assert lines[2].endswith("2 objects for other reasons. add -v for the list.\n")
+    assert result.stdout.count("qoslint: ") == 2
+    gaps, notices = result.stdout.splitlines()[-2:]
+    assert gaps == "qoslint: not checked: 2 pods and 2 objects. Add -v for details."
+    assert notices.startswith("qoslint: Add -v to see ")
     verbose = qoslint(*command.split(), "-v")
     assert "custom resource with unknown pods" in verbose.stdout + verbose.stderr
 

@@ -52,7 +52,7 @@ def test_every_command_that_renders_has_the_option(qoslint, repository, command)
     assert result.returncode == 0
     assert "bare" in result.stdout
     assert "built-bare" not in result.stdout
-    assert "not built" in result.stdout + result.stderr
+    assert "not checked" in (result.stdout + result.stderr).lower()
 
 
 def test_rejects_unknown_renderer(qoslint):

@@ -36,8 +36,14 @@ from tests.usage.snapshot.manifests import (
         (memory(None, 420), PEAK, [], memory(None, 528)),
         (memory(100), {**PEAK, "sample": True}, [], memory(464)),
         (memory(100, 420), PEAK, ["--headroom=0"], memory(400, 448)),
-        (memory(500, 1000), {**PEAK, **KILL}, [], memory(500, 1408)),
-        (memory(500, 1000), KILL, [], memory(500, 1408)),
+        (
+            memory(500, 1000),
+            {**PEAK, **KILL},
+            [],
+            "{requests: {memory: 500Mi}, limits: {memory: 2Gi}}",
+        ),
+        (memory(500, 1000), KILL, [], "{requests: {memory: 500Mi}, limits: {memory: 2Gi}}"),
+        (memory(1000, 1000), KILL, [], memory(1408, 1408)),
         (memory(2000, 3000), PEAK, ["--downsize"], memory(464, 3000)),
         (
             "{requests: &same {memory: '420Mi'}, limits: *same} # why",

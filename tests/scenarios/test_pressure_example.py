@@ -226,7 +226,8 @@ def test_one_expectation_is_violated_and_one_satisfied(simulate_text):
         ".qoslint.yaml.)"
     )
     assert findings["QOS401"]["help"] == (
-        "Set its requests equal to its limits. Other usage in this example: DaemonSet "
+        "Raise its requests to its limits. Set a missing limit well above the measured peak. "
+        "Other usage in this example: DaemonSet "
         "monitoring/metrics-agent, Deployment shop/api and StatefulSet shop/redis-cache at their "
         "requests; daemons at 512Mi (from the profile). Evicting DaemonSet "
         "monitoring/log-shipper at 1 byte first does not free enough."
@@ -278,7 +279,7 @@ def test_rank_fits_a_small_terminal():
     document = json.loads(CliRunner().invoke(cli, ["rank", str(EXAMPLE), "-o", "json"]).stdout)
     lines = render_rankings(document, Style(width=80, is_terminal=True)).splitlines()
     assert lines[1:4] == [
-        "#  WORKLOAD                  QOS         PRIO  REQUEST  LIMIT",
+        "#  WORKLOAD                  QOS         PRIO  REQUEST  LIMIT     NOTE",
         "Can exceed the request, evicted first: 4 pods, 1 with no request",
         "1  batch/batch-import        Burstable   -100  2Gi      no limit",
     ]

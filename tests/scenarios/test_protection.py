@@ -18,7 +18,12 @@ from tests.usage.snapshot.manifests import (
 NODE = "nodes: [{name: a, capacity: {memory: 8Gi}}]\n"
 PROTECTED = NODE + "expect: [{pods: {name: db}, protected: true}]\n"
 TALOS = "machine:\n  kubelet:\n    extraConfig:\n      evictionHard: {memory.available: 750Mi}\n"
-TALOS_DOCUMENT = "apiVersion: v1alpha1\nkind: KubeletConfig\nconfig:\n  evictionHard: {memory.available: 750Mi}\n"
+TALOS_DOCUMENT = """\
+apiVersion: v1alpha1
+kind: KubeletConfig
+config:
+  evictionHard: {memory.available: 750Mi}
+"""
 EXPORTER = "        - {name: exporter, image: i, resources: %s}\n"
 
 
@@ -401,7 +406,8 @@ def test_a_hook_counts_only_if_it_is_named_or_running(qoslint, repository, key):
             ".qoslint.yaml": NODE + "expect: [{pods: {namespace: shop}, protected: true}]",
             "db.yaml": make_workload(),
             "hook.json": make_job("migrate", {key: "pre-install"}),
-            "top.txt": "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nshop migrate-x2k9l app 1m 9Mi\n",
+            "top.txt": "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\n"
+            "shop migrate-x2k9l app 1m 9Mi\n",
         }
     )
     assert "Not ranked: 1 hook." in qoslint("rank").stdout

@@ -203,12 +203,12 @@ def _find_own_excess(member: NodePod, features: Features) -> Violated | None:
     if compute_eviction_group(pod, features) is not EvictionGroup.EXPOSED:
         return None
     limit, request = compute_max_memory(pod, features), get_signal_request(pod, _SIGNAL, features)
-    usage = "has no memory limit" if limit is None else f"can use {_format_memory(limit)}"
+    usage = "has no memory limit and" if limit is None else f"can use {_format_memory(limit)} but"
     verb = "requests"
     if list_exposing_requests(member.evaluated.scaled):
         verb = "its autoscaler may request only"
     return Violated(
-        f"{OBJECT} is not protected from eviction: it {usage} but {verb} {request.canonical()}.",
+        f"{OBJECT} is not protected from eviction: it {usage} {verb} {request.canonical()}.",
         _describe_protection(member, features),
     )
 

@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from qoslint.analysis.qos_class import InjectedDemotion, find_injected_demotions
 from qoslint.plugin import OBJECT, Problem, WorkloadView, join_with_and
 
+_EQUAL_AMOUNTS = "Set equal requests and limits, well above the measured peak,"
+
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report each injector that demotes the pod. QOS153 covers pods with size annotations."""
@@ -40,5 +42,5 @@ def _suggest_fix(demotions: list[InjectedDemotion]) -> str:
         return "Exclude the workload from the policy. If it only sets defaults, declare requests."
     keys = dict.fromkeys(key for demotion in demotions for key in demotion.annotations)
     if not keys:
-        return "Raise the requests to the limits in the injector's configuration."
-    return f"Raise the requests to the limits with these annotations: {', '.join(keys)}."
+        return f"{_EQUAL_AMOUNTS} in the injector's configuration."
+    return f"{_EQUAL_AMOUNTS} with these annotations: {', '.join(keys)}."

@@ -22,6 +22,7 @@ from qoslint.reports.rank.details import (
     WORKLOAD_COLUMN,
     describe_details,
     describe_witnesses,
+    is_greater,
 )
 from qoslint.reports.rank.document import RankDocument, RankingJson, RankingRowJson
 from qoslint.reports.rank.prose import (
@@ -99,7 +100,7 @@ def _describe_ranking(
 ) -> Iterator[Cell | Table]:
     yield styled(_format_title(ranking, document), "strong")
     if verbosity >= 0:
-        yield from _describe_caveats(ranking, verbose=verbosity > 0)
+        yield from _describe_caveats(ranking, document["scenario"], verbose=verbosity > 0)
     rows = sorted(ranking["rows"], key=lambda row: _get_display_order(row, ranking["signal"]))
     shown = rows if verbosity > 0 else _select_rows(rows)
     yield _build_table(shown, ranking, document["scenario"], names)
@@ -287,7 +288,7 @@ def _format_usage(row: RankingRowJson, signal: str) -> str:
     return amount if is_count_signal(signal) else format_size(amount)
 
 
-def _describe_caveats(ranking: RankingJson, *, verbose: bool) -> Iterator[Cell]:
+def _describe_caveats(ranking: RankingJson, scenario: str, *, verbose: bool) -> Iterator[Cell]:
     """Yield the facts without which the table would mislead."""
     population, count = ranking["population"], len(ranking["rows"])
     if omitted := ranking["omitted"]:
@@ -301,7 +302,12 @@ def _describe_caveats(ranking: RankingJson, *, verbose: bool) -> Iterator[Cell]:
     if verbose and ranking["capacity"]["quantity"] is None:
         key = ranking["capacity"]["name"]
         yield f"Maximum usage is unknown: set capacity.{key} in the node profile."
-    if verbose and (text := describe_infeasibility(ranking)):
+    # Someone who chooses a scenario should know if it causes no eviction.
+    limits = ranking["limits"]
+    is_harmless = limits is not None and is_greater(limits["min"], ranking["total"])
+    if (verbose or (is_harmless and scenario != "peak")) and (
+        text := describe_infeasibility(ranking)
+    ):
         yield text
     if verbose or _is_overfull(ranking):
         yield describe_population(population, count + omitted)
@@ -322,7 +328,7 @@ def _count_unranked(rankings: Sequence[RankingJson]) -> Iterator[str]:
             if all(item["pod"] in excluded for excluded in elsewhere):
                 causes[item["cause"]] += 1
     if causes:
-        yield f"Not ranked: {describe_exclusions(causes, 'on no node')}."
+        yield f"Not ranked: {describe_exclusions(causes, 'that no node runs')}."
 
 
 def _suggest_next_steps(rankings: Sequence[RankingJson]) -> Iterator[str]:

@@ -252,7 +252,7 @@ TEMPLATE = {"chart/a.yaml": "kind: Pod\nspec:\n{{ if .more }}\n  a: b\n{{ end }}
 
 def test_unparsed_file_is_reported_once(qoslint, shop):
     shop.write(TEMPLATE)
-    lines = qoslint("explain", "web").stderr.splitlines()
+    lines = qoslint("explain", "web", "-v").stderr.splitlines()
     (line,) = (line for line in lines if "chart/a.yaml" in line)
     assert line.startswith("qoslint: not checked: ")
     assert not [line for line in lines if "not understood" in line]
@@ -260,7 +260,7 @@ def test_unparsed_file_is_reported_once(qoslint, shop):
 
 def test_unparsed_file_without_notice_is_counted(qoslint, shop):
     shop.write({**TEMPLATE, "broken.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
-    assert "qoslint: not checked: broken.yaml" in qoslint("explain", "web", "-q").stderr
+    assert "qoslint: not checked: 2 files." in qoslint("explain", "web", "-q").stderr
 
 
 def test_rule_page_lists_options_with_defaults(qoslint):

@@ -58,11 +58,11 @@ def explain_json(explain):
 
 
 def list_assignments(resize):
-    """Return the changes in the syntax of --what-if."""
+    """Return the changes in the syntax of --what-if, with 3Gi for a placeholder."""
     assignments = []
     for change in resize["changes"]:
         prefix = f"{change['container']}:" if change["container"] else ""
-        assignments.append(f"{prefix}{change['field']}={change['after'] or change['example']}")
+        assignments.append(f"{prefix}{change['field']}={change['after'] or '3Gi'}")
     return assignments
 
 
@@ -91,14 +91,17 @@ POD_LEVEL = {"requests": {"memory": "1Gi"}, "limits": {"memory": "3Gi"}}
     [
         ([make_deployment("db", BURSTING)], "app:requests.memory=2Gi"),
         ([make_deployment("db", BURSTING, replicas=0)], "app:requests.memory=2Gi"),
-        ([make_deployment("db", make_container(request="1Gi"))], "app:limits.memory=1Gi"),
+        (
+            [make_deployment("db", make_container(request="1Gi"))],
+            "app:requests.memory=3Gi app:limits.memory=3Gi",
+        ),
         (
             [make_deployment("db", make_container(request="1Gi", limit="1.2Gi"))],
             "app:requests.memory=1.2Gi",
         ),
         (
             [make_deployment("db", make_container())],
-            "app:requests.memory=128Mi app:limits.memory=128Mi",
+            "app:requests.memory=3Gi app:limits.memory=3Gi",
         ),
         ([make_deployment("db", make_container()), DEFAULTS], "app:requests.memory=1Gi"),
         (
@@ -122,7 +125,8 @@ def test_following_the_advice_protects_the_pod(explain_json, objects, expected):
 
 def test_the_text_gives_the_group_the_edit_and_its_line(explain):
     assert (
-        "Eviction: exposed. It can exceed its memory request, and then goes first.\n"
+        "Eviction: exposed. It can exceed its memory request by 1Gi, and then goes first.\n"
+        "Cause: app (by 1Gi).\n"
         "To protect it, set:\n"
         "  - app: requests.memory=2Gi (all.yaml:1)\n"
         "  This reserves another 1024Mi of memory per pod.\n"
@@ -160,7 +164,8 @@ def test_with_usage_the_request_only_has_to_cover_the_peak(
 ):
     repository.write({"usage.txt": f"usage: {{shop/Deployment/db: {{memory: {peak}}}}}"})
     pod = explain_json([make_deployment("db", BURSTING)], "--usage", "usage.txt")
-    assert list_assignments(pod["eviction"]["resize"]) == [f"app:requests.memory={request_}"]
+    assert list_assignments(pod["eviction"]["peakResize"]) == [f"app:requests.memory={request_}"]
+    assert list_assignments(pod["eviction"]["resize"]) == ["app:requests.memory=2Gi"]
 
 
 CLASSES = [make_class("low", 10), make_class("high", 1000), make_class("top", 5000)]
@@ -170,7 +175,7 @@ CLASSES = [make_class("low", 10), make_class("high", 1000), make_class("top", 50
 @pytest.mark.parametrize("container", [CAPPED, BURSTING])
 def test_the_needed_priority_is_stated_without_a_class(explain, container, rival, priority):
     web = make_deployment("web", CAPPED, priorityClassName=rival)
-    text = explain([make_deployment("db", container), web, *CLASSES])
+    text = explain([make_deployment("db", container), web, *CLASSES], "-v")
     assert f"it needs a priority above {priority}:\n  - priorityClassName=<name>" in text
 
 

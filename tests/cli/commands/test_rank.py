@@ -303,6 +303,7 @@ def test_kind_is_shown_only_for_ambiguous_names(run_rank):
     assert names == {"Job/a", "Pod/a", "b", "c", "d"}
 
 
-def test_default_output_names_unranked_workloads(run_rank):
-    text = run_rank(text=FOUR_PODS + make_pod("big", "9Gi")).stdout
-    assert "Not ranked: default/Pod/big (it requests memory 9Gi" in text
+def test_unranked_workloads_are_counted_and_named_if_verbose(run_rank):
+    pods = FOUR_PODS + make_pod("big", "9Gi")
+    assert "Not ranked: 1 pod that no node runs." in run_rank(text=pods).stdout
+    assert "Not ranked: default/Pod/big (it requests memory 9Gi" in run_rank("-v", text=pods).stdout

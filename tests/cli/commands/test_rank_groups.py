@@ -1,4 +1,4 @@
-"""The groups of `qoslint rank`, its summary of large clusters, and the nodes that it assumes."""
+"""The groups of `qoslint rank`, its tables for large clusters, and the nodes that it assumes."""
 
 import json
 import re
@@ -47,11 +47,11 @@ def make_release(count):
 def test_pods_are_grouped_in_the_order_of_the_kubelet(run_rank):
     lines = run_rank("-q", text=FOUR_PODS + CRITICAL).stdout.splitlines()
     assert [" ".join(line.split()) for line in lines[1:]] == [
-        "# WORKLOAD QOS PRIO REQUEST LIMIT",
+        "# WORKLOAD QOS PRIO REQUEST LIMIT NOTE",
         "Can exceed the request, evicted first: 3 pods, 1 with no request",
         "1 default/a BestEffort 0 none no limit",
         "2 default/c Burstable 0 512Mi no limit",
-        "3 default/b Burstable 1000 512Mi no limit",
+        "3 default/b Burstable 1000 512Mi no limit high priority",
         "Cannot exceed the request: 1 pod",
         "5 default/d Burstable 0 1Gi 1Gi",
         "Never evicted (critical): 1 pod",
@@ -68,14 +68,15 @@ def test_measured_usage_decides_the_group(run_rank):
 def test_an_unmeasured_pod_is_not_reported_as_safe(run_rank):
     text = run_rank("--usage", "usage.txt", usage="usage: {default/Pod/b: {memory: 1Mi}}").stdout
     assert "Over the request or able to be, evicted first: 2 pods" in text
-    assert re.search(r"default/c .* no limit\n", text)
+    assert re.search(r"default/c .* no limit +unmeasured\n", text)
 
 
 def test_a_pod_with_an_unknown_sidecar_is_not_reported_as_safe(run_rank):
     pods = make_pod("e", "1Gi", limit="1Gi") + make_pod("f")
     label = ', labels: {sidecar.istio.io/inject: "true"}}\nspec'
     text = run_rank(text=FOUR_PODS + pods.replace("}\nspec", label)).stdout
-    assert "May be exposed: default/e (unknown input)\n" in text
+    assert re.search(r"depending on unknown input: 1 pod\n\S+ +default/e ", text)
+    assert "Not ranked: 1 unknown pod." in text
 
 
 def test_every_evictable_pod_is_exposed_to_pid_pressure(run_rank):
@@ -83,16 +84,15 @@ def test_every_evictable_pod_is_exposed_to_pid_pressure(run_rank):
     assert groups == {**dict.fromkeys("abcd", "exposed"), "dns": "neverEvicted"}
 
 
-def test_a_large_cluster_fits_on_a_screen(run_rank):
+def test_a_large_cluster_is_cut_to_twenty_distinct_rows(run_rank, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
     text = run_rank(text=FOUR_PODS + CRITICAL + DATABASE + make_release(60)).stdout
-    assert len(text.splitlines()) <= 24
     assert max(map(len, text.splitlines())) <= 80
-    assert "Can exceed the request, evicted first: 64 pods, 61 with no request (" in text
-    assert "Stateful, but evicted early: default/db\n" in text
-    assert "Evicted early despite a high priority: default/b\n" in text
+    assert "Can exceed the request, evicted first: 64 pods, 61 with no request\n" in text
+    assert "Not shown: 44 exposed, 1 within request and 1 critical.\n" in text
     names = [row.split()[1] for row in list_rows(text)]
-    assert len(set(names)) == len(names) >= 10
-    assert names[-2:] == ["default/d", "default/dns"]
+    assert len(set(names)) == len(names) == 20
+    assert re.fullmatch(r"\d+ +default/db .* stateful", list_rows(text)[-1])
 
 
 def test_verbose_output_has_every_row_and_its_range(run_rank):
@@ -102,7 +102,7 @@ def test_verbose_output_has_every_row_and_its_range(run_rank):
     assert "possible rank among running pods" in text
 
 
-def test_a_summary_shows_the_largest_cluster_and_counts_the_others(qoslint, repository):
+def test_each_cluster_gets_a_table(qoslint, repository):
     repository.write(
         {
             "dev/all.yaml": FOUR_PODS,
@@ -111,8 +111,8 @@ def test_a_summary_shows_the_largest_cluster_and_counts_the_others(qoslint, repo
         }
     )
     text = qoslint("rank").stdout
-    assert text.startswith("Eviction order on a generic 32Gi node in cluster prod\n")
-    assert "Exposed elsewhere (see --cluster): dev 3 of 4\n" in text
+    assert re.findall(r"on a generic 32Gi node in cluster (\w+)", text) == ["dev", "prod"]
+    assert len(list_rows(text)) == 4 + 20
 
 
 def test_a_variant_is_not_called_a_cluster(qoslint, repository):
@@ -164,5 +164,5 @@ def test_a_node_named_by_its_size_belongs_to_every_pool(run_rank, node, spec):
 def test_says_what_excludes_the_pods(run_rank, arguments, selector, reason):
     pods = (make_pod(name, extra_spec=f"  nodeSelector: {{{selector}}}\n") for name in "abc")
     text = run_rank(*arguments, text=make_priority_class(0) + "".join(pods)).stdout
-    assert "No pods run on this node.\nNot ranked: default/a and 2 more (its nodeSelector" in text
+    assert re.fullmatch(r"No pod runs on .*: its nodeSelector .*\n", text)
     assert reason in text

@@ -98,11 +98,10 @@ def test_a_generic_node_stands_in_for_a_missing_profile(run_simulate):
     assert "OOM-killed" in result.stdout
 
 
-def test_multiple_nodes_require_node_option(run_simulate, simulate_json):
+def test_the_first_of_several_nodes_is_the_default(run_simulate, simulate_json):
     two_nodes = f"{NODE}, {{name: other, capacity: {{memory: 8Gi}}}}"
     result = run_simulate(node=two_nodes)
-    assert result.returncode == 2
-    assert "choose one of 2 nodes with --node NAME: node (cluster main)" in result.stderr
+    assert result.stdout.startswith("On node node. Pass --node for other.")
     assert simulate_json("--node", "other", node=two_nodes)["node"]["memory"] == "8Gi"
 
 

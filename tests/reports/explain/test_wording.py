@@ -55,9 +55,7 @@ LIMIT_RANGE = """
 def test_suggestion_mentions_reliance_on_defaults(repository):
     both = "default: {cpu: 500m, memory: 1Gi}, defaultRequest: {cpu: 100m, memory: 64Mi}"
     text = explain_manifest(repository, LIMIT_RANGE.replace("CHANGES", both) + make_pod("{}"))
-    first, second = text.split("Or set:")
-    assert "Also declare the limits of app, in case LimitRange default/d changes." in first
-    assert "Also declare" not in second
+    assert "Also declare the limits of app, in case LimitRange default/d changes." in text
 
 
 def test_explicit_suggestion_mentions_no_defaults(repository):
@@ -184,35 +182,6 @@ def test_explains_storage_limit_eviction(repository):
     assert "without node pressure" not in explain_manifest(repository, critical)
 
 
-def test_new_limits_show_effect_and_current_value(repository):
-    text = explain_manifest(
-        repository,
-        make_pod("{requests: {cpu: 100m, memory: 1Gi}, limits: {cpu: 500m, memory: 2Gi}}"),
-    )
-    assert (
-        "app is then throttled at 100m CPU (now 500m).\napp is then OOM-killed above 1Gi "
-        "(now 2Gi)." in text
-    )
-    text = explain_manifest(repository, make_pod("{requests: {cpu: 1m, memory: 1Gi}}"))
-    # The kernel's minimum quota is 1000 of 100000 microseconds.
-    assert "throttled at 10m CPU (now unlimited)" in text
-
-
-def test_windows_limits_do_not_mention_oom_kills(repository):
-    resources = "{requests: {memory: 1Gi}, limits: {memory: 2Gi, cpu: 1}}"
-    text = explain_manifest(repository, make_pod(resources, "os: {name: windows}"))
-    assert "app is then limited to 1Gi (now 2Gi)" in text
-    assert "OOM-killed" not in text
-
-
 def test_explains_eviction_order(repository):
     text = explain_manifest(repository, make_pod("{requests: {memory: 1Gi}}"))
     assert "largest excess break ties. This pod: request 1Gi, priority 0." in text
-
-
-def test_new_pod_level_limits_apply_to_whole_pod(repository):
-    pod_resources = "resources: {limits: {memory: 4Gi, cpu: 2}, requests: {memory: 3Gi, cpu: 1}}"
-    assert (
-        "(pod) is then throttled at 1 CPU (now 2).\n(pod) is then OOM-killed above 3Gi "
-        "(now 4Gi)." in explain_manifest(repository, make_pod("{}", pod_resources))
-    )

@@ -277,7 +277,7 @@ def test_missing_priority_class_is_unknown_in_incomplete_cluster(repository):
     text = explain_manifest(repository, make_pod("{}", "priorityClassName: gold"), complete="false")
     assert "may have LimitRanges and classes that are not in the repository." in text
     assert "Unknown: the priority, because PriorityClass gold was not found." in text
-    assert "- app: limits.cpu=<value>, limits.memory=<value>" in text
+    assert "- app: requests.memory=<value>, limits.memory=<value>" in text
 
 
 def test_reports_ignored_pod_level_resources(repository):

@@ -98,9 +98,9 @@ def test_tied_pods_can_be_evicted_in_either_order(check_expectations):
     assert "they are tied" in message
 
 
-def test_no_memory_threshold_means_no_violation(check_expectations):
+def test_no_memory_threshold_means_no_eviction_order(check_expectations):
     node = "{name: k3s, capacity: {memory: 16Gi}, kubelet: {evictionHard: {nodefs.available: 5%}}}"
-    text = make_pod("api", annotations={**OUTLIVES, "expect-protected": "true"})
+    text = make_pod("api", annotations=OUTLIVES)
     assert (
         check_expectations(text + make_pod("import", namespace="batch", limit="1Gi"), nodes=node)
         == []

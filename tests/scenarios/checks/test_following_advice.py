@@ -137,14 +137,14 @@ CASES = [
     Case(
         "QOS101",
         app("{requests: {cpu: 1}}", metadata="annotations: {qoslint.dev/expect-qos: Guaranteed}"),
-        "CPU and memory requests, and equal limits",
+        "CPU and memory limits, and raise its requests to them",
         ("{cpu: 1}", "{cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}"),
         GUARANTEED,
     ),
     Case(
         "QOS102",
         app(EQUAL, spec=f"initContainers: [{container('init')}]"),
-        "Set equal CPU and memory requests and limits",
+        "requests of each container to its limits, and set a missing limit",
         ("resources: {}", f"resources: {EQUAL}"),
         "Guaranteed init 1/1 1Gi/1Gi app 1/1 1Gi/1Gi",
     ),
@@ -193,7 +193,7 @@ CASES = [
     Case(
         "QOS151",
         app(EQUAL, metadata=MESHED),
-        f"Set equal requests and limits with these annotations: ({PROXY}-[a-z-]+(, |.$)){{4}}",
+        f"Set equal requests and limits, .* with these annotations: ({PROXY}-[a-z-]+(, |.$)){{4}}",
         ("inject: enabled", f"inject: enabled, {PROXY_SIZES}"),
         "Guaranteed linkerd-init 1m/1m 32Mi/32Mi linkerd-proxy 1m/1m 32Mi/32Mi app 1/1 1Gi/1Gi",
         "injectors: [linkerd]",
@@ -315,15 +315,15 @@ CASES = [
         app(SMALL, spec="priorityClassName: system-cluster-critical").replace(
             "shop", "kube-system"
         ),
-        "set equal CPU and memory requests and limits",
-        (SMALL, EQUAL),
-        GUARANTEED,
+        "raise the CPU and memory requests of every container to its limits",
+        ("cpu: 100m, memory: 256Mi", "cpu: 200m, memory: 512Mi"),
+        "Guaranteed app 200m/200m 512Mi/512Mi",
         NODES,
     ),
     Case(
         "QOS401",
         above_other_workload(SMALL, "annotations: {qoslint.dev/expect-outlives: name=batch}"),
-        "Set its requests equal to its limits",
+        "Raise its requests to its limits",
         ("cpu: 100m, memory: 256Mi", "cpu: 200m, memory: 512Mi"),
         f"{GUARANTEED}, Guaranteed app 200m/200m 512Mi/512Mi",
         NODES,
@@ -384,7 +384,7 @@ CASES = [
             "volumeMounts: [{name: cache, mountPath: /cache}],",
             spec="volumes: [{name: cache, emptyDir: {medium: Memory}}]",
         ),
-        "Give the writing containers a memory limit, and set `sizeLimit` well below it",
+        "Give the writing containers a memory limit .*, and set `sizeLimit` well below it",
         ("requests(.*)Memory", r"limits\\1Memory, sizeLimit: 64Mi"),
         "Burstable app 0/0 1Gi/1Gi",
     ),
@@ -408,7 +408,7 @@ CASES = [
         app(SMALL),
         r"Set the memory limit to (\w+)\.",
         ("512Mi", r"\1"),
-        "Burstable app 100m/200m 256Mi/672Mi",
+        "Burstable app 100m/200m 256Mi/1Gi",
         usage=snapshot("{memory: 200Mi, oomKilled: '2026-03-01', oomLimit: 512Mi}"),
     ),
     Case(
@@ -422,9 +422,9 @@ CASES = [
     Case(
         "QOS608",
         app("{limits: {cpu: 1500m, memory: 1Gi}}"),
-        "whole number of cores",
-        ("1500m", "1"),
-        GUARANTEED,
+        "Raise .* to a whole number of cores",
+        ("1500m", "2"),
+        "Guaranteed app 2/2 1Gi/1Gi",
         NODES.replace(
             "}}", "}, kubelet: {cpuManagerPolicy: static, kubeReserved: {cpu: '1', memory: 1Gi}}}"
         ),

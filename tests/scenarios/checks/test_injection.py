@@ -91,7 +91,8 @@ def test_attributes_injected_container_to_injector(repository):
         "128Mi below its limit 1Gi."
     )
     assert finding.help == (
-        "Set equal requests and limits with these annotations: sidecar.istio.io/proxyCPU, "
+        "Set equal requests and limits, well above the measured peak, with these annotations: "
+        "sidecar.istio.io/proxyCPU, "
         "sidecar.istio.io/proxyCPULimit, sidecar.istio.io/proxyMemory, "
         "sidecar.istio.io/proxyMemoryLimit."
     )

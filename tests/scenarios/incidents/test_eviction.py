@@ -138,7 +138,7 @@ def test_ranking_prints_sort_keys(run_text):
     }
     keys = "lower priority goes first, then larger usage minus request"
     for arguments in (("--format", "text"), ("--format", "markdown"), DISK):
-        text = run_text("rank", files, *arguments)
+        text = run_text("rank", files, "-v", *arguments)
         assert "Can exceed the request, evicted first" in text
         assert keys in text
 

@@ -19,7 +19,7 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import detect_layout, print_stderr
 from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
-from qoslint.core.escaping import escape_ci_commands
+from qoslint.core.escaping import escape_ci_commands, sanitize_text
 from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.gaps import GapGroup
 from qoslint.core.style import Style
@@ -88,13 +88,12 @@ class Output(NamedTuple):
 
 def _count_caveats(groups: Sequence[GapGroup], notices: Sequence[Notice]) -> Iterator[str]:
     if groups:
-        named = f"not checked: {'; '.join(entry.text for entry in describe_groups(groups))}"
-        fits = len(f"qoslint: {named}. Add -v.") <= _CAVEAT_WIDTH
-        yield (
-            f"{named}. Add -v."
-            if fits
-            else f"not checked: {count_gaps(groups)}. Add -v for details."
-        )
+        first, *others = (gap for group in groups for gap in group.gaps)
+        named = f"not checked: {sanitize_text(first.subject)} ({groups[0].wording}). Add -v."
+        if others or len(f"qoslint: {named}") > _CAVEAT_WIDTH:
+            yield f"not checked: {count_gaps(groups)}. Add -v for details."
+        else:
+            yield named
     counts = Counter(map(_get_notice_noun, notices))
     if counts:
         parts = [format_count(count, noun) for noun, count in counts.items()]

@@ -358,7 +358,7 @@ def test_explain_names_the_excess_and_its_cause(qoslint, repository):
     )
     _, _, *lines = qoslint("explain", "db").stdout.splitlines()
     assert lines[:4] == [
-        "Eviction: exposed. It can exceed its memory request by 64Mi, and then goes first.",
+        "Eviction: exposed. It can exceed its memory request by 64Mi, and then go first.",
         "Cause: exporter (by 64Mi).",
         "To protect it, set:",
         "  - exporter: requests.memory=192Mi (db.yaml:17)",

@@ -12,7 +12,10 @@ from qoslint.plugin import Problem, RejectionReason, WorkloadView
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report, for each quota, the first container that lacks a required field."""
     for rejection in workload.find_rejections(RejectionReason.QUOTA_REQUIRED_FIELD):
-        fix = "Set each listed field in each listed container, or add defaults to a LimitRange."
+        fix = (
+            "Set each listed field in each listed container, with any limit well above the "
+            "measured peak, or add defaults to a LimitRange."
+        )
         # With only CPU amounts, the pod would be admitted and then evicted first.
         if "memory" not in rejection.missing_resources and lacks_main_request(workload.evaluated):
             fix += " Also give each container a memory request."

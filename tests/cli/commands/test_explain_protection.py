@@ -125,7 +125,7 @@ def test_following_the_advice_protects_the_pod(explain_json, objects, expected):
 
 def test_the_text_gives_the_group_the_edit_and_its_line(explain):
     assert (
-        "Eviction: exposed. It can exceed its memory request by 1Gi, and then goes first.\n"
+        "Eviction: exposed. It can exceed its memory request by 1Gi, and then go first.\n"
         "Cause: app (by 1Gi).\n"
         "To protect it, set:\n"
         "  - app: requests.memory=2Gi (all.yaml:1)\n"

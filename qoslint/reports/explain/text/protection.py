@@ -69,7 +69,7 @@ def _explain_group(protection: ProtectionJson) -> str:
         amount = (
             f" by {format_size(protection['excess'])}" if protection["excess"] else " by any amount"
         )
-    return f"It can exceed its {request}{amount}, and then goes first."
+    return f"It can exceed its {request}{amount}, and then go first."
 
 
 def describe_remedies(

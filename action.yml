@@ -25,7 +25,7 @@ inputs:
       refused, as in a repository without code scanning, the job gets a warning and annotations instead.
     default: "true"
   category:
-    description: Code scanning category, to distinguish several uploads for one commit.
+    description: Distinguishes several runs for one commit. Each has its own code scanning upload and comment.
     default: qoslint
   annotations:
     description: >-
@@ -35,6 +35,11 @@ inputs:
   summary:
     description: Write a job summary with the findings and the changed pods (true or false).
     default: "true"
+  comment:
+    description: >-
+      Post the summary on the pull request, and keep that comment up to date (true or false). Needs the
+      permission `pull-requests: write`. Skipped for pull requests from forks.
+    default: "false"
   report:
     description: Upload the interactive HTML report as an artifact (true or false).
     default: "false"
@@ -156,6 +161,7 @@ runs:
         INPUT_CATEGORY: ${{ inputs.category }}
         INPUT_ANNOTATIONS: ${{ inputs.annotations }}
         INPUT_SUMMARY: ${{ inputs.summary }}
+        INPUT_COMMENT: ${{ inputs.comment }}
         INPUT_REPORT: ${{ inputs.report }}
         INPUT_FETCH: ${{ inputs.fetch }}
         INPUT_CACHE: ${{ inputs.cache }}
@@ -191,6 +197,20 @@ runs:
       shell: bash
       run: |
         echo "::warning title=qoslint::Code scanning did not accept the findings: enable it and grant 'security-events: write', or set 'sarif: false'"
+
+    - name: Comment on the pull request # No other script gets the token, so no renderer can read it.
+      if: ${{ !cancelled() && steps.check.outputs.comment-file != '' && github.event.pull_request }}
+      continue-on-error: true
+      shell: bash
+      env:
+        QOSLINT_SCRATCH: ${{ steps.install.outputs.scratch }}
+        QOSLINT_TOKEN: ${{ github.token }}
+        QOSLINT_PULL_REQUEST: ${{ github.event.pull_request.number || github.event.number }}
+        QOSLINT_FROM_FORK: ${{ github.event.pull_request.head.repo.full_name != github.event.pull_request.base.repo.full_name }}
+        QOSLINT_COMMENT_FILE: ${{ steps.check.outputs.comment-file }}
+        QOSLINT_IS_NEWS: ${{ steps.check.outputs.is-news }}
+        INPUT_CATEGORY: ${{ inputs.category }}
+      run: '"$QOSLINT_SCRATCH/venv/bin/python" -I -m qoslint.cli.comment'
 
     - name: Upload the HTML report
       if: ${{ steps.check.outputs.report-file != '' }}

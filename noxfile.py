@@ -17,6 +17,7 @@ DEPLOYERS = ("helmfile ==1.5.2", "kubernetes-helm ==4.2.0", "jsonnet ==0.22.0", 
 FLUX = "flux ==2.8.8"
 WORKFLOW_LINTERS = ("actionlint ==1.7.12", "shellcheck")
 ACT = "act ==0.2.87"
+GITEA = "gitea ==1.25.5"
 OLDEST_PYTHON = "python 3.11.*"
 NEWEST_PYTHON = "python 3.15.*"
 CONTROL_PLANE = ("kubernetes-server ==1.34.3", "etcd")
@@ -243,6 +244,7 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
         multitool.chmod(0o755)
         env["QOSLINT_SARIF_MULTITOOL"] = str(multitool)
         env["QOSLINT_TEST_ACT"] = str(_install_conda(session, "act", ACT) / "act")
+        env["QOSLINT_TEST_GITEA"] = str(_install_conda(session, "gitea", GITEA) / "gitea")
         env["QOSLINT_TEST_CONTROL_PLANE"] = str(
             _install_conda(session, "control-plane", *CONTROL_PLANE)
         )

@@ -3,7 +3,8 @@
 action.yml passes its inputs as variables, such as INPUT_FAIL_ON. They become the arguments of
 `qoslint check`, which supplies the log, the annotations, the SARIF file, the job summary and the
 HTML report. The process succeeds even if the check fails, so that the uploads still run; the
-Action's last step fails the job with the `exit-code` output.
+Action's last step fails the job with the `exit-code` output. The comment is posted by another
+process, `qoslint.cli.comment`, so that this one never has a token.
 """
 
 from __future__ import annotations
@@ -18,7 +19,13 @@ from pathlib import Path
 import click
 
 from qoslint.cli.check_options import CheckOptions, pass_check_options
-from qoslint.cli.commands.check import CheckRun, decide_exit_status, run_check, write_reports
+from qoslint.cli.commands.check import (
+    CheckRun,
+    complete_report,
+    decide_exit_status,
+    run_check,
+    write_reports,
+)
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.main import run_and_exit, run_command
 from qoslint.cli.output import write_output
@@ -31,7 +38,6 @@ from qoslint.output.formats.registry import render_report
 from qoslint.project.change.gate import ChangeCheckResult
 from qoslint.project.check import CheckResult
 from qoslint.project.request import RANKING_NEEDS
-from qoslint.reports.diff.text import render_other_changes
 from qoslint.source.git_metadata import find_git_root
 
 
@@ -83,10 +89,16 @@ class Job:
         """Set an output of the step."""
         self._append("GITHUB_OUTPUT", f"{name}={value}\n")
 
-    def add_summary(self, markdown: str) -> None:
-        """Append to the job summary, unless it is turned off."""
+    def add_summary(self, markdown: str, *, is_news: bool) -> None:
+        """Append to the job summary, and leave the text for the step that comments, if enabled.
+
+        A summary that is no news only replaces an earlier comment.
+        """
         if self.get_input("summary").lower() != "false":
             self._append("GITHUB_STEP_SUMMARY", markdown)
+        if self.get_input("comment").lower() == "true":
+            self.publish_file("comment-file", "comment.md", markdown)
+            self.set_output("is-news", str(is_news).lower())
 
     def _append(self, variable: str, text: str) -> None:
         file = Path(self.variables[variable])
@@ -107,7 +119,7 @@ def run_action(job: Job) -> int:
         write_reports(shown.result, options)
         status = max(decide_exit_status(item.result.report, options) for item in (run, shown))
         if status < 2:  # Code scanning would close the alerts of a rule that crashed.
-            job.add_summary(_format_summary(shown.result, run.change, options))
+            _publish_summary(shown.result, status, options, job)
             _publish_results(run, options, job)
         return status
 
@@ -120,7 +132,7 @@ def run_action(job: Job) -> int:
     job.set_output("exit-code", status)
     if status > 1:
         write_output("::error title=qoslint::qoslint could not run: see the log of this step\n")
-        job.add_summary("qoslint could not run: see the job log.\n")
+        job.add_summary("### qoslint could not run: see the job log\n", is_news=False)
     return 0
 
 
@@ -149,7 +161,7 @@ def build_arguments(job: Job) -> list[str]:
         UsageError: An input is invalid.
     """
     job.get_choice("annotations", "auto", "true", "false")
-    for name in ("sarif", "summary", "report"):
+    for name in ("sarif", "summary", "comment", "report"):
         job.is_enabled(name)  # fail before the work is done
     arguments = ["--format=text", f"--fail-on={job.get_input('fail-on')}"]
     if job.is_enabled("fetch"):
@@ -208,16 +220,22 @@ def _format_sarif(run: CheckRun, options: CheckOptions, job: Job) -> str:
     return render_report("sarif", report, run.result.texts.get)
 
 
-def _format_summary(
-    result: CheckResult, change: ChangeCheckResult | None, options: CheckOptions
-) -> str:
-    """Return the findings, followed by the changes that they do not describe."""
-    report = replace(result.report, sizing_command=options.sizing_command)
-    summary = render_report("markdown", report, result.texts.get)
-    if change is None:
-        return summary
-    described = change.select_change_findings().findings
-    return f"{summary}\n{render_other_changes(change.compared.build_diff(), described)}"
+def _publish_summary(result: CheckResult, status: int, options: CheckOptions, job: Job) -> None:
+    report = replace(complete_report(result.report, options), files_url=_find_files_url(job))
+    if status and not report.is_failing:  # The whole project fails where the change alone does not.
+        report = replace(report, failure_reasons=("See the job log for the reason.",))
+    is_news = bool(status or report.findings or report.overview.pods)
+    job.add_summary(render_report("markdown", report, result.texts.get), is_news=is_news)
+
+
+def _find_files_url(job: Job) -> str:
+    """Return the address of the commit that is checked out, whose lines the findings refer to."""
+    server, repository = (
+        job.variables.get(f"GITHUB_{key}") for key in ("SERVER_URL", "REPOSITORY")
+    )
+    root = find_git_root(Path.cwd())
+    commit = root and server and repository and find_commit(find_git(root), "HEAD")
+    return f"{server}/{repository}/blob/{commit}/" if commit else ""
 
 
 def _format_annotations(run: CheckRun, job: Job, *, is_uploaded: bool) -> str:

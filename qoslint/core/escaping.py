@@ -21,9 +21,10 @@ MAX_MARKDOWN_LENGTH = 60_000
 """GitHub allows 65,536 characters in a comment and 1 MiB in a job summary."""
 
 _MARKDOWN_SYNTAX = re.compile(r"([\\`*_{}\[\]<>|#~$&!])")
-# GitHub and GitLab find @mentions and #references after rendering, so backslashes do not help.
-_MENTIONS = re.compile(r"(?:@|\\#)(?=\w)")
-_AUTOLINKS = re.compile(r"(?i):(?=//)|(?<=\bwww)\.")
+# Forges find mentions, references, addresses and emoji after rendering, so backslashes do not help.
+_AUTOLINKS = re.compile(
+    r"(?i)(?:@|\\#)(?=\w)|\\!(?=\d)|(?<=\bgh)-(?=\d)|(?<=\bwww)\.|:(?=//|[\w+\\-]{1,40}:)"
+)
 # Only spans whose extent is unambiguous, and that cannot end a table cell or contain HTML.
 _CODE_SPAN = re.compile(r"(?<!\S)(`[^`|\\<(@#]+`)(?!`)")
 
@@ -40,8 +41,7 @@ def escape_markdown(text: str) -> str:
 
 def _escape_markup(text: str) -> str:
     escaped = _MARKDOWN_SYNTAX.sub(r"\\\1", text)
-    unlinked = _AUTOLINKS.sub(r"\\\g<0>", escaped)
-    return _MENTIONS.sub(lambda match: f"<span>{match[0]}</span>", unlinked)
+    return _AUTOLINKS.sub(r"<span>\g<0></span>", escaped)
 
 
 def take_fitting_lines(budget: int, lines: Iterable[str]) -> Iterator[str]:

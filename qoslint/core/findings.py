@@ -464,6 +464,29 @@ class ClusterSummary:
 
 
 @dataclass(frozen=True, slots=True)
+class PodChange:
+    """A workload that a change alters in the same way in some clusters."""
+
+    label: str
+    clusters: tuple[str, ...]
+    before: tuple[str, ...]
+    """Its status, and then each value that differs. Empty if the workload does not exist."""
+    after: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ChangeOverview:
+    """What a change does to the pods, whether or not that is a finding."""
+
+    pods: tuple[PodChange, ...] = ()
+    """The most harmful changes come first."""
+    totals: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """By cluster, a clause with the change in total requests."""
+    not_compared: tuple[str, ...] = ()
+    """The changed targets and files that one of the revisions could not render or read."""
+
+
+@dataclass(frozen=True, slots=True)
 class Report:
     """The sorted result of `check`, and the input of every output format."""
 
@@ -495,6 +518,22 @@ class Report:
     """The command line to which `--usage` and `--fix` can be added; "" if there is none."""
     config_error: str = ""
     """The error in a change's own configuration, if another revision's was used instead."""
+    overview: ChangeOverview = dataclasses.field(default_factory=ChangeOverview)
+    """Empty unless a change is checked."""
+    failure_reasons: tuple[str, ...] = ()
+    """The requirements of the command line that the run does not meet."""
+    fail_on: Severity | None = Severity.ERROR
+    """The lowest severity that fails the run; None if none does."""
+    files_url: str = ""
+    """The address to which a path can be appended to view the file; "" if there is none."""
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether a finding, a crashed rule or an unmet requirement fails the run."""
+        if self.failure_reasons or self.failed_checks:
+            return True
+        minimum = self.fail_on
+        return minimum is not None and any(item.severity >= minimum for item in self.findings)
 
 
 def fold_chart_defaults(findings: Sequence[Finding]) -> tuple[Finding, ...]:

@@ -36,12 +36,12 @@ def _iter_properties(
     yield PRIORITY, pod.priority
     yield PropertyKey("preemptionPolicy"), pod.preemption_policy
     if pod.resources is not None:
-        yield from _iter_resource_properties(pod.resources, "")
+        yield from iter_resource_properties(pod.resources, "")
     for name, quantity in (pod.overhead or {}).items():
         yield PropertyKey(f"overhead.{name}"), quantity.canonical()
     for _, container in pod.containers_with_paths():
         yield PropertyKey(CONTAINER, container.name), str(container.type)
-        yield from _iter_resource_properties(container.resources, container.name)
+        yield from iter_resource_properties(container.resources, container.name)
         for kubelet in kubelets:
             if qos and kubelet.has_cgroups(pod):
                 score = get_container_oom_score_adjust(
@@ -50,9 +50,10 @@ def _iter_properties(
                 yield PropertyKey(SCORE, container.name, kubelet.node.name), score
 
 
-def _iter_resource_properties(
+def iter_resource_properties(
     resources: Resources, container: str
 ) -> Iterator[tuple[PropertyKey, PropertyValue]]:
+    """Yield the requests and limits of a container or, for "", of the pod."""
     for key, amounts in (("requests", resources.requests), ("limits", resources.limits)):
         for name, quantity in amounts.items():
             field = f"{key}.{name}" if container else f"resources.{key}.{name}"

@@ -71,7 +71,7 @@ class Upgrade:
     @cached_property
     def total(self) -> str:
         """The line with the change in total requests."""
-        return _describe_total(self.changes)
+        return describe_total(self.changes)
 
     @cached_property
     def identity(self) -> str:
@@ -283,7 +283,7 @@ def _sum_requests(evaluated: EvaluatedWorkload) -> Counter[str]:
     return totals
 
 
-def _describe_total(changes: Sequence[WorkloadChange]) -> str:
+def describe_total(changes: Sequence[WorkloadChange]) -> str:
     """Sum the requests of the pods that keep running. DaemonSets have a sum of their own."""
     replicated: Counter[str] = Counter()
     per_node: Counter[str] = Counter()

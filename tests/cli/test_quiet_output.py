@@ -66,7 +66,8 @@ def test_error_precedes_one_list_of_repeats(qoslint, repository):
     assert "1 error, 30 warnings" in summary
     assert qoslint("check", "-v").stdout.count("warning QOS103") == 30
     markdown = qoslint("check", "-o", "markdown").stdout
-    assert (markdown.count("| warning |"), markdown.count("<code>resources:")) == (1, 1)
+    unfolded = markdown.partition("<details>")[0]
+    assert (unfolded.count("**Warning:**"), unfolded.count("29 more like it")) == (1, 1)
 
 
 def test_note_is_one_line(qoslint, repository):

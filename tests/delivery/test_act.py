@@ -14,10 +14,12 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+import requests
 
 from qoslint import __version__
 from qoslint.source.document import load_yaml
 from tests.conftest import REPOSITORY_NAME
+from tests.delivery.gitea import serve_gitea
 from tests.programs import require_variable
 
 pytestmark = pytest.mark.slow
@@ -83,7 +85,7 @@ def run_workflow(workflow, clone, source_copy, tmp_path):
         directory = source_copy if is_own else tmp_path / "actions" / repository
         replacements.append(f"--local-repository={repository}@{ref}={directory}")
 
-    def run(event_name, event, *, has_code_scanning=False, origin=clone.directory):
+    def run(event_name, event, *, has_code_scanning=False, origin=clone.directory, options=()):
         (tmp_path / "event.json").write_text(json.dumps(event), "utf-8")
         upload = tmp_path / "upload"
         result = subprocess.run(
@@ -92,6 +94,7 @@ def run_workflow(workflow, clone, source_copy, tmp_path):
                 *("--platform=ubuntu-latest=-self-hosted", "--container-daemon-socket=-"),
                 *("--no-cache-server", "--no-skip-checkout", "--secret=GITHUB_TOKEN=unused"),
                 *replacements,
+                *options,
             ],
             cwd=clone.directory,
             env=os.environ
@@ -175,6 +178,65 @@ def test_pull_request_passes_without_code_scanning(clone, run_workflow):
         ("warning", "QOS001", "web.yaml"),
         ("warning", "qoslint", None),
     ]
+
+
+def test_three_pushes_leave_one_current_comment(clone, run_workflow, workflow):
+    data = load_yaml(workflow.replace("\non:", "\n'on':"))
+    checkout, action = data["jobs"]["qoslint"]["steps"]
+    checkout["with"]["fetch-depth"] = 4  # The branch itself is checked out, not a merge.
+    action["with"] = {"comment": "true", "sarif": "false"}
+    files = {"web.yaml": POD % ("web", GUARANTEED)}
+    base = clone.commit(files | {".github/workflows/qoslint.yml": json.dumps(data)})
+    repository = {"full_name": "ada/deploy"}
+    sides = {"base": {"sha": base, "repo": repository}, "head": {"repo": repository}}
+    event = {"number": 1, "pull_request": {"number": 1, **sides}}
+    comments = "repos/ada/deploy/issues/1/comments"
+    forged = "Not from the Action.\n<!-- qoslint comment: qoslint -->"
+
+    with serve_gitea(require_variable("QOSLINT_TEST_GITEA"), "ada", "bot") as gitea:
+        gitea.call("ada", "POST", "user/repos", name="deploy")
+        scopes = ["write:issue", "read:user"]
+        token = gitea.call("bot", "POST", "users/bot/tokens", name="ci", scopes=scopes)["sha1"]
+        options = [
+            f"--secret=GITHUB_TOKEN={token}",
+            f"--env=GITHUB_SERVER_URL={gitea.url}",
+            f"--env=GITHUB_API_URL={gitea.api_url}",
+            "--env=GITHUB_REPOSITORY=ada/deploy",
+            "--insecure-secrets",  # Otherwise act would mask a token in the log.
+        ]
+
+        def push(resources):
+            head = clone.commit({"web.yaml": POD % ("web", resources)})
+            clone.git("push", "--quiet", "--all", gitea.get_clone_url("ada", "ada/deploy"))
+            return head
+
+        def run_job(status):
+            result = run_workflow("pull_request", event, options=options)
+            assert result.status == status, result.log
+            assert token not in result.log
+            theirs, ours = gitea.call("ada", "GET", comments)
+            assert (theirs["body"], ours["user"]["login"]) == (forged, "bot")
+            return ours
+
+        clone.git("switch", "--quiet", "--create", "feature")
+        head = push(REJECTED)
+        gitea.wait_for("repos/ada/deploy/branches/feature")
+        gitea.call("ada", "POST", "repos/ada/deploy/pulls", base="main", head="feature", title="A")
+        gitea.call("ada", "POST", comments, body=forged)
+        first = run_job(status=1)
+        assert first["body"].startswith("### qoslint failed: 1 error")
+        link = f"{gitea.url}/ada/deploy/blob/{head}/web.yaml"
+        assert f"({link}#L6)" in first["body"]
+        assert requests.get(link, timeout=60).ok
+
+        push(GUARANTEED.replace("1Gi", "3Gi"))
+        assert "memory +2Gi" in run_job(status=0)["body"]
+
+        push(GUARANTEED)
+        last = run_job(status=0)
+        assert last["id"] == first["id"]
+        assert last["body"].startswith("### qoslint passed")
+        assert "shop/web" not in last["body"]
 
 
 def build_release_workflow():

@@ -102,7 +102,7 @@ def test_uploads_and_summarizes_findings_before_failing(runner, workspace):
     assert result.outputs["exit-code"] == "1"
     assert result.outputs["errors"] == "1"
     assert "QOS201" in read_sarif_rules(result.used[UPLOAD]["sarif_file"])
-    assert result.summary.startswith("before\n<!-- qoslint -->\n")
+    assert result.summary.startswith("before\n### qoslint failed: 1 error")
     assert "QOS201" in result.summary
     assert "QOS201" in result.log
     assert parse_workflow_commands(result.log) == [format_failure_command("error")], (
@@ -251,8 +251,7 @@ def test_pull_request_fails_only_on_its_changes(runner, clone):
     assert read_sarif_rules(result.outputs["sarif-file"]).count("QOS201") == 1, (
         "or it would seem fixed"
     )
-    assert "<!-- qoslint diff -->" in result.summary
-    assert "shop/web" in result.summary.partition("<!-- qoslint diff -->")[2]
+    assert "| Pod shop/web |" in result.summary
 
 
 def parse_annotations(log):
@@ -455,6 +454,20 @@ def test_readme_workflow_matches_docs_except_pins():
     assert short == whole
 
 
+def test_only_the_step_that_comments_has_the_token(runner):
+    steps = [step for step in runner.action["runs"]["steps"] if "github.token" in str(step)]
+    assert [step["run"].split()[-1] for step in steps] == ["qoslint.cli.comment"]
+    assert "token" not in str(runner.action["inputs"])
+
+
+def test_a_comment_that_cannot_be_posted_gives_one_notice(runner, clone):
+    create_pull_request(runner, clone, {"pod.yaml": GOOD}, {"pod.yaml": POD % "300Mi"})
+    result = runner.run(comment="true")
+    assert not result.failed
+    (notice,) = parse_workflow_commands(result.log)
+    assert notice.startswith("::notice title=qoslint::The comment was not posted")
+
+
 def test_used_actions_are_pinned():
     used = re.findall(r"uses: (\S+)(.*)", (ROOT / "action.yml").read_text("utf-8"))
     assert used
@@ -488,5 +501,5 @@ def test_report_and_summary_use_the_input_options(runner, clone):
     assert not result.failed, result.log
     page = Path(result.used["actions/upload-artifact"]["path"]).read_text("utf-8")
     assert "m7g.large" in page
-    assert "shop/web" in result.summary.partition("<!-- qoslint diff -->")[2]
+    assert "| Pod shop/web |" in result.summary
     assert "skipped-pod" not in page + result.summary

@@ -105,7 +105,7 @@ def test_markdown_without_changes_has_no_table():
     [
         ("@team", "<span>@</span>team"),
         ("#12", r"<span>\#</span>12"),
-        ("https://x", r"https\://x"),
+        ("https://x", r"https<span>:</span>//x"),
         ("[x](y)", r"\[x\](y)"),
         ("a|b", r"a\|b"),
         ("<b>", r"\<b\>"),

@@ -213,14 +213,21 @@ def _check_working_tree(options: CheckOptions, needs: Needs) -> CheckRun:
     return CheckRun(result, project)
 
 
-def write_reports(result: CheckResult, options: CheckOptions) -> None:
-    """Write the report in each format that --format and --output request."""
-    report = replace(
-        result.report,
+def complete_report(report: Report, options: CheckOptions) -> Report:
+    """Add what only the command line knows to a report."""
+    return replace(
+        report,
         category=options.sarif_category,
         command=options.command,
         sizing_command=options.sizing_command,
+        failure_reasons=tuple(_describe_unmet_requirements(report, options)),
+        fail_on=None if options.fail_on == "never" else Severity[options.fail_on.upper()],
     )
+
+
+def write_reports(result: CheckResult, options: CheckOptions) -> None:
+    """Write the report in each format that --format and --output request."""
+    report = complete_report(result.report, options)
     formats = load_plugins().formats
     for format_name, file in options.list_outputs():
         style = options.output.style if file == "-" else PLAIN_STYLE
@@ -247,12 +254,10 @@ def decide_exit_status(report: Report, options: CheckOptions) -> int:
         print_stderr(f"qoslint: a rule crashed and its findings are missing: {failure}")
     if report.failed_checks:
         return 2
-    unmet = [*_describe_unmet_requirements(report, options)]
-    for line in unmet:
+    report = complete_report(report, options)
+    for line in report.failure_reasons:
         print_stderr(f"qoslint: {line}")
-    if unmet or _count_failing_findings(report, options.fail_on):
-        return 1
-    return 0
+    return 1 if report.is_failing else 0
 
 
 def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Iterator[str]:

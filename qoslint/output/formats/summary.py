@@ -55,38 +55,28 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
         yield f"Not checked: {entry}"
     if style.verbosity > 0:
         yield from format_unchecked_names(groups)
-    if _is_incomplete(report) and not _count_checked_pods(report):
+    if _is_incomplete(report) and not count_checked_pods(report):
         yield _describe_empty_run(report)
 
 
-def format_summary(
-    report: Report, style: Style, *, is_published: bool = False
-) -> Iterator[Cell | ListItem | Table]:
-    """Yield the closing lines of a report, ending with the overall result.
-
-    The reader of a report that `is_published` cannot pass `-v`, so it lists every gap instead.
-    """
+def format_summary(report: Report, style: Style) -> Iterator[Cell | ListItem | Table]:
+    """Yield the closing lines of a report, ending with the overall result."""
     if style.verbosity >= 0:
-        yield from _format_checked(report)
-    groups = list_unreported_groups(report, style)
-    if is_published:
-        entries = summarize_groups(groups, len(groups))
-    else:
-        entries = _list_entries(groups, style)
-    yield from _format_gaps(entries)
+        yield from format_checked(report)
+    yield from _format_gaps(_list_entries(list_unreported_groups(report, style), style))
     yield from _format_notices(report, style)
     for line in report.failed_checks:
         yield styled(f"A check failed: {sanitize_text(line)}", "error")
     # A change that affects no workload is no news, but an empty project is.
     is_expected = report.is_change and not _is_incomplete(report)
-    if style.verbosity >= 0 or not (_count_checked_pods(report) or is_expected):
+    if style.verbosity >= 0 or not (count_checked_pods(report) or is_expected):
         hint = _suggest_fix(report)
-        if not (hint or is_published) and _has_hidden_details(report, style):
+        if not hint and _has_hidden_details(report, style):
             hint = "Add -v for details."
         yield _format_conclusion(report, style, hint)
 
 
-def _format_checked(report: Report) -> Iterator[Cell | Table]:
+def format_checked(report: Report) -> Iterator[Cell | Table]:
     """Say what was checked: a row for each cluster or variant, and the pods of all."""
     rows = _merge_standalone([row for row in report.checked if any(row.pods.values())])
     # A project without clusters and variants has nothing to name.
@@ -181,7 +171,8 @@ def _is_incomplete(report: Report) -> bool:
     return bool(report.coverage.unchecked or report.failed_checks)
 
 
-def _count_checked_pods(report: Report) -> int:
+def count_checked_pods(report: Report) -> int:
+    """Return the number of pods that are not unknown."""
     return sum(count for status, count in report.coverage.pods.items() if status != "unknown")
 
 
@@ -193,7 +184,8 @@ def _describe_empty_run(report: Report) -> str:
     return f"No pods were checked: no workloads in {format_count(report.coverage.files, 'file')}"
 
 
-def _count_severities(findings: Iterable[Finding]) -> list[str]:
+def count_severities(findings: Iterable[Finding]) -> list[str]:
+    """Return counts such as `1 error` and `2 warnings`, the most severe first."""
     counts = Counter(finding.severity for finding in findings)
     return [format_count(counts[key], str(key)) for key in sorted(counts, reverse=True)]
 
@@ -202,9 +194,9 @@ def _format_conclusion(report: Report, style: Style, hint: str) -> Cell:
     shown = omit_summarized_findings(report, style).findings
     if style.verbosity <= 0:
         shown = fold_chart_defaults(shown)
-    text = ", ".join(_count_severities(shown))
+    text = ", ".join(count_severities(shown))
     role = SEVERITY_ROLES[max((item.severity for item in shown), default=Severity.WARNING)]
-    if not _count_checked_pods(report):
+    if not count_checked_pods(report):
         text = ". ".join(filter(None, [_describe_empty_run(report), text]))
     elif not text and _is_incomplete(report):
         text = "No findings in the checked input"

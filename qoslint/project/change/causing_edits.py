@@ -222,6 +222,9 @@ class EditFinder:
                     files.append(before.provider.file)
                     targets += self._base_names.get(before.provider.target, ())
             targets += self._former_targets.get(violation.affected.label, ())
+        for _, route in dict.fromkeys(targets):
+            # One failure can stand for all variants of a chart.
+            targets += self._base_variants.get(route.file, ())
 
         inputs = dict.fromkeys(files, 0)
         for name in dict.fromkeys(targets):
@@ -280,6 +283,7 @@ class EditFinder:
             return (
                 not edit.is_comment,
                 is_input,
+                0 if is_input else len(shared),
                 bool(lost_names),
                 -clues.inputs.get(edit.file, 0),
                 lost_names,
@@ -339,6 +343,13 @@ class EditFinder:
     def _base_names(self) -> Mapping[str, Sequence[TargetName]]:
         names = ((status.name, status.route) for status in self._base.discovery.plan.targets)
         return group_by(names, lambda name: name[0])
+
+    @cached_property
+    def _base_variants(self) -> Mapping[str, Sequence[TargetName]]:
+        """By their Chart.yaml or kustomization, the targets of the base that nothing deploys."""
+        statuses = self._base.discovery.plan.targets
+        names = ((status.name, status.route) for status in statuses if not status.declared_by)
+        return group_by(names, lambda name: name[1].file)
 
     @cached_property
     def _base_documents(self) -> dict[object, Document]:

@@ -8,10 +8,11 @@ from functools import cache, cached_property
 from typing import Unpack
 
 from qoslint.config.overrides import Options
-from qoslint.core.findings import Coverage, FieldRef, Location, Notice
+from qoslint.core.findings import ChangeOverview, Coverage, FieldRef, Location, Notice
 from qoslint.diff.compare import compare_clusters
 from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
+from qoslint.diff.overview import iter_rescaled_workloads, list_pod_changes, sum_by_cluster
 from qoslint.diff.records import Comparison, LostSettings, RevisionRef, RevisionSide
 from qoslint.diff.references import BrokenReference, ReferenceReader, find_broken_references
 from qoslint.diff.upgrades import Upgrade
@@ -78,6 +79,13 @@ class ComparedRevisions:
             self.upgrades,
             self.base.cluster_names | self.head.cluster_names,
         )
+
+    def build_overview(self) -> ChangeOverview:
+        """Return the changed pods and totals for the summary of a pull request."""
+        changes = [*self.comparison.workloads]
+        changes += iter_rescaled_workloads(self.base.clusters, self.head.clusters, self.comparison)
+        not_compared = tuple(list_uncompared_input(self.base, self.head))
+        return ChangeOverview(list_pod_changes(changes), sum_by_cluster(changes), not_compared)
 
     def build_check_input(self) -> ChangeInput:
         """Return the input of the rules that compare revisions."""

@@ -118,6 +118,7 @@ def _check_against(
         ),
         coverage=head.build_coverage(gaps),
         is_change=True,
+        overview=compared.build_overview(),
         config_error=pair.head.config_error,
     )
 

@@ -8,9 +8,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import TypeAlias, TypeVar
 
-from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.core.escaping import MAX_MARKDOWN_ROWS, take_fitting_lines
-from qoslint.core.findings import Finding
 from qoslint.core.grouping import group_by
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
@@ -69,11 +67,6 @@ def render_diff(document: DiffDocument, style: Style) -> str:
 def render_diff_markdown(document: DiffDocument, style: Style = PLAIN_STYLE) -> str:
     """Render a diff as escaped Markdown that fits a pull request comment."""
     return "\n".join(_build_markdown(document, style.verbosity > 0)) + "\n"
-
-
-def render_other_changes(document: DiffDocument, findings: Sequence[Finding]) -> str:
-    """Render as Markdown the changes that `findings`, which are shown above, do not describe."""
-    return "\n".join(_build_markdown(document, verbose=False, findings=findings)) + "\n"
 
 
 def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
@@ -158,28 +151,21 @@ def _describe_own_edit(cause: CauseJson, copies: _Copies, show_cluster: bool) ->
             yield f"  {line}"
 
 
-def _build_markdown(
-    document: DiffDocument, verbose: bool, findings: Sequence[Finding] = ()
-) -> Iterator[str]:
+def _build_markdown(document: DiffDocument, verbose: bool) -> Iterator[str]:
     yield from ("<!-- qoslint diff -->", f"### {_format_totals(document)}", "")
     for line in _describe_uncompared(document):
         yield from (escape_cell(line), "")
     show_cluster = len(document["clusters"]) > 1
-    upgrades = [item for item in document["upgrades"] if not _has_summary(item, findings)]
-    listed = document["workloads"] if verbose else _omit_upgraded(document)
-    workloads = [item for item in listed if not _has_finding(item, findings)]
-    if described := len(listed) - len(workloads):
-        yield from (f"The findings above describe {described} of them.", "")
+    workloads = document["workloads"] if verbose else _omit_upgraded(document)
     groups = _group_copies(workloads, document["causes"])
     yield from _put_regressions_first(
-        _list_upgrades(upgrades, show_cluster),
+        _list_upgrades(document["upgrades"], show_cluster),
         _build_table(groups, show_cluster, verbose),
         workloads,
     )
-    named = {label for finding in findings for label in finding.objects}
     unlisted = _iter_unlisted_causes(document["causes"], groups)
     causes = [
-        *(_describe_cause(cause) for cause in unlisted if cause["name"] not in named),
+        *map(_describe_cause, unlisted),
         *(_describe_node(node, show_cluster) for node in document["nodes"]),
     ]
     if items := [f"- {escape_cell('; '.join(cause))}" for cause in causes]:
@@ -242,18 +228,6 @@ def _omit_upgraded(document: DiffDocument) -> list[WorkloadChangeJson]:
         if name not in upgraded or has_context or _is_newly_rejected(item):
             workloads.append(item)
     return workloads
-
-
-def _has_summary(upgrade: UpgradeJson, findings: Sequence[Finding]) -> bool:
-    """Return whether findings show the whole summary, which `check` may shorten."""
-    complete = [item for item in findings if len(item.details) >= len(upgrade["summary"])]
-    names = {name for finding in complete for name in finding.objects}
-    return all(target["name"] in names for target in upgrade["targets"])
-
-
-def _has_finding(workload: WorkloadChangeJson, findings: Sequence[Finding]) -> bool:
-    label = truncate_label(_format_names([workload], show_cluster=False))
-    return any(label in item.objects and workload["cluster"] in item.clusters for item in findings)
 
 
 def _iter_unlisted_causes(

@@ -7,7 +7,6 @@ import json
 import re
 from collections.abc import Callable
 from dataclasses import replace
-from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
@@ -213,42 +212,41 @@ def read_json(text: str):
 def read_markdown(text: str):
     assert len(text) <= 65_536
     tokens = MarkdownIt("commonmark", {"linkify": False}).enable("table").parse(text)
-    blocks = [token for token in tokens if token.type == "html_block"]
-    assert [token.content.split("\n")[0] for token in blocks] == [
-        "<!-- qoslint -->",
-        "<details><summary>Coverage</summary>",
-        "<pre>",
-        "</details>",
-    ]
+    for token in tokens:
+        if token.type == "html_block":
+            tags = set(re.findall(r"<[^>]*>", token.content)) - {"<!-- qoslint -->"}
+            assert {tag.strip("</>") for tag in tags} <= {"details", "summary", "pre", "code"}
     assert {token.type for token in tokens} <= {
         *("html_block", "heading_open", "heading_close", "paragraph_open", "paragraph_close"),
         *("bullet_list_open", "bullet_list_close", "list_item_open", "list_item_close"),
         *("inline", "table_open", "table_close", "thead_open", "thead_close", "tbody_open"),
         *("tbody_close", "tr_open", "tr_close", "th_open", "th_close", "td_open", "td_close"),
     }
-    cells = [
-        extract_plain_text(inline)
-        for opening, inline in pairwise(tokens)
-        if opening.type == "td_open"
-    ]
-    for severity, location, rule, message in zip(*[iter(cells)] * 4, strict=True):
-        assert severity in ("error", "warning", "note")
-        file, _, line = location.rpartition(":")
-        yield ParsedFinding(file, int(line), rule.split()[0], message)
+    for token in tokens:
+        plain = extract_plain_text(token) if token.type == "inline" else ""
+        if match := re.fullmatch(
+            r"(?:Error|Warning|Note): (.*)\n(.*):(\d+) · (QOS\d+).*", plain, re.S
+        ):
+            yield ParsedFinding(match[2], int(match[3]), match[4], match[1])
 
 
 def extract_plain_text(inline) -> str:
-    """Return the text of a table cell, asserting that it has no markup or mentions."""
+    """Return the text of a paragraph, asserting that it has only our own markup and links."""
+    text = raw = ""
     for child in inline.children:
-        is_own_tag = re.fullmatch(r"</?(span|code|br)>", child.content)
-        assert child.type in ("text", "text_special", "code_inline") or is_own_tag
-    text = "".join(
-        f"`{item.content}`" if item.type == "code_inline" else item.content
-        for item in inline.children
-        if item.type != "html_inline"
-    )
-    raw = "".join("\0" if item.type == "html_inline" else item.content for item in inline.children)
-    assert not re.search(r"(?<!\w)@\w|#\d", raw), "GitHub would call somebody"
+        if child.type == "link_open":
+            assert re.fullmatch(r"https://\S+/rules/QOS\S+\.md", child.attrs["href"])
+        elif child.type == "html_inline":
+            assert child.content in ("<span>", "</span>", "<br>")
+            text += "\n" if child.content == "<br>" else ""
+            raw += "\0"
+        elif child.type == "code_inline":
+            text += f"`{child.content}`"
+        elif child.type not in ("link_close", "strong_open", "strong_close"):
+            assert child.type in ("text", "text_special")
+            text += child.content
+            raw += child.content
+    assert not re.search(r"@\w|[#!]\d|://|\bwww\.|:\w+:", raw), "a forge would link it"
     return text
 
 
@@ -332,7 +330,7 @@ def test_markdown_shows_100_most_severe_findings(report, texts):
     printed = render_report("markdown", changed, texts, Style(verbosity=1))
     rows = [*read_markdown(printed)]
     assert (len(rows), rows[0].line) == (100, 150)
-    assert "50 more findings not shown here." in printed
+    assert "Shortened to fit: 50 more findings not shown here." in printed
 
 
 @pytest.mark.slow
@@ -352,6 +350,7 @@ HOSTILE_FRAGMENTS = """
 \x1b[31m \u2028 \u202e \ufffe \U0001f600 é a 1 q0 Q ; : , = %
 :: ::error:: ::error::x ::stop-commands::x ##[error] ##[set-output=x]y ##vso[task.complete] ##
 ##teamcity[x] %0A %0D %25 %3A %AZP25 %5D ] [ [x](http://y) ![x](y) <https://x> http://x
+:smile: !1
 www.example.com ]]> <![CDATA[ <script> </pre> </details> <!-- --> -- & &amp; &#64; | \\ ` ``` ~~~
 * ** _ # @user #1 $ ! " ' - + 1. > {{x}} / .. ./
 """

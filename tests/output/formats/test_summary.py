@@ -54,7 +54,7 @@ def test_remote_charts_are_summarized_once(remote_report, name):
     assert "No pods were checked" in (output if name == "markdown" else output.splitlines()[-1])
     assert "QOS902" not in output
     assert "No findings" not in output
-    assert render(remote_report, name, verbosity=1).count("QOS902") == 5
+    assert render(remote_report, name, verbosity=1).replace("/QOS902", "").count("QOS902") == 5
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from qoslint.cli.action import Job, build_arguments, run_action
 from qoslint.core.errors import UsageError
 from qoslint.project.loader import RevisionLoader
 from qoslint.source.document import load_yaml
+from tests.builders import format_container, format_memory, format_workload
 from tests.scenarios.diff.test_gate import REMOTE_RELEASE
 
 ACTION = load_yaml((Path(__file__).parents[3] / "action.yml").read_text("utf-8"))
@@ -25,6 +26,7 @@ spec:
         requests: {cpu: 1, memory: 1Gi}
         limits: {cpu: 1, memory: 1Gi}
 """
+WEB_CONTAINER = format_container(format_memory("1Gi", "1Gi"))
 LIMIT_RANGE = """\
 apiVersion: v1
 kind: LimitRange
@@ -73,7 +75,9 @@ def test_base_supplies_the_configuration(create_job):
     assert "--since" not in " ".join(build_arguments(create_job(since="none")))
 
 
-@pytest.mark.parametrize("name", ["sarif", "annotations", "summary", "report", "fetch", "cache"])
+@pytest.mark.parametrize(
+    "name", ["sarif", "annotations", "summary", "comment", "report", "fetch", "cache"]
+)
 def test_rejects_an_invalid_switch(create_job, name):
     with pytest.raises(UsageError, match=f"the input '{name}' must be .*false, not 'yes'"):
         build_arguments(create_job(**{name: "yes"}))
@@ -99,16 +103,40 @@ def change(history, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("change")
-def test_summary_states_each_change_once(create_job):
-    summary = run(create_job(since="HEAD~1", fetch="false", args="--ignore QOS006")).summary
-    findings, _, changes = summary.partition("<!-- qoslint diff -->")
+def test_summary_gives_the_result_the_findings_and_then_each_pod(create_job):
+    job = create_job(
+        since="HEAD~1", fetch="false", args="--ignore QOS006", **{"fail-on": "warning"}
+    )
+    summary = run(job).summary
+    assert summary.startswith("### qoslint failed: 2 warnings")
+    findings, _, changes = summary.partition("#### 4 changed pods")
     assert "Pod shop/web changes from Guaranteed to Burstable" in findings
+    assert "/rules/QOS001-qos-class-changed.md)" in findings
     assert "LimitRange shop/defaults changed" in findings
-    assert "4 workloads changed" in changes
-    assert "| Pod shop/api | container 'app' requests.memory: 1Gi → 2Gi" in changes
-    assert "| Pod shop/two |" in changes
-    assert "shop/web" not in changes
-    assert "LimitRange" not in changes
+    assert changes.strip().splitlines()[2] == (
+        "| Pod shop/web | Guaranteed<br>app: requests.cpu 1 "
+        "| **Burstable**<br>app: requests.cpu 500m |"
+    )
+    assert "total requests: cpu -500m, memory +3Gi" in changes
+
+
+@pytest.mark.slow
+def test_totals_count_replicas_and_daemon_sets_apart(create_job, history):
+    def build(replicas, memory):
+        container = format_container(format_memory(memory, memory))
+        return {
+            "web.yaml": format_workload("web", WEB_CONTAINER, replicas=replicas),
+            "agent.yaml": format_workload("agent", container, kind="DaemonSet"),
+        }
+
+    history.commit(build(2, "64Mi")).commit(build(5, "100Mi"))
+    result = run(create_job(since="HEAD~1", fetch="false", comment="true"))
+    assert "| Burstable<br>replicas 2 | Burstable<br>replicas 5 |" in result.summary
+    assert "memory +3Gi; on each node: cpu unchanged, memory +36Mi" in result.summary
+    assert Path(result.outputs["comment-file"]).read_text("utf-8") == result.summary
+    assert result.outputs["is-news"] == "true"
+    history.commit({"README.md": "No pod changes."})
+    assert run(create_job(since="HEAD~1", comment="true")).outputs["is-news"] == "false"
 
 
 @pytest.mark.slow
@@ -142,7 +170,7 @@ def test_summary_does_not_call_an_unrendered_chart_unchanged(create_job, history
     history.commit({"web.yaml": REMOTE_RELEASE, "api.yaml": POD % "api"})
     history.commit({"web.yaml": REMOTE_RELEASE.replace("1.0.0", "2.0.0")})
     summary = run(create_job(since="HEAD~1", fetch="false")).summary
-    assert "### 1 changed source not compared; 1 checked workload unchanged" in summary
+    assert "No checked pod changes" in summary
     assert "Not compared: HelmRelease shop/web" in summary
 
 

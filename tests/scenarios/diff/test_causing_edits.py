@@ -333,3 +333,12 @@ def test_disabling_an_application_breaks_no_autoscaler(history):
     assert [(item["rule"], item["edit"]) for item in check(history)] == [
         ("QOS008", {"file": "apps/kustomization.yaml", "line": 3})
     ]
+
+
+@slow
+def test_a_deleted_template_is_named_if_all_variants_fail(history):
+    variants = {f"web/values-{name}.yaml": "resources: {}\n" for name in ("prod", "staging")}
+    files = {name: text for name, text in CHART.items() if name != "web/values.yaml"}
+    history.commit(files | variants | {"notes.yaml": "resources: size\n"})
+    [finding] = check(history.commit({"notes.yaml": "a: b\n"}, "web/templates/_helpers.tpl"))
+    assert finding["edit"] == {"file": "web/templates/_helpers.tpl", "line": None}

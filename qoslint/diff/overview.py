@@ -1,0 +1,147 @@
+"""The changed pods, each before and after, and the change in each cluster's total requests."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.summary import get_pod_status
+from qoslint.core.findings import PodChange
+from qoslint.core.grouping import group_by
+from qoslint.core.text import format_count
+from qoslint.diff.matching import pair_clusters, pair_workloads
+from qoslint.diff.properties import (
+    ADMITTED,
+    CONTAINER,
+    QOS_CLASS,
+    SCORE,
+    get_pod_properties,
+    iter_resource_properties,
+)
+from qoslint.diff.records import (
+    Comparison,
+    ExposureChange,
+    PropertyKey,
+    PropertyValue,
+    WorkloadChange,
+)
+from qoslint.diff.upgrades import count_replicas, describe_total
+
+_REPLICAS = PropertyKey("replicas")
+_DEFAULTS = (None, 0, "PreemptLowerPriority")
+"""The values that are not worth showing for a pod that is added or removed."""
+
+
+def iter_rescaled_workloads(
+    base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster], comparison: Comparison
+) -> Iterator[WorkloadChange]:
+    """Yield the workloads that the comparison lacks, because only their replicas differ."""
+    changed = {change.after for change in comparison.workloads}
+    for clusters in pair_clusters(base, head):
+        for before, after, change_type in pair_workloads(clusters):
+            if before is None or after is None or after in changed:
+                continue
+            if count_replicas(before) != count_replicas(after):
+                yield WorkloadChange(change_type, before, after)
+
+
+def list_pod_changes(changes: Sequence[WorkloadChange]) -> tuple[PodChange, ...]:
+    """Describe each change, the most harmful first. Equal ones in several clusters are joined."""
+    clusters: dict[tuple[str, tuple[str, ...], tuple[str, ...]], list[str]] = defaultdict(list)
+    for change in sorted(changes, key=_rank_harm):
+        before, after = _describe_sides(change)
+        clusters[change.subject.label, before, after].append(change.subject.cluster)
+    return tuple(
+        PodChange(label, tuple(dict.fromkeys(names)), before, after)
+        for (label, before, after), names in clusters.items()
+    )
+
+
+def sum_by_cluster(changes: Sequence[WorkloadChange]) -> dict[str, str]:
+    """Describe each cluster's change in requests, without what either revision rejects."""
+    totals = {}
+    for cluster, own in sorted(group_by(changes, lambda change: change.subject.cluster).items()):
+        admitted = [change for change in own if not _is_ever_rejected(change)]
+        totals[cluster] = describe_total(admitted)
+        if rejected := len(own) - len(admitted):
+            totals[cluster] += f" (without {format_count(rejected, 'rejected workload')})"
+    return totals
+
+
+def _is_ever_rejected(change: WorkloadChange) -> bool:
+    return any(side and side.admitted is False for side in (change.before, change.after))
+
+
+def _rank_harm(change: WorkloadChange) -> int:
+    before, after = change.before, change.after
+    if after and after.admitted is False:
+        return 0
+    if before and after and before.qos and after.qos and after.qos.strength < before.qos.strength:
+        return 1
+    if change.exposure is ExposureChange.EXPOSED:
+        return 2
+    return 3 if before and after else 4
+
+
+def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the status and the differing values of the old pod, and of the new one."""
+    old, new = _collect_values(change.before), _collect_values(change.after)
+    keys = [key for key in dict.fromkeys((*new, *old)) if old.get(key) != new.get(key)]
+    if _is_ever_rejected(change) and change.before and change.after:
+        keys = [key for key in keys if key.container]  # A rejected pod gets no priority.
+    if not keys:  # Only the node differs, so show the effect of that.
+        scores = [item for item in change.differences if item.key.field == SCORE]
+        keys = [item.key for item in scores]
+        old = {item.key: item.before for item in scores}
+        new = {item.key: item.after for item in scores}
+    is_paired = change.before is not None and change.after is not None
+    sides = []
+    for evaluated, values in ((change.before, old), (change.after, new)):
+        lines = []
+        if evaluated:
+            lines = [get_pod_status(evaluated), *_format_values(values, keys, is_paired)]
+            if evaluated.label != change.subject.label:
+                lines.append(f"as {evaluated.label}")
+        sides.append(lines)
+    if change.exposure:
+        can_exceed = "can" if change.exposure is ExposureChange.EXPOSED else "cannot"
+        sides[1].append(f"{can_exceed} exceed its memory request")
+    return tuple(sides[0]), tuple(sides[1])
+
+
+def _collect_values(evaluated: EvaluatedWorkload | None) -> dict[PropertyKey, PropertyValue]:
+    """Return the replicas, priority and amounts. A rejected pod has those that it asks for."""
+    if evaluated is None or evaluated.effective is None:
+        return {}
+    values: dict[PropertyKey, PropertyValue] = {_REPLICAS: count_replicas(evaluated)}
+    if evaluated.admitted is not False:
+        values |= get_pod_properties(evaluated.effective, ())
+    for _, container in evaluated.effective.pod.containers_with_paths():
+        values |= iter_resource_properties(container.resources, container.name)
+        values[PropertyKey(CONTAINER, container.name)] = str(container.type)
+    return {key: value for key, value in values.items() if key not in (ADMITTED, QOS_CLASS)}
+
+
+def _format_values(
+    values: dict[PropertyKey, PropertyValue], keys: Sequence[PropertyKey], is_paired: bool
+) -> Iterator[str]:
+    """Yield a line for the pod and for each container: `app: requests.cpu 1, limits.cpu none`."""
+    for container, own in group_by(keys, lambda key: key.container).items():
+        if container and PropertyKey(CONTAINER, container) in own and not _has_any(values, own):
+            continue  # Only the other revision has the container.
+        parts = []
+        for key in own:
+            value = values.get(key)
+            name = f"oom_score_adj on {key.node}" if key.field == SCORE else key.field
+            if key.field != CONTAINER and (is_paired or value not in _DEFAULTS):
+                parts.append(f"{name} {'none' if value is None else value}")
+        if container:
+            yield f"{container}: {', '.join(parts) or 'no requests or limits'}"
+        elif parts:
+            yield ", ".join(parts)
+
+
+def _has_any(values: dict[PropertyKey, PropertyValue], keys: Sequence[PropertyKey]) -> bool:
+    return any(key in values for key in keys)

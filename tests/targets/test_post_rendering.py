@@ -117,7 +117,7 @@ def test_post_renderer_patches_chart_output(render_pod):
     resources, locate = render_pod({"web.yaml": RELEASE, **CHART})
     assert resources == {"limits": {"memory": "64Mi"}, "requests": {"memory": "32Mi"}}
     assert locate("limits", "memory") == ("web.yaml", 17), "the values of the release"
-    assert locate("requests", "memory") == ("web.yaml", 12), "the release, whose pass sets it"
+    assert locate("requests", "memory") == ("web.yaml", 25), "the patch in the release"
 
 
 @pytest.mark.slow

@@ -56,7 +56,9 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
         for cause in causes[evaluated.workload.object.id if evaluated else effect.ref.object]:
             if _is_other_subject(cause, effect) or _is_other_loss(cause, effect, compared):
                 continue
-            if may_explain(cause, effect):
+            # Two rules that explain each other are alternatives, so one must remain in the report.
+            is_alternative = cause.rule.page.code in effect.rule.page.explains
+            if may_explain(cause, effect) and not (is_alternative and is_explained(cause)):
                 return True
         return False
 

@@ -20,7 +20,15 @@ from markdown_it import MarkdownIt
 
 from qoslint.config.plugins import PluginContribution, merge_contributions
 from qoslint.core.escaping import escape_hidden
-from qoslint.core.findings import Finding, Location, Notice, RelatedLocation, Severity
+from qoslint.core.findings import (
+    ChangeOverview,
+    Finding,
+    Location,
+    Notice,
+    PodChange,
+    RelatedLocation,
+    Severity,
+)
 from qoslint.core.span import Position, Span
 from qoslint.core.style import Style
 from qoslint.engine.plugin_validation import call_hooks
@@ -389,6 +397,9 @@ def test_hostile_text_cannot_break_format(name, report, texts, file, message, ot
         rules=tuple(replace(item, name=other, summary=other, help=other) for item in report.rules),
         notices=(Notice(other, file, 1), Notice(message)),
         failed_checks=(other,),
+        overview=ChangeOverview(
+            (PodChange(file, (other,), (message, other), (other, message)),), {other: file}, (file,)
+        ),
     )
     printed = render_report(name, changed, texts)
     printed.encode("utf-8")

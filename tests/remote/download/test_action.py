@@ -20,4 +20,4 @@ def test_summary_reports_a_chart_upgrade(project, server, tmp_path_factory):
 
     assert "Upgrading web 1.0.0 → 2.0.0" in summary
     assert summary.count("Guaranteed → Burstable") == 1
-    assert summary.count("total requests: cpu") == 1
+    assert summary.count("total requests: cpu") == 2, "of the release, and of its cluster"

@@ -23,7 +23,7 @@ MAX_MARKDOWN_LENGTH = 60_000
 _MARKDOWN_SYNTAX = re.compile(r"([\\`*_{}\[\]<>|#~$&!])")
 # Forges find mentions, references, addresses and emoji after rendering, so backslashes do not help.
 _AUTOLINKS = re.compile(
-    r"(?i)(?:@|\\#)(?=\w)|\\!(?=\d)|(?<=\bgh)-(?=\d)|(?<=\bwww)\.|:(?=//|[\w+\\-]{1,40}:)"
+    r"(?i)(?:@|\\#)(?=\w)|\\!(?=\d)|(?<=\bgh)-(?=\d)|(?<=www)\.|:(?=//|[\w+\\-]{1,40}:)"
 )
 # Only spans whose extent is unambiguous, and that cannot end a table cell or contain HTML.
 _CODE_SPAN = re.compile(r"(?<!\S)(`[^`|\\<(@#]+`)(?!`)")

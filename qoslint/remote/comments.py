@@ -75,7 +75,9 @@ class PullRequest:
         except _RefusedError:
             return ""
 
-    def _send(self, method: str, path: str, data: object = None) -> requests.Response:
+    def _send(
+        self, method: str, path: str, data: dict[str, str] | None = None
+    ) -> requests.Response:
         try:
             response = requests.request(
                 method,

@@ -18,9 +18,8 @@ from qoslint.cluster.assembly.expectations import (
     InvalidExpectation,
 )
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem, RelatedField, Severity
-from qoslint.k8s.api.pod import MEMORY, ContainerType, FieldPath
-from qoslint.k8s.api.qos import iter_qos_blocks
-from qoslint.k8s.api.quantity import ZERO
+from qoslint.eviction.exposure import list_exposing_bounds
+from qoslint.k8s.api.pod import MEMORY, FieldPath
 
 
 class Violated(NamedTuple):
@@ -77,8 +76,6 @@ def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Proble
         match outcome:
             case Violated(reason, fix, path):
                 problem = build_expectation_problem(evaluated, expectation, reason)
-                if isinstance(expectation.condition, ExpectProtected):
-                    path = find_exposed_request(evaluated)
                 yield point_at_setting(replace(problem, help=fix), evaluated, expectation, path)
             case Caveat(reason, fix):
                 problem = build_expectation_problem(evaluated, expectation, reason)
@@ -91,17 +88,13 @@ def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Proble
 
 
 def find_exposed_request(evaluated: EvaluatedWorkload) -> FieldPath:
-    """Return the path of the first memory request that can be exceeded, or ()."""
-    if evaluated.effective is None:
+    """Return the path of the memory request that can be exceeded the most, or () if none can."""
+    effective = evaluated.effective
+    exposing = list_exposing_bounds(effective.pod, effective.features) if effective else []
+    if effective is None or not exposing:
         return ()
-    blocks = iter_qos_blocks(evaluated.effective.pod, evaluated.effective.features)
-    for block in sorted(blocks, key=lambda block: block.path[0] != "containers"):
-        if block.container and block.container.type is ContainerType.INIT:
-            continue
-        request = block.resources.requests.get(MEMORY, ZERO)
-        if not 0 < block.resources.limits.get(MEMORY, ZERO).nanos <= request.nanos:
-            return (*block.path, "requests", MEMORY)
-    return ()
+    paths = {container.name: path for path, container in effective.pod.containers_with_paths()}
+    return (*paths.get(exposing[0].name or "", ()), "resources", "requests", MEMORY)
 
 
 def point_at_setting(

@@ -41,6 +41,7 @@ from qoslint.analysis.expectations.evaluation import (
     ExpectationResult,
     Undetermined,
     Violated,
+    find_exposed_request,
 )
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import explain_unknown_rank
@@ -210,6 +211,7 @@ def _find_own_excess(member: NodePod, features: Features) -> Violated | None:
     return Violated(
         f"{OBJECT} is not protected from eviction: it {usage} {verb} {request.canonical()}.",
         _describe_protection(member, features),
+        find_exposed_request(member.evaluated),
     )
 
 

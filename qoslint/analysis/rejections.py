@@ -77,6 +77,8 @@ def report_missing_class(
         )
     elif any(obj.kind == kind for obj, _ in evaluated.alternatives):
         return  # QOS216 names the definition.
+    elif evaluated.find_unbuilt_definer(kind, name):
+        return  # The failure of that target is the one thing to fix.
     elif any(unknown.kind == kind for unknown in unknowns):
         severity = unknown_severity
         heading = f"The {kind} of these workloads was not found, so their {effect} is unknown."

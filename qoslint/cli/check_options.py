@@ -212,7 +212,7 @@ def pass_check_options(command: Callable[[CheckOptions], int]) -> Callable[..., 
     @click.option(
         "--cluster",
         metavar="NAME",
-        help="Report only this cluster or variant.",
+        help="Report only this cluster.",
     )
     @config_from_option
     @click.option(

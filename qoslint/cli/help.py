@@ -9,6 +9,7 @@ import click
 
 from qoslint.cli.debug import build_debug_option
 
+_MAX_SHORT_HELP = 100
 _SECTIONS = {
     "Filters": "--namespace --cluster --selector --qos",
     "Rules": "--preset --select --extend --ignore",
@@ -23,6 +24,23 @@ _SECTIONS = {
     "Remote sources": "--fetch --locked --mirror --allow-host",
     "Output": "--format --quiet --verbose --debug --color --statistics --output",
 }
+_EVERYDAY = {
+    "--usage": "Measured usage, such as the output of `kubectl top`.",
+    "--signal": "Eviction signal. Default: memory.available.",
+    "--scenario": "Assumed usage, such as peak or requests.",
+    "--what-if": "Show the effect of an edit, such as limits.cpu=2.",
+    "--evicted": "Explain an eviction message.",
+    "--from": "Generate profiles from `kubectl get nodes -o json`.",
+    "--fetch": "Download remote sources and missing renderers.",
+    "--cluster": "Only this cluster.",
+    "--namespace": "Only this namespace.",
+    "--node": "Node type, such as m6i.2xlarge.",
+    "--values": "Values file for the chart at PATH.",
+    "--format": "Output format.",
+    "--output": "File to write.",
+    "--verbose": "Also print details and assumptions.",
+}
+"""The short descriptions for -h. It lists no other option of `_SECTIONS`."""
 
 
 class GroupedCommand(click.Command):
@@ -36,23 +54,20 @@ class GroupedCommand(click.Command):
     ) -> None:
         """Create a `click.Command` that also accepts --debug.
 
-        `everyday_options` maps long option names to one-line descriptions. With it, -h lists only
-        those, and --help all.
+        `everyday_options` maps the long names of the options that -h lists to one-line
+        descriptions. By default, -h lists the command's own options and the common shared ones.
         """
         super().__init__(*arguments, **keywords)
-        self.params.append(build_debug_option())
-        self._everyday_options = everyday_options or {}
-        if everyday_options:
-            self.params.append(
-                click.Option(
-                    ["-h"],
-                    is_flag=True,
-                    is_eager=True,
-                    expose_value=False,
-                    callback=self._print_short_help,
-                    help="Show only the everyday options and exit.",
-                )
-            )
+        self._everyday_options = everyday_options
+        short_help = click.Option(
+            ["-h"],
+            is_flag=True,
+            is_eager=True,
+            expose_value=False,
+            callback=self._print_short_help,
+            help="Show only the everyday options and exit.",
+        )
+        self.params += (build_debug_option(), short_help)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write one section for each topic that has options."""
@@ -74,6 +89,24 @@ class GroupedCommand(click.Command):
             if isinstance(param, click.Option) and (record := param.get_help_record(ctx))
         }
 
+    def _select_everyday_options(self) -> Mapping[str, str]:
+        if self._everyday_options:
+            return self._everyday_options
+        shared = {flag for flags in _SECTIONS.values() for flag in flags.split()}
+        options = {
+            max(param.opts, key=len): param
+            for param in self.params
+            if isinstance(param, click.Option) and not param.hidden
+        }
+        selected = {}
+        for flag, option in options.items():
+            if flag not in shared and flag != "-h":
+                # This gives the first sentence.
+                selected[flag] = click.Command(flag, help=option.help).get_short_help_str(
+                    _MAX_SHORT_HELP
+                )
+        return selected | {flag: text for flag, text in _EVERYDAY.items() if flag in options}
+
     def _print_short_help(self, ctx: click.Context, _: click.Parameter, is_given: bool) -> None:
         if not is_given or ctx.resilient_parsing:
             return
@@ -83,7 +116,9 @@ class GroupedCommand(click.Command):
         with formatter.indentation():
             formatter.write_text(self.get_short_help_str(limit=formatter.width))
         with formatter.section("Options"):
-            rows = [(records[flag][0], text) for flag, text in self._everyday_options.items()]
+            rows = [
+                (records[flag][0], text) for flag, text in self._select_everyday_options().items()
+            ]
             formatter.write_dl([*rows, ("--help", "Show all options, with examples.")])
         click.echo(formatter.getvalue(), nl=False)
         ctx.exit()

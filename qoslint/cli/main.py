@@ -17,26 +17,13 @@ from qoslint.cli.streams import discard_unwritable_output, print_stderr
 from qoslint.core.errors import EXHAUSTION_MESSAGES, QoslintError, UsageError, format_suggestion
 
 _CI_VARIABLES = ("CI", "GITHUB_ACTIONS", "TF_BUILD", "JENKINS_URL", "TEAMCITY_VERSION")
-_COMMANDS = (
-    "check",
-    "fetch",
-    "snapshot",
-    "pods",
-    "explain",
-    "rank",
-    "simulate",
-    "diff",
-    "report",
-    "nodes",
-    "clusters",
-    "facts",
-    "rules",
-    "init",
-    "doctor",
-    "cache",
-    "test",
-    "completion",
-)
+_PURPOSES = {
+    "Check manifests and changes": ("check", "diff"),
+    "Look at pods and evictions": ("pods", "explain", "rank", "simulate", "nodes", "report"),
+    "Set up a repository": ("init", "clusters", "fetch", "snapshot", "rules"),
+    "Troubleshoot and extend": ("doctor", "cache", "completion", "facts", "test"),
+}
+_COMMANDS = tuple(name for names in _PURPOSES.values() for name in names)
 
 
 class _LazyGroup(click.Group):
@@ -53,6 +40,17 @@ class _LazyGroup(click.Group):
         command: click.Command = import_module(f"qoslint.cli.commands.{cmd_name}").command
         return command
 
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        width = max(map(len, _COMMANDS))
+        for purpose, names in _PURPOSES.items():
+            rows = []
+            for name in names:
+                command = self.get_command(ctx, name)
+                assert command is not None
+                rows.append((name.ljust(width), command.get_short_help_str(formatter.width)))
+            with formatter.section(purpose):
+                formatter.write_dl(rows)
+
 
 def _suggest_command(word: str) -> str:
     if word in ("help", "version"):
@@ -66,6 +64,7 @@ def _suggest_command(word: str) -> str:
 
 @click.command(
     cls=_LazyGroup,
+    epilog="Start with `qoslint check --fetch`. Add -h to a command for help.",
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.option(

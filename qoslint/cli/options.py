@@ -108,7 +108,7 @@ paths_argument = click.argument(
     "paths", nargs=-1, metavar="[PATH]...", shell_complete=complete_files
 )
 namespace_option = click.option("-n", "--namespace", metavar="NAME", help="Only this namespace.")
-cluster_option = click.option("--cluster", metavar="NAME", help="Only this cluster or variant.")
+cluster_option = click.option("--cluster", metavar="NAME", help="Only this cluster.")
 context_option = click.option(
     "--context",
     multiple=True,

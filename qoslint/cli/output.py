@@ -27,9 +27,11 @@ from qoslint.core.text import format_count, join_with_and
 from qoslint.output.formats.gaps import (
     count_gaps,
     describe_groups,
+    describe_groups_verbosely,
     format_remark,
     format_unchecked_names,
 )
+from qoslint.output.formats.summary import format_settings
 from qoslint.project.api import Result
 
 _Document = TypeVar("_Document")
@@ -76,10 +78,11 @@ class Output(NamedTuple):
         groups = coverage.unchecked if coverage else ()
         if verbosity < 0:
             notices = ()
-        lines = [f"qoslint: not checked: {entry}" for entry in describe_groups(groups)]
+        entries = describe_groups_verbosely(groups) if verbosity > 0 else describe_groups(groups)
+        lines = [f"qoslint: not checked: {entry}" for entry in entries]
         lines += (f"qoslint: {format_remark(notice)}" for notice in notices)
         if verbosity > 0:
-            lines += format_unchecked_names(groups)
+            lines += (*format_unchecked_names(groups), *format_settings(groups))
         elif sum(len(textwrap.wrap(line, _CAVEAT_WIDTH)) for line in lines) > _MAX_CAVEAT_LINES:
             lines = [f"qoslint: {line}" for line in _count_caveats(groups, notices)]
         for line in lines:

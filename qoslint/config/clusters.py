@@ -158,6 +158,7 @@ def _parse_common_fields(
         autopilot=entry.get("autopilot", False),
         complete=entry.get("complete", field != _TOP_LEVEL),
         namespace=entry.get("namespace", "default"),
+        is_namespace_stated="namespace" in entry,
         nodes=readers.read_nodes(nodes_path, version) if nodes_path else (),
         injectors=readers.read_injectors(injectors_path) if injectors_path else (),
         mutators={name: MutatorOverride(value) for name, value in mutators.items()},

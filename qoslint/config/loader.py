@@ -69,6 +69,8 @@ class Config(NamedTuple):
     """The content of standard input, if it is being checked."""
     context_paths: tuple[str, ...] = ()
     """Files and directories that are read for context but not checked."""
+    option_context: tuple[str, ...] = ()
+    """The paths of --context, with the names of those that are outside the project."""
     cluster_entries: tuple[FieldPath, ...] = ((),)
     """The config entry of each cluster; an empty path for the implicit cluster."""
     chart_entries: Mapping[str, tuple[FieldPath, ...]] = MappingProxyType({})
@@ -322,6 +324,7 @@ def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
     """Add stdin and context paths."""
     config = config._replace(
         directory=project.directory,
+        option_context=(*project.context_paths, *(item.name for item in project.external_context)),
         clusters=tuple(
             spec.add_external_context(project.external_context) for spec in config.clusters
         ),

@@ -25,6 +25,7 @@ class DoubtKind(Enum):
     """A source or a variable that qoslint lacks."""
     IGNORED_FILE = auto()
     FRAGMENT = auto()
+    ASSUMED_VERSION = auto()
 
 
 class Doubt(NamedTuple):
@@ -46,6 +47,12 @@ class Doubt(NamedTuple):
 Doubts: TypeAlias = tuple[Doubt, ...]
 
 register_types(Doubt, DoubtKind)
+
+ASSUMED_VERSION = Doubt(
+    DoubtKind.ASSUMED_VERSION,
+    "nothing states the Kubernetes version, and another version accepts this",
+    'state the version in .qoslint.yaml, as `kubernetes: "1.N"`, or pass --kube-version',
+)
 
 
 def has_unknown_input(doubts: Doubts) -> bool:

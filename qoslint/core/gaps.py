@@ -10,13 +10,17 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.serialization import register_types
 
 SEE_FINDINGS = "Run `qoslint check -v --select {rule}` to see the cause and its fix."
+SEE_MESSAGES = "Correct the cause that this report quotes for each."
+"""What replaces `SEE_FINDINGS` in a run with `-v`."""
+ADD_TO_CONTEXT = "a file that you pass with --context"
 OR_EXCLUDE = ", or pass `{exclude}`."
 _IGNORE_FIELDS = "add `ignoreFields: {fields}` to .qoslint.yaml."
+_SKIP_KINDS = "add `kinds: {kinds}` to .qoslint.yaml."
 _CHECK_LIVE_PODS = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
 
 
@@ -41,6 +45,7 @@ class Cause(StrEnum):
         return member
 
     # Likely mistakes: something was meant to be deployed, and is not.
+    INVALID = "does not parse", "file", "Fix it" + OR_EXCLUDE, "QOS901"
     LOST = "no longer checked as deployed", "object", "Deploy it again, or delete it.", "QOS008"
     LOWERED_ERROR = (
         "the change makes an error uncertain",
@@ -70,17 +75,16 @@ class Cause(StrEnum):
         "file",
         "Give the document a `kind`, or remove the `---` before it" + OR_EXCLUDE,
     )
-    UNREFERENCED = (
-        "not listed in a kustomization",
-        "file",
-        "If it should apply, add it to `resources` or `patches`" + OR_EXCLUDE,
-    )
     JSON_PATCH = (
         "JSON patch that nothing applies",
         "file",
         "Add it to `patches` of a kustomization, with a `target`" + OR_EXCLUDE,
     )
-    NO_CLUSTER = "in no cluster", "file", "Add it to a cluster's `paths`" + OR_EXCLUDE
+    NO_CLUSTER = (
+        "in no cluster",
+        "file",
+        "Add it to a cluster's `paths` in .qoslint.yaml" + OR_EXCLUDE,
+    )
     HASH_SUFFIX = (
         "Flux expects no hash suffix",
         "setting",
@@ -106,8 +110,12 @@ class Cause(StrEnum):
     EMPTY_CLUSTER = "empty cluster", "input", "Correct its name, or give it `paths`."
 
     # Missing context, which can change the result of any pod.
-    BROKEN_CONTEXT = "context cannot be read", "input", "Fix what `qoslint check {paths}` reports."
-    MISSING_CONTEXT = "context is unavailable", "input"
+    BROKEN_CONTEXT = (
+        "LimitRanges, quotas or classes cannot be read",
+        "input",
+        "Fix what `qoslint check {paths}` reports.",
+    )
+    MISSING_CONTEXT = "LimitRanges, quotas or classes are unavailable", "input"
     INVALID_SNAPSHOT = (
         "invalid snapshot",
         "input",
@@ -117,7 +125,7 @@ class Cause(StrEnum):
     GENERATED_POLICY = (
         "generated LimitRange or quota",
         "input",
-        "Correct the policy, or add what it generates to a `context` file.",
+        f"Correct the policy, or add what it generates to {ADD_TO_CONTEXT}.",
     )
 
     # The limits of qoslint. An unknown pod is certain to run, unlike an unread file or setting.
@@ -148,7 +156,7 @@ class Cause(StrEnum):
     RUN_TEMPLATE = (
         "template with amounts that each run sets",
         "pod",
-        "Check the runs that use it instead, and skip with `kinds: {kinds}`.",
+        f"Check the runs that use it instead. To skip the template, {_SKIP_KINDS}",
     )
     OTHER_TOOL = (
         "for a tool that qoslint does not run",
@@ -166,14 +174,18 @@ class Cause(StrEnum):
         "file",
         "Pipe its output to `qoslint check -`" + OR_EXCLUDE,
     )
-    INVALID = "does not parse", "file", "Fix it" + OR_EXCLUDE, "QOS901"
     UNREADABLE = "cannot be read", "file", "Fix it" + OR_EXCLUDE
     SOPS = "encrypted with SOPS", "file", "Run `sops -d {file} | qoslint check -`" + OR_EXCLUDE
     GIT_CRYPT = "encrypted with git-crypt", "file", "Run `git-crypt unlock`" + OR_EXCLUDE
-    RAW_INPUT = (
-        "input of a target that did not render",
+    UNREFERENCED = (
+        "not listed in a kustomization",
         "file",
-        "Make its target render" + OR_EXCLUDE,
+        "If it should apply, add it to `resources` or `patches`" + OR_EXCLUDE,
+    )
+    RAW_INPUT = (
+        "input of a chart or kustomization that did not render",
+        "file",
+        "Make that chart or kustomization render" + OR_EXCLUDE,
     )
     KUSTOMIZATION = (
         "kustomization that is not built",
@@ -203,11 +215,11 @@ class Cause(StrEnum):
     UNPAIRED = (
         "values whose chart is unclear",
         "file",
-        "Copy the `charts` setting from `qoslint check -v` to .qoslint.yaml" + OR_EXCLUDE,
+        "Copy the `charts` setting from {verbose_report} to .qoslint.yaml" + OR_EXCLUDE,
     )
     STANDALONE = "does not render on its own", "target", "Fix what `qoslint check {paths}` reports."
     WITHHELD = (
-        "part of a target that does not render",
+        "part of a chart or kustomization that does not render",
         "target",
         "Fix what `qoslint check {paths}` reports.",
     )
@@ -239,18 +251,26 @@ class Cause(StrEnum):
     EXTERNAL_PODS = (
         "installs pods that are not in Git",
         "object",
-        "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`, "
-        "then skip with `kinds: {kinds}`.",
+        "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`. "
+        f"To skip the object after that, {_SKIP_KINDS}",
     )
     NO_MODEL = (
         "custom resource with unknown pods",
         "object",
-        "Describe {names} under `kinds` in .qoslint.yaml, or skip with `kinds: {kinds}`.",
+        "Describe {names} under `kinds` in .qoslint.yaml, which says where a custom resource sets "
+        "the resources of its pods. To skip such objects, add `kinds: {kinds}` there.",
     )
 
     # Nothing is wrong with these. They only need a permission or a download.
     NEEDS_PROGRAM = "needs a program", "target", "", "QOS901"
-    REMOTE = "remote source", "target", "Run `{fetch}`.", "QOS902"
+    REMOTE = "remote source", "target", "Pass --fetch, or run `{fetch}`.", "QOS902"
+
+
+class Advice(NamedTuple):
+    """The words for a failure whose cause is known better than its `Cause` says."""
+
+    wording: str
+    remedy: str
 
 
 GapKey: TypeAlias = tuple[Cause, str]
@@ -282,6 +302,8 @@ class Gap:
     """The files and directories that are unchecked because the subject is."""
     is_unfetchable: bool = False
     """For `Cause.REMOTE`, whether `qoslint fetch` has nothing left to try."""
+    is_broken: bool = False
+    """Whether a file has a syntax error or is missing. Such gaps are listed first, by name."""
 
     @property
     def identity(self) -> Hashable:
@@ -291,7 +313,7 @@ class Gap:
         return self.cause, self.subject, self.digest
 
 
-register_types(Cause, Gap)
+register_types(Advice, Cause, Gap)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -301,6 +323,8 @@ class GapGroup:
     gaps: tuple[Gap, ...]
     wording: str
     remedy: str
+    verbose_remedy: str = ""
+    """The remedy for a run with `-v`, if it differs."""
     first_remedy: str = ""
     """The remedy for the first gap alone, as an example of one that is too long to print."""
     setting: Mapping[str, object] = field(default_factory=dict, hash=False)

@@ -133,6 +133,7 @@ _BEYOND_GIT = (
     DoubtKind.UNKNOWN_INPUT,
     DoubtKind.IGNORED_FILE,
     DoubtKind.FRAGMENT,
+    DoubtKind.ASSUMED_VERSION,
 )
 """The doubts that a working base revision cannot dispel."""
 
@@ -184,7 +185,7 @@ def _find_maximum(standing: Standing, facts: Facts) -> Severity | None:
 
 
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:
-    if fault in (Fault.BROKEN_INPUT, Fault.RENDER):
+    if fault in (Fault.BROKEN_INPUT, Fault.RENDER) or doubt.kind is DoubtKind.ASSUMED_VERSION:
         return True
     if doubt.kind is DoubtKind.UNREADABLE_VALUES:
         return fault is Fault.INVALID_OBJECT or doubt.may_set_amounts

@@ -330,7 +330,7 @@ def select_node(
     if not candidates:
         candidates = [cluster for cluster in clusters if cluster.kubelets]
     if not candidates:
-        raise UsageError("no pods to simulate; see `qoslint check -v`")
+        raise UsageError("no pods to simulate; see `qoslint check`")
 
     profiles = [(cluster, kubelet) for cluster in candidates for kubelet in cluster.kubelets]
     for cluster, kubelet in profiles:

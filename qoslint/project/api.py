@@ -385,10 +385,10 @@ class Project:
 
     def _load_usage(self, with_context: Iterable[EvaluatedCluster] = ()) -> LoadedUsage:
         """Match the usage against all clusters. `with_context` replaces clusters by name."""
-        from qoslint.usage.readers.loader import load_usage
+        from qoslint.project.usage_matching import load_project_usage
 
         by_name = {item.cluster.name: item for item in (*self.state.all_clusters, *with_context)}
-        return load_usage(self.config.usage, list(by_name.values()), self.config.snapshots)
+        return load_project_usage(self.state, list(by_name.values()))
 
     def _locate(self, document: _Document) -> _Document:
         from qoslint.output.documents import (

@@ -283,9 +283,9 @@ def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], 
     config = state.config
     if not (config.usage or config.snapshots):
         return [], []
-    from qoslint.usage.readers.loader import load_usage
+    from qoslint.project.usage_matching import load_project_usage
 
-    usage = load_usage(config.usage, state.all_clusters, config.snapshots)
+    usage = load_project_usage(state, state.all_clusters)
     requests: list[MeasuredRequest] = []
     for cluster in state.clusters:
         requests += iter_measured_requests(cluster, usage.for_cluster(cluster), config.headroom)
@@ -294,7 +294,8 @@ def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], 
     if has_matches or not config.usage or is_explained:
         return requests, list(usage.notices)
     message = "The --usage files match no workload's memory or CPU."
-    gap = Gap(Cause.UNMATCHED_USAGE, "--usage", message=message, remedy="Add -v to see why.")
+    remedy = "Compare their pod names and namespaces with those of `qoslint pods`."
+    gap = Gap(Cause.UNMATCHED_USAGE, "--usage", message=message, remedy=remedy)
     return requests, [*usage.notices, gap]
 
 

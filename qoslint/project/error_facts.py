@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 
 from qoslint.config.rule_pages import RuleTrait
-from qoslint.core.doubts import Doubt, DoubtKind, Doubts
+from qoslint.core.doubts import ASSUMED_VERSION, Doubt, DoubtKind, Doubts
 from qoslint.core.findings import FieldRef, Severity
 from qoslint.core.span import get_at_path
 from qoslint.core.verdicts import Facts, Fault, Standing
@@ -46,7 +46,8 @@ class ErrorFacts:
         document = find_subject_document(violation, self._state)
         if isinstance(document, InvalidDocument):
             guesses = self._find_guesses(get_route(document)) if document.depends_on_values else ()
-            return violation.with_facts(document.facts.add_doubts(*guesses))
+            facts = self._drop_stated_version(document.facts, get_route(document))
+            return violation.with_facts(facts.add_doubts(*guesses))
         fault = Fault.INVALID_OBJECT if rule.page.code in _INVALID_OBJECT_RULES else Fault.RESOURCES
         facts = Facts(fault, doubts=violation.doubts)
         if document is not None:
@@ -54,6 +55,16 @@ class ErrorFacts:
             if RuleTrait.ADMISSION in rule.page.traits:
                 facts = facts.add_doubts(*self._iter_doubts(document, violation.ref, fault))
         return violation.with_facts(facts)
+
+    def _drop_stated_version(self, facts: Facts, route: Route) -> Facts:
+        """Remove the doubt about the Kubernetes version, if a cluster of the route states one."""
+        router = self._state.selector.router
+        specs = filter(None, map(router.find_spec, router.find_names(route)))
+        if not any(spec.is_version_stated for spec in specs):
+            return facts
+        return facts._replace(
+            doubts=tuple(item for item in facts.doubts if item != ASSUMED_VERSION)
+        )
 
     def _find_standing(self, document: Document) -> Standing:
         source = document.source

@@ -70,7 +70,7 @@ def read_external_context(
     for context in entries:
         if problem := _read_entry(context, kind_filter, options, shared, result):
             predicate, remedy = problem
-            message = f"Context {context.name} {predicate}."
+            message = f"LimitRanges, quotas or classes may be missing: {context.name} {predicate}."
             result.gaps.append(
                 Gap(Cause.MISSING_CONTEXT, context.name, message=message, remedy=remedy)
             )

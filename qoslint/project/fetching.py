@@ -27,7 +27,7 @@ from qoslint.core.findings import Notice
 from qoslint.core.gaps import Cause
 from qoslint.core.scratch import remove_abandoned_directories
 from qoslint.core.span import FileLine
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery
 from qoslint.project.cache import prune_cache, read_size_limit
 from qoslint.remote.causes import FetchCause
@@ -180,8 +180,8 @@ class Fetcher:
         document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
         notices = self.notices
         if count := len(self._unrendered) - self._unrendered.count(Cause.FETCH_FAILED):
-            targets = format_count(count, "target")
-            notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check -v`."))
+            targets = "1 chart or directory" if count == 1 else f"{count} charts or directories"
+            notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check`."))
         return FetchResult(document, format_lock(entries.values()), tuple(notices))
 
     @property

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
 from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
 from qoslint.cluster.assembly.cluster import assemble_clusters
@@ -12,9 +13,11 @@ from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
 from qoslint.project.loader import RevisionLoader
+from qoslint.project.placement import assume_namespace, find_namespace_to_assume
 from qoslint.project.request import Request
 from qoslint.project.selection.demand import load_needed_parts
 from qoslint.project.state import ProjectState
+from qoslint.source.encoding import read_text
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import StalePlanError
 from qoslint.targets.shared_renders import SharedRenders
@@ -32,14 +35,21 @@ def load_request(request: Request, shared: SharedRenders | None = None) -> Proje
         UsageError: The selection names a path or cluster that does not exist.
     """
     shared = shared or SharedRenders()
+    state = _load_state(request, shared)
+    # Only the loaded context shows its namespaces, and a chart must be rendered for its own.
+    if namespace := find_namespace_to_assume(state):
+        state = _load_state(assume_namespace(request, namespace), shared)
+    shared.save_plans()
+    state.require_selected_cluster()
+    return _follow_cluster_rename(state)
+
+
+def _load_state(request: Request, shared: SharedRenders) -> ProjectState:
     try:
         revisions = _load_revisions(request, shared)
     except StalePlanError:  # The store is empty now.
         revisions = _load_revisions(request, shared)
-    state = _evaluate_revisions(revisions)
-    shared.save_plans()
-    state.require_selected_cluster()
-    return _follow_cluster_rename(state)
+    return _evaluate_revisions(revisions)
 
 
 def _load_revisions(
@@ -107,7 +117,7 @@ def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, Request]]) -> 
     state: ProjectState | None = None
     for revision, request in revisions:
         discovery, config = revision.use_trusted_context(), request.config
-        inventory = Inventory(discovery, config.plugins.kinds)
+        inventory = Inventory(discovery, config.plugins.kinds, partial(read_text, revision.tree))
         at_base = [item.cluster for item in state.all_clusters] if state else []
         clusters = assemble_clusters(config.clusters, inventory, config.context_paths, at_base)
         with stage("evaluating pods"):

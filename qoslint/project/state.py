@@ -32,6 +32,7 @@ from qoslint.project.gaps.objects import (
     iter_workload_gaps,
 )
 from qoslint.project.loader import RevisionLoader
+from qoslint.project.placement import report_unapplied_context
 from qoslint.project.request import Request
 from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Selection, get_route
@@ -158,7 +159,9 @@ class ProjectState:
 
     def build_coverage(self, gaps: Iterable[Gap]) -> Coverage:
         """Return the coverage of the selection with these gaps instead of its own."""
-        return replace(self.counts, unchecked=group_gaps(gaps, self.selected))
+        workloads = (item.workload for cluster in self.clusters for item in cluster.workloads)
+        checked = {workload.object.target for workload in workloads}
+        return replace(self.counts, unchecked=group_gaps(gaps, self.selected, len(checked)))
 
     @cached_property
     def notices(self) -> tuple[Notice, ...]:
@@ -176,7 +179,7 @@ class ProjectState:
             *self.selected.notices,
             *filter(self.selector.has_cluster_notice, cluster_notices),
             *report_missing_namespaces(clusters),
-            *report_assumptions(self.clusters),
+            *report_assumptions(self.clusters, report_unapplied_context(self)),
         )
 
     @cached_property
@@ -247,5 +250,5 @@ def _report_missing_context(state: ProjectState) -> Iterator[Remark]:
     for source in (document.source for document in state.broken_context):
         broken[source.rendered.target if source.rendered else source.path] = source.path
     for name, file in broken.items():
-        message = f"Context may be missing, because {name} cannot be read."
+        message = f"A LimitRange, quota or class may be missing, because {name} cannot be read."
         yield Gap(Cause.BROKEN_CONTEXT, name, message=message, arguments={"paths": file})

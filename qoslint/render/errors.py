@@ -6,6 +6,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
+from qoslint.core.gaps import Advice
 from qoslint.core.verdicts import Fault
 from qoslint.source.document import RemoteDependency
 
@@ -73,6 +74,7 @@ class RenderError(Exception):
         fault: Fault = Fault.RENDER,
         doubts: Doubts = (),
         missing_file: str = "",
+        advice: Advice | None = None,
     ) -> None:
         """Store the error. `file` is relative to the root, and `line` is 1-based, or 0 if unknown.
 
@@ -81,6 +83,7 @@ class RenderError(Exception):
         that recurs for the same inputs, unless they use the time or randomness.
         `cause` is given for one that other Helm values may avoid, unlike a syntax error.
         `doubts` are those that the error itself shows. `missing_file` is the path that it lacks.
+        `advice` replaces the general wording and remedy.
         """
         super().__init__(message)
         self.message = message
@@ -92,6 +95,7 @@ class RenderError(Exception):
         self.fault = fault
         self.doubts = doubts
         self.missing_file = missing_file
+        self.advice = advice
         self.siblings: tuple[RenderError, ...] = ()
         """The other missing dependencies of the same chart."""
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.findings import Notice, NoticeKind, Remark
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import Advice, Cause
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.render.errors import RenderError
 from qoslint.render.parsing import ParsedFile
@@ -281,6 +281,7 @@ class UnresolvedTarget(NamedTuple):
     """Whether resolving it, or fetching `remote`, takes a program that needs --allow-exec."""
     revision: str = ""
     """For `Cause.OTHER_REVISION`, the branch, tag or commit that is deployed."""
+    advice: Advice | None = None
 
     @property
     def route(self) -> Route:

@@ -6,14 +6,32 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 from itertools import islice
+from typing import NamedTuple
 
+from qoslint.core.gaps import Advice
 from qoslint.source.encoding import identify_stand_in, read_text
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import SkipReason, UnreadableFileError, WorkTree
 
-_REMEDIES = {SkipReason.GIT_CRYPT: "run `git-crypt unlock`", SkipReason.LFS: "run `git lfs pull`"}
+# The check of a change reads the work tree only if the file is not edited.
+_ADVICE = {
+    SkipReason.GIT_CRYPT: Advice(
+        "needs a file that git-crypt has locked", "Run `git-crypt unlock`, and check the work tree."
+    ),
+    SkipReason.LFS: Advice(
+        "needs a file from Git LFS", "Run `git lfs pull`, and check the work tree."
+    ),
+}
+_SUBMODULE_ADVICE = Advice("needs a submodule", "Run `git submodule update --init`.")
 _SUBMODULE_PATH = re.compile(r'^[ \t]*path[ \t]*=[ \t]*"?([^"\r\n]+)', re.MULTILINE)
 _MAX_SUBMODULES = 1000
+
+
+class UnavailablePath(NamedTuple):
+    """Why a path cannot be read. The message names the path, and has no final period."""
+
+    message: str
+    advice: Advice
 
 
 def list_empty_submodules(tree: WorkTree) -> list[str]:
@@ -23,16 +41,15 @@ def list_empty_submodules(tree: WorkTree) -> list[str]:
     return [path for path in paths if tree.resolve(path) and not any(tree.walk_through_links(path))]
 
 
-def explain_unavailable(tree: WorkTree, paths: Iterable[str]) -> str:
-    """Return why the first locked, unpulled or uninitialized path cannot be read, or ""."""
+def explain_unavailable(tree: WorkTree, paths: Iterable[str]) -> UnavailablePath | None:
+    """Return why the first locked, unpulled or uninitialized path cannot be read, if any."""
     submodules = list_empty_submodules(tree)
     for path in paths:
         if is_under_any(submodules, path):
-            return f"{path} needs a submodule; run `git submodule update --init`"
+            return UnavailablePath(f"{path} needs a submodule", _SUBMODULE_ADVICE)
         if reason := find_stand_in(tree, path):
-            # The check of a change reads the work tree only if the file is not edited.
-            return f"{path} is {reason}; {_REMEDIES[reason]}, and check the work tree"
-    return ""
+            return UnavailablePath(f"{path} is {reason}", _ADVICE[reason])
+    return None
 
 
 def find_stand_in(tree: WorkTree, path: str) -> SkipReason | None:

@@ -254,6 +254,8 @@ class InvalidDocument:
     """Advice that replaces the general one of the rule."""
     layering_help: str = ""
     """Further advice to combine values files, unless they are known to render alone."""
+    wording: str = ""
+    """If set, the gap has this wording, and `help` as its remedy."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
     facts: Facts = _SYNTAX_ERROR

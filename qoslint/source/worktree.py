@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import hashlib
+import heapq
 import os
 import stat
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Set
@@ -322,8 +323,9 @@ class WorkTree:
     ) -> None:
         """Open the tree. Raise UsageError if `root` is not a directory.
 
-        `edited` overrides the content of files. `stdin` is exposed as the file `STDIN`. `files`
-        maps all paths to their sizes and replaces the directory walk.
+        `edited` overrides the content of files, or adds files to existing directories. `stdin` is
+        exposed as the file `STDIN`. `files` maps all paths to their sizes and replaces the
+        directory walk.
         """
         if not root.is_dir():
             raise UsageError(f"'{root}' is not a directory")
@@ -411,9 +413,16 @@ class WorkTree:
         self._walk_cache[directory] = entries
 
     def _iter_sizes(self, directory: str) -> Iterator[tuple[str, int | Symlink | None]]:
-        if self._file_sizes is None:
-            return walk_files(self.root, directory)
-        return _walk_known_files(self._file_sizes, directory)
+        if self._file_sizes is not None:
+            return _walk_known_files(self._file_sizes, directory)
+        added = {}
+        for path, content in self._edited.items():
+            if path != STDIN and not os.path.lexists(self.root / path):
+                added[path] = len(content)
+        on_disk = walk_files(self.root, directory)
+        if not added:
+            return on_disk
+        return heapq.merge(on_disk, _walk_known_files(added, directory), key=lambda item: item[0])
 
     def _classify_link(self, path: str) -> ManifestFile | SkippedFile:
         # The name alone decides first, so that only links to manifests are read.

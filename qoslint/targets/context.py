@@ -14,6 +14,7 @@ from qoslint.core.span import FileLine, format_field_path, get_at_path, get_line
 from qoslint.core.verdicts import Facts, Fault
 from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.gitops.argocd.options import RESTRICTION_HELP
+from qoslint.gitops.flux.foreign_files import find_foreign_files
 from qoslint.remote.store import FetchFailure
 from qoslint.render.errors import (
     LOAD_RESTRICTION,
@@ -36,7 +37,7 @@ from qoslint.render.target import (
     RenderTarget,
     UnresolvedTarget,
 )
-from qoslint.source.availability import explain_unavailable
+from qoslint.source.availability import UnavailablePath, explain_unavailable
 from qoslint.source.document import (
     InvalidDocument,
     LocationQuery,
@@ -96,7 +97,12 @@ class RenderContext(NamedTuple):
 
     def fail(self, target: RenderTarget, *errors: RenderError) -> RenderResult:
         """Return the result of a target that failed with `errors`."""
-        failures = tuple(self._iter_failures(target, errors))
+        causes = errors
+        is_withheld = any(error.fault is Fault.CONSEQUENCE for error in errors)
+        if not is_withheld and (foreign := find_foreign_files(target, self.checkout.read_text)):
+            # The build's own complaint is about the same files, unless it lacks a remote base.
+            causes = (*foreign, *(error for error in errors if error.remote))
+        failures = tuple(self._iter_failures(target, causes))
         return RenderResult(target, failures=failures, output=RenderOutput(errors=errors))
 
     def fail_at_declaration(self, target: RenderTarget, error: Exception) -> RenderResult:
@@ -165,8 +171,9 @@ class RenderContext(NamedTuple):
             location, reason = FileLine(error.file, error.line), Cause.RENDER_FAILED
             facts = Facts(Fault.BROKEN_INPUT, doubts=revision_doubts)
         elif unavailable := self._explain_unavailable_paths(target):
-            message, reason, facts = unavailable, Cause.UNSUPPORTED, Facts(Fault.UNAVAILABLE)
-            target = target._replace(missing_paths=())
+            message, remote = unavailable.message, None
+            reason, facts = Cause.UNSUPPORTED, Facts(Fault.UNAVAILABLE)
+            target = target._replace(missing_paths=(), advice=unavailable.advice)
         elif remote:
             reason, facts = self._classify_remote(target, remote)
             if target.release.layers:
@@ -181,6 +188,8 @@ class RenderContext(NamedTuple):
         if reason is Cause.OTHER_REVISION:  # The target is rendered, but from other files.
             advice = reason.remedy.format(revisions=[target.revision])
             return replace(invalid, message=f"{OBJECT} {message}", help=advice, facts=facts)
+        if target.advice:
+            invalid = replace(invalid, wording=target.advice.wording, help=target.advice.remedy)
         missing = target.missing_paths
         if missing and revision_doubts:
             # The object must keep naming the path that its revision has, even if the files move.
@@ -189,10 +198,10 @@ class RenderContext(NamedTuple):
         located = tuple((item.path, self._locate_path(item, target)) for item in missing)
         return replace(invalid, remote=remote, missing_paths=located, facts=facts)
 
-    def _explain_unavailable_paths(self, target: UnresolvedTarget) -> str:
-        """Return a message if only this clone lacks the target's missing paths, or else ""."""
-        messages = [explain_unavailable(self.tree, [item.path]) for item in target.missing_paths]
-        return messages[0] if messages and all(messages) else ""
+    def _explain_unavailable_paths(self, target: UnresolvedTarget) -> UnavailablePath | None:
+        """Return the reason if only this clone lacks the target's missing paths."""
+        reasons = [explain_unavailable(self.tree, [item.path]) for item in target.missing_paths]
+        return reasons[0] if reasons and all(reasons) else None
 
     def _locate_path(self, missing: MissingPath, target: UnresolvedTarget) -> Location:
         file, line = target.file, missing.line
@@ -231,6 +240,7 @@ class RenderContext(NamedTuple):
             yield replace(
                 invalid,
                 help=_choose_advice(error, key_advice),
+                wording=error.advice.wording if error.advice else "",
                 remote=remote,
                 depends_on_values=error.cause is not None,
                 missing_file=error.missing_file,
@@ -325,6 +335,8 @@ class RenderContext(NamedTuple):
 
 def _choose_advice(error: RenderError, key_advice: str) -> str:
     """Return the most specific advice about an error, or "" for the general advice of the rule."""
+    if error.advice:
+        return error.advice.remedy
     if LOAD_RESTRICTION in error.doubts:
         return RESTRICTION_HELP
     if LOOKUP in error.doubts:  # The named key may be right, such as a Secret's name.

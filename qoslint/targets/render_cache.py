@@ -218,13 +218,15 @@ def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
 
 
 def _encode_error(error: RenderError) -> object:
-    facts = encode_record((error.cause, error.fault, error.doubts, error.missing_file))
+    facts = encode_record(
+        (error.cause, error.fault, error.doubts, error.missing_file, error.advice)
+    )
     return [error.message, error.file, error.line, error.remote, facts]
 
 
 def _decode_error(data: CachedJson) -> RenderError:
     message, file, line, remote, facts = data
-    cause, fault, doubts, missing_file = decode_record(facts)
+    cause, fault, doubts, missing_file, own_advice = decode_record(facts)
     if remote:
         url, is_chart, source, *advice = remote
         source = source and RemoteSource(*source)
@@ -239,6 +241,7 @@ def _decode_error(data: CachedJson) -> RenderError:
         fault=fault,
         doubts=doubts,
         missing_file=missing_file,
+        advice=own_advice,
     )
 
 

@@ -8,7 +8,6 @@ from typing import NamedTuple
 from qoslint.core.findings import Notice, NoticeKind, Remark
 from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FileLine
-from qoslint.core.verdicts import Fault
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
@@ -42,6 +41,7 @@ from qoslint.targets.source_maps import (
     OverlaySourceMap,
     TemplateOutput,
 )
+from qoslint.targets.unavailable_inputs import build_unavailable_error
 
 _MAX_API_RETRIES = 4
 _MAX_VALUE_RETRIES = 12
@@ -258,9 +258,8 @@ def render_chart_targets(
     for target in targets:
         assert isinstance(target.spec, ChartSpec)
         files = context.checkout.list_chart_files(target.directory)
-        if message := explain_unavailable(context.tree, files):  # Helm may not notice.
-            unavailable = RenderError(message, *target.declared_at, fault=Fault.UNAVAILABLE)
-            yield context.fail(target, unavailable)
+        if path := explain_unavailable(context.tree, files):  # Helm may not notice.
+            yield context.fail(target, build_unavailable_error(path, *target.declared_at))
             continue
         try:
             chart = target.spec._replace(hidden=context.checkout.find_hidden_files(target.spec))

@@ -10,7 +10,7 @@ from qoslint.render.helm.charts import iter_declared_dependencies
 from qoslint.render.kustomize.missing_files import find_stubbable_files
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import RenderTarget
-from qoslint.source.availability import explain_unavailable, find_stand_in
+from qoslint.source.availability import UnavailablePath, explain_unavailable, find_stand_in
 from qoslint.source.worktree import WorkTree
 from qoslint.targets.checkout import Checkout
 
@@ -24,9 +24,14 @@ def blame_unavailable_input(
     suspects = (
         [error.missing_file] if error.missing_file else _iter_parsed_inputs(target, checkout, tree)
     )
-    if message := explain_unavailable(tree, suspects):
-        return RenderError(message, error.file, error.line, fault=Fault.UNAVAILABLE)
+    if path := explain_unavailable(tree, suspects):
+        return build_unavailable_error(path, error.file, error.line)
     return error
+
+
+def build_unavailable_error(path: UnavailablePath, file: str, line: int) -> RenderError:
+    """Return the error of a target that needs the path, at the given line."""
+    return RenderError(path.message, file, line, fault=Fault.UNAVAILABLE, advice=path.advice)
 
 
 def _iter_parsed_inputs(target: RenderTarget, checkout: Checkout, tree: WorkTree) -> Iterator[str]:

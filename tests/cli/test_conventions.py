@@ -1,6 +1,7 @@
 """Colors, exit status, --stdin-filename, configuration precedence and suggestions."""
 
 import os
+import re
 
 import pytest
 
@@ -117,3 +118,14 @@ def test_system_class_is_suggested_only_if_it_was_meant(qoslint, root, name, is_
         f"spec: {{priorityClassName: {name}, containers: [{{name: a, image: a}}]}}"
     )
     assert ("Did you mean 'system-node-critical'?" in qoslint("check").stdout) == is_suggested
+
+
+def test_every_command_is_in_a_group_and_has_a_short_help(qoslint):
+    sections = qoslint("--help").stdout.partition("Check manifests and changes:\n")[2]
+    names = re.findall(r"^  ([a-z]+)  ", sections, re.MULTILINE)
+    assert len(names) == 18
+    for name in names:
+        _, _, options = qoslint(name, "-h").stdout.partition("Options:\n")
+        assert "--debug" not in options
+        assert "...\n" not in options
+        assert 0 < len(options.splitlines()) <= 24

@@ -236,7 +236,7 @@ def test_only_a_guess_gets_advice(qoslint, environments, config, advice):
 def test_single_row_is_one_line(qoslint, environments):
     environments.commit()
     output = qoslint("check", "envs/dev").stdout
-    assert "2 pods: 1 Burstable, 1 BestEffort in variant dev (guessed)" in output
+    assert "2 pods: 1 Burstable, 1 BestEffort in cluster dev (guessed)" in output
     assert "CLUSTER" not in output
 
 
@@ -280,7 +280,7 @@ def test_table_has_no_row_without_pods(qoslint, environments):
     environments.write({f"{path}/kustomization.yaml": remote for path in ("tools", "envs/qa")})
     output = qoslint("check").stdout
     assert re.findall(r"(?m)^(\w+) .* \d  ", output) == ["prod", "dev"]
-    assert "Not checked: 2 targets" in output
+    assert "Not checked: 2 charts or directories" in output
 
 
 def test_renamed_repository_gets_its_setting_beside_many_gaps(qoslint, repository):
@@ -300,7 +300,7 @@ def test_gap_is_located_at_all_targets_that_share_a_finding(qoslint, repository)
     for name in "ab":
         application = APPLICATION.replace("name: NAME", f"name: {name}")
         repository.write({f"apps/{name}/app.yaml": application})
-    assert "2 targets (remote source) in apps/\n" in qoslint("check").stdout
+    assert "2 charts or directories (remote source) in apps/\n" in qoslint("check").stdout
 
 
 @pytest.mark.slow

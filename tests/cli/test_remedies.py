@@ -307,19 +307,6 @@ def test_printed_command(read_remedy, repository, qoslint):
             {"charts/web/templates/pod.yaml": WEB},
         ),
         (
-            "missing input",
-            {
-                **CHART,
-                **{
-                    f"helmfile.d/{name}.yaml": UNSIZED_RELEASE.replace("name: web", f"name: {name}")
-                    for name in "abcd"
-                },
-                ".gitmodules": "path = size.yaml",
-            },
-            "size.yaml needs a submodule",
-            {"size.yaml": VALUES % "1Gi"},
-        ),
-        (
             "QoS class unknown",
             {"dev/web.yaml": WEB, "prod/web.yaml": POD % ("web", "${SIZE}")},
             "placeholder in",
@@ -354,12 +341,13 @@ def test_separator_completes_the_output_of_a_command(repository, qoslint):
         ("RuntimeClass", "node", "runtimeClassName", "handler: a"),
     ],
 )
-def test_missing_class_is_added(read_remedy, repository, qoslint, kind, group, field, body):
+def test_missing_class_is_added(repository, qoslint, kind, group, field, body):
     files = {"web.yaml": pod("web") + f"  {field}: a"}
-    key = read_remedy(files, f"Add each missing {kind}")
+    repository.write(files)
+    assert f"Add each missing {kind} to Git, or to a file that you pass" in qoslint("check").stdout
     definition = f"apiVersion: {group}.k8s.io/v1\nkind: {kind}\nmetadata: {{name: a}}\n{body}"
-    repository.write({".qoslint.yaml": f"{key}: [class.yaml]", "class.yaml": definition})
-    assert_complete(qoslint)
+    repository.write({"class.yaml": definition})
+    assert_complete(qoslint, "--context", "class.yaml")
 
 
 def test_templated_values_are_listed_with_their_helmfile(repository, qoslint):
@@ -555,6 +543,17 @@ EDITS = {
     "under a repeated key": (
         {**PRESET_CHART, "charts/web/values-prod.yaml": PRESET_VALUES + "\ndb: {a: b}"},
         {"charts/web/values-prod.yaml": PRESET_VALUES},
+    ),
+    "git submodule update --init": (
+        {
+            **CHART,
+            **{
+                f"helmfile.d/{name}.yaml": UNSIZED_RELEASE.replace("name: web", f"name: {name}")
+                for name in "abcd"
+            },
+            ".gitmodules": "path = size.yaml",
+        },
+        {"size.yaml": VALUES % "1Gi"},
     ),
     "git-crypt unlock": ({"web.yaml": "\0GITCRYPT\0abc"}, {"web.yaml": WEB}),
     "Describe Cache under `kinds`": (

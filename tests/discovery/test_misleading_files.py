@@ -40,7 +40,8 @@ def test_generator_input_outside_a_broken_kustomization_is_unchecked(repository,
     )
     file = {"../a.yaml": "b/a.yaml", "../kk/a.yaml": "b/kk/a.yaml", "../../a.yaml": "a.yaml"}[path]
     repository.write_documents(file, CONFIG_MAP)
-    assert repository.categorize(file) == "not understood: input of a target that did not render"
+    reason = "input of a chart or kustomization that did not render"
+    assert repository.categorize(file) == f"not understood: {reason}"
 
 
 @pytest.mark.parametrize("name", ["kustomization.yaml", "kustomization.yml", "Kustomization"])

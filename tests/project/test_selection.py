@@ -300,7 +300,7 @@ def test_edit_of_a_withheld_target_is_a_gap(repository, check, files):
 
     repository.write({"web/a.yaml": pod("web", "1Gi")})
     result = check("--since=HEAD", "--require-complete")
-    assert "Application argocd/web (part of a target that does not render)" in result.stdout
+    assert "argocd/web (part of a chart or kustomization that does not render)" in result.stdout
     assert result.return_value == 1
 
 

@@ -17,6 +17,7 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
         yield Problem(
             rejection.ref,
             f"Kubelet {version} fails to start with {OBJECT}: {rejection.message}",
+            doubts=rejection.doubts,
         )
     if not node.rejections:
         yield from _check_high_percentages(node)

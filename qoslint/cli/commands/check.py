@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import click
@@ -12,6 +13,7 @@ import click
 from qoslint.cli.check_options import CheckOptions, pass_check_options
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.output import Output, write_output
+from qoslint.cli.own_files import hide_from_deployers
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.baseline_file import format_baseline
@@ -22,7 +24,12 @@ from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import Report, Severity, SuppressedFinding
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import format_count, join_truncated
-from qoslint.engine.suppression.baseline import build_baseline, prune_baseline, report_stale_entries
+from qoslint.engine.suppression.baseline import (
+    build_baseline,
+    is_recordable,
+    prune_baseline,
+    report_stale_entries,
+)
 from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.output.statistics import count_findings, render_statistics
 from qoslint.project.api import Project
@@ -51,7 +58,10 @@ def _write_baseline(file: str, report: Report, config: Config) -> Report:
     else:
         baseline = build_baseline(report, settings.strict)
         remaining = _accept_findings(report, settings.strict)
-    write_output(format_baseline(baseline), file)
+    text = format_baseline(baseline)
+    if file != "-" and config.directory is not None:
+        hide_from_deployers(config, {Path(file): text}, "--write-baseline")
+    write_output(text, file)
     total = format_count(sum(baseline.counts.values()), "finding")
     print_stderr(f"qoslint: wrote {total} to baseline {file!r}")
     if settings.baseline is None:
@@ -62,13 +72,13 @@ def _write_baseline(file: str, report: Report, config: Config) -> Report:
 
 
 def _accept_findings(report: Report, strict: tuple[str, ...]) -> Report:
-    """Mark findings as in the baseline, except those whose rule has a prefix in `strict`."""
+    """Mark the findings that a new baseline records as suppressed by it."""
     remaining, suppressed = [], list(report.suppressed)
     for finding in report.findings:
-        if finding.rule.startswith(strict):
-            remaining.append(finding)
-        else:
+        if is_recordable(finding, strict):
             suppressed.append(SuppressedFinding(finding, "baseline", ""))
+        else:
+            remaining.append(finding)
     return replace(report, findings=tuple(remaining), suppressed=tuple(suppressed))
 
 
@@ -80,7 +90,7 @@ def _locate_baseline(file: str, config: Config) -> str:
 _EVERYDAY_OPTIONS = {
     "--fetch": "Download remote sources and missing renderers.",
     "--since": "Report only what changed since REF.",
-    "--cluster": "Report only this cluster or variant.",
+    "--cluster": "Report only this cluster.",
     "--values": "Values file for the chart at PATH.",
     "--node": "Node type, such as m6i.2xlarge.",
     "--kube-version": "Kubernetes version, such as 1.33.",

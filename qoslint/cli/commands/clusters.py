@@ -23,8 +23,8 @@ from qoslint.reports.clusters.text import render_cluster_names, render_clusters
 def command(project: Project, output: Output, names: bool) -> int:
     """List the clusters and what is deployed to each.
 
-    Clusters come from the configuration, Argo CD destinations and Flux entry points. Other targets
-    are grouped by the variant in their path. Use -v to list every target.
+    Clusters come from the configuration, Argo CD destinations and Flux entry points. Other charts
+    and directories are grouped by the environment in their path. Use -v to list them all.
     """
     if names:
         with show_progress():

@@ -8,19 +8,30 @@ from pathlib import Path
 
 import click
 
-from qoslint.cli.debug import build_debug_option
+from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import complete_files
 from qoslint.cli.output import write_output
+from qoslint.cli.own_files import hide_from_deployers
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.lookup import find_project
+from qoslint.config.overrides import configure
 from qoslint.config.snapshot import Snapshot, build_default_name, read_snapshot
 from qoslint.core.errors import ConfigError, UsageError
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_with_and
+from qoslint.project.plugin_loader import load_plugins
+
+_EVERYDAY_OPTIONS = {
+    "--prometheus": "Read the history of usage from Prometheus.",
+    "--cluster": "Record which cluster of `qoslint clusters` this is.",
+    "--kube-context": "kubeconfig context to use.",
+    "--namespace": "Read only this namespace.",
+    "--output": "File to write or refresh.",
+}
 
 
-@click.command("snapshot", params=[build_debug_option()])
+@click.command("snapshot", cls=GroupedCommand, everyday_options=_EVERYDAY_OPTIONS)
 @click.option(
     "-o",
     "--output",
@@ -33,7 +44,7 @@ from qoslint.core.text import format_count, join_with_and
     "--cluster",
     default="",
     metavar="NAME",
-    help="Record which cluster or variant of `qoslint clusters` this is.",
+    help="Record which cluster of `qoslint clusters` this is.",
 )
 @click.option("--kube-context", metavar="NAME", help="kubeconfig context to use.")
 @click.option("--kubeconfig", metavar="FILE", help="kubeconfig file to use.")
@@ -122,7 +133,10 @@ def command(
         collected = collect_snapshot(
             kubectl, prometheus, window, namespaces, previous, cluster or recorded
         )
-    write_output(format_snapshot(collected.data), output)
+    text = format_snapshot(collected.data)
+    if output != "-":
+        _hide_from_deployers(Path(output), text)
+    write_output(text, output)
     for note in collected.notes:
         print_stderr(f"qoslint: {note}")
     if cluster and not (kube_context or kubeconfig or previous):
@@ -133,6 +147,18 @@ def command(
             option = "" if output == default else f" --snapshot {output}"
             print_stderr(f"Next: qoslint check{option}")
     return 0
+
+
+def _hide_from_deployers(file: Path, text: str) -> None:
+    project = find_project([])
+    if project.directory is None:  # Outside a repository, the directory may hold anything.
+        return
+    plugins = load_plugins()
+    try:
+        config = configure(project, plugins, {}, project.root)
+    except ConfigError:  # It may name the snapshot that is about to be written.
+        config = configure(project._replace(file=None), plugins, {}, project.root)
+    hide_from_deployers(config, {file: text}, "-o, and later with --snapshot")
 
 
 def _find_default_output(cluster: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
@@ -13,6 +14,7 @@ from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options
 from qoslint.cli.output import Output
 from qoslint.cli.rule_examples import verify_examples
+from qoslint.cli.streams import print_stderr
 from qoslint.config.plugins import PluginRegistry
 from qoslint.config.rule_pages import RulePack
 from qoslint.config.rules import load_pages
@@ -29,8 +31,8 @@ from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
 @click.option(
     "--package",
     metavar="PACKAGE",
-    help="Python package that contains the checks. For a rule pack that is not installed, "
-    "no other package is imported.",
+    help="Python package that contains the checks. It may be in the current directory. For a rule "
+    "pack that is not installed, no other package is imported.",
 )
 @output_options("text", "json")
 def command(directory: str, package: str | None, output: Output) -> int:
@@ -42,6 +44,9 @@ def command(directory: str, package: str | None, output: Output) -> int:
     if not any(Path(directory).glob("*-*.md")):
         raise UsageError(f"{directory!r} is not a directory of rule pages, named CODE-name.md")
     all_plugins = load_plugins()
+    if package:
+        # pipx starts Python with -E, which ignores PYTHONPATH. As the last entry, it hides nothing.
+        sys.path.append(str(Path.cwd()))
     pack = _load_pack(Path(directory), package, all_plugins)
     validate_pack(pack)
     plugins = _isolate_pack(pack, all_plugins)
@@ -80,7 +85,26 @@ def _load_pack(directory: Path, package: str | None, plugins: PluginRegistry) ->
         pack.package for pack in plugins.rule_packs if _is_pack_directory(pack, directory)
     ]
     package_name = package or next(iter(installed_packages), "")
+    if not package_name and (copy := _find_installed_copy(directory, plugins)):
+        print_stderr(
+            f"qoslint: testing the installed copy of {copy.package}; "
+            "to test edits to the checks, install the plugin with --editable"
+        )
+        return RulePack(str(directory), directory, copy.package, installed=True)
     return RulePack(str(directory), directory, package_name, installed=bool(installed_packages))
+
+
+def _find_installed_copy(directory: Path, plugins: PluginRegistry) -> RulePack | None:
+    """Return the installed pack that has the same rule pages as `directory`, if there is one."""
+
+    def read_pages(pages: Path) -> dict[str, bytes]:
+        return {page.name: page.read_bytes() for page in pages.glob("*-*.md") if page.is_file()}
+
+    own = read_pages(directory)
+    for pack in plugins.rule_packs:
+        if isinstance(pack.pages, Path) and pack.package and read_pages(pack.pages) == own:
+            return pack
+    return None
 
 
 def _isolate_pack(pack: RulePack, plugins: PluginRegistry) -> PluginRegistry:

@@ -13,8 +13,13 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.k8s.api.pod import CPU, MEMORY, Resources
 
 
-def report_assumptions(clusters: Iterable[EvaluatedCluster]) -> Iterator[Notice]:
-    """Yield one notice for each assumption that the result of a checked workload rests on."""
+def report_assumptions(
+    clusters: Iterable[EvaluatedCluster], about_context: Notice | None = None
+) -> Iterator[Notice]:
+    """Yield one notice for each assumption that the result of a checked workload rests on.
+
+    `about_context` says why the given LimitRanges do not apply. It replaces the advice to add one.
+    """
     messages: set[str] = set()
     unbounded = []
     for cluster in clusters:
@@ -22,7 +27,9 @@ def report_assumptions(clusters: Iterable[EvaluatedCluster]) -> Iterator[Notice]
             messages.update(describe_assumptions(evaluated))
             if _may_get_other_defaults(evaluated, cluster.cluster):
                 unbounded.append(evaluated)
-    if unbounded:
+    if about_context:
+        yield about_context
+    elif unbounded:
         yield _report_missing_namespaces(unbounded)
     for message in sorted(messages):
         yield Notice(message, kind=NoticeKind.ASSUMPTION)
@@ -67,7 +74,7 @@ def _report_missing_namespaces(workloads: Sequence[EvaluatedWorkload]) -> Notice
     if len(names) > 1:
         subject = f"{len(names)} namespaces"
     else:
-        subject = f"namespace {names[0]}" if names[0] else "the target namespace"
+        subject = f"namespace {names[0]}" if names[0] else "the namespace that you deploy to"
     is_decisive = any(item.qos and lacks_main_request(item) for item in workloads)
     return Notice(
         f"Assuming no LimitRange in {subject}. Pass one with --context.",

@@ -12,7 +12,7 @@ Here `admitted` is None, and the first line is the primary outcome, which rules 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
@@ -199,6 +199,8 @@ class EvaluatedWorkload:
     """The least that a VerticalPodAutoscaler sets. `effective` has the amounts before that."""
     find_config_maps: ConfigMapFinder = lambda _: ConfigMapMatch()
     """Looks up the ConfigMaps that its containers name."""
+    find_unbuilt_definer: Callable[[str, str], str] = lambda kind, name: ""
+    """See `Cluster.find_unbuilt_definer`."""
     peers: tuple[Workload, ...] = ()
     """The workloads that are checked in its cluster, including this one."""
 

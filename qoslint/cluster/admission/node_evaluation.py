@@ -29,9 +29,10 @@ from qoslint.cluster.nodes.kubelet_sources import (
     read_kubelet_sources,
 )
 from qoslint.cluster.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, NodeProfile
+from qoslint.core.doubts import ASSUMED_VERSION
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.schema import thaw_json
-from qoslint.k8s.api.features import Features, resolve_features
+from qoslint.k8s.api.features import SUPPORTED_VERSIONS, FeatureError, Features, resolve_features
 from qoslint.k8s.api.pod import NO_RESOURCES
 from qoslint.k8s.kubelet.allocatable import NodeCapacity, compute_node_resources
 from qoslint.k8s.kubelet.config import (
@@ -125,9 +126,35 @@ def _evaluate_source(
     for spec in owning_specs or specs:
         gates = resolve_features(spec.kubernetes, spec.feature_gates)
         configuration = _validate_source(source, values, gates, spec.name if owning_specs else "")
+        if configuration.rejections and not spec.is_version_stated:
+            configuration = _add_version_doubts(configuration, source, values, spec)
         # The node profiles of a declared cluster do not apply to files outside it.
         nodes = spec.nodes if owning_specs or not spec.declared else ()
         yield replace(configuration, profiles=tuple(_find_matching_kubelets(source, nodes, spec)))
+
+
+def _add_version_doubts(
+    configuration: NodeConfiguration,
+    source: KubeletSource,
+    values: Mapping[str, object],
+    spec: ClusterSpec,
+) -> NodeConfiguration:
+    """Mark the rejections that the kubelet of another supported version does not have."""
+    rejected = {rejection.ref for rejection in configuration.rejections}
+    certain = set(rejected)
+    for version in SUPPORTED_VERSIONS:
+        try:
+            gates = resolve_features(version, spec.feature_gates)
+        except FeatureError:
+            continue  # The configured feature gates rule this version out.
+        other = {item.ref for item in _validate_source(source, values, gates, "").rejections}
+        if other <= rejected:  # A different error can hide those that are checked after it.
+            certain &= other
+    rejections = tuple(
+        item if item.ref in certain else item._replace(doubts=(ASSUMED_VERSION,))
+        for item in configuration.rejections
+    )
+    return replace(configuration, rejections=rejections)
 
 
 def _find_matching_kubelets(

@@ -432,6 +432,7 @@ def admit_workloads(cluster: Cluster) -> Iterator[EvaluatedWorkload]:
             scalers=cluster.find_scalers(workload.object),
             scaled=tuple(iter_scaled_amounts(vertical_scalers, effective)),
             find_config_maps=partial(cluster.find_config_maps, workload.object),
+            find_unbuilt_definer=cluster.find_unbuilt_definer,
             peers=cluster.workloads,
         )
 

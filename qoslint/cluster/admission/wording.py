@@ -130,4 +130,4 @@ def format_container_clause(workload: Workload, path: FieldPath) -> str:
     if workload.unknown_pods or len(subpath) < 2 or subpath[0] not in CONTAINER_LISTS:
         return ""
     name = get_at_path(workload.pod_spec, (*subpath[:2], "name"))
-    return f" (container {name!r})"
+    return "" if name is None else f" (container {name!r})"

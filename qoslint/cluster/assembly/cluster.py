@@ -139,6 +139,13 @@ class Cluster:
             if target.reason and not self.contains(target.route):
                 yield target.name
 
+    def find_unbuilt_definer(self, kind: str, name: str) -> str:
+        """Return the name of a failed target of this cluster that has an object, or else ""."""
+        for target in self.inventory.find_unbuilt_definers(kind, name):
+            if self.contains(target.route):
+                return target.name
+        return ""
+
     def resolve_namespace(self, obj: KubeObject) -> str:
         """Return the namespace that the object is created in."""
         return obj.namespace or self.default_namespace

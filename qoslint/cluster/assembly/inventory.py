@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import bisect
-from collections.abc import Iterable, Iterator, Mapping
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain, groupby
@@ -20,9 +21,12 @@ from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.targets import Plan
+from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.source.document import Document, DocumentKey, Route, Source
+from qoslint.source.text_fields import find_field_values
 from qoslint.source.worktree import STDIN
+
+_DOCUMENT_START = re.compile(r"^---", re.MULTILINE)
 
 
 class ValueInterner:
@@ -124,10 +128,17 @@ class Inventory:
     by_kind: Mapping[tuple[str, str], tuple[KubeObject, ...]]
     """All parsed objects, and `Discovery.releases`, by API group and kind."""
 
-    def __init__(self, discovery: Discovery, kinds: KindRegistry) -> None:
+    def __init__(
+        self,
+        discovery: Discovery,
+        kinds: KindRegistry,
+        read_text: Callable[[str], str | None] = lambda _: None,
+    ) -> None:
         """Index the discovered objects in file and document order."""
         ordered = sorted(discovery.documents, key=_document_sort_key)
         self._kinds = kinds
+        self._read_text = read_text
+        self._unbuilt_names: dict[str, list[tuple[TargetStatus, frozenset[str]]]] = {}
         self._interner = interner = ValueInterner()
         plan = discovery.plan
         all_items = [
@@ -184,6 +195,24 @@ class Inventory:
             if (rendered := obj.document.source.rendered) and rendered.declared_by:
                 objects.setdefault(rendered.declared_by, []).append(obj)
         return objects
+
+    def find_unbuilt_definers(self, kind: str, name: str) -> list[TargetStatus]:
+        """Return the targets that did not render, and that have an object among their inputs."""
+        return [target for target, names in self._list_unbuilt_names(kind) if name in names]
+
+    def _list_unbuilt_names(self, kind: str) -> list[tuple[TargetStatus, frozenset[str]]]:
+        # The text is searched, because a chart's template does not parse.
+        if kind not in self._unbuilt_names:
+            found = self._unbuilt_names[kind] = []
+            rendered = {(key.name, route) for key, route in self.by_target}
+            for target in self.targets:
+                if not target.reason or (target.name, target.route) in rendered:
+                    continue  # The output of a partial render shows which objects it has.
+                for text in filter(None, map(self._read_text, target.inputs)):
+                    for document in _DOCUMENT_START.split(text):
+                        if f"kind: {kind}" in document:
+                            found.append((target, find_field_values(document, "name")))
+        return self._unbuilt_names[kind]
 
     def iter_opaque_config_maps(self) -> Iterator[KubeObject]:
         """Yield the ConfigMaps that no operator model reads, except examples."""

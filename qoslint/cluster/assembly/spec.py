@@ -53,6 +53,7 @@ class ClusterSpec(NamedTuple):
     feature_gates: Mapping[str, bool] = MappingProxyType({})
     complete: bool = True
     namespace: str = "default"
+    is_namespace_stated: bool = False
     nodes: tuple[NodeProfile, ...] = ()
     injectors: tuple[Injector, ...] = ()
     mutators: Mapping[str, MutatorOverride] = MappingProxyType({})

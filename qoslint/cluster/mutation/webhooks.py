@@ -379,7 +379,9 @@ class Webhooks:
                 reason = str(error)
         trigger = pod.find_trigger(rule.condition)
         if reason:
-            remedy = f"Add what is missing to `context`, or write your own {injector.name} profile."
+            remedy = (
+                f"Pass what is missing with --context, or write your own {injector.name} profile."
+            )
             mutation = UnknownMutation(injector.product, reason, trigger, remedy=remedy)
             return InjectionPlan(unknown=(mutation,))
         injection = Injection(injector.name, added, injector.priority_class_name)

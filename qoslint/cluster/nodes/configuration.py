@@ -10,6 +10,7 @@ from typing import NamedTuple
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.kubelet_sources import DefaultsProvider
 from qoslint.cluster.nodes.profile import KubeletField
+from qoslint.core.doubts import Doubts
 from qoslint.core.findings import FieldRef, SetField
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.kubelet.allocatable import NodeResources
@@ -24,6 +25,7 @@ class KubeletRejection(NamedTuple):
 
     ref: FieldRef
     message: str
+    doubts: Doubts = ()
 
 
 class SoftThreshold(NamedTuple):

@@ -55,9 +55,9 @@ def report_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
     counts = Counter(item.kind for item in items if item.kind is not LeftOutKind.DEFAULTS)
     if counts:
         listed = join_with_and([format_count(count, kind) for kind, count in counts.items()])
-        message = f"Left out {listed} that seem unused or for tests; -v lists them."
+        message = f"Left out {listed} that seem unused or for tests."
         if counts.total() == 1:
-            message = f"Left out {listed} that seems unused or for tests; -v names it."
+            message = f"Left out {listed} that seems unused or for tests."
         yield Notice(message, kind=NoticeKind.HINT)
 
     places = Counter((item.directory or item.file, item.kind, item.reason) for item in items)

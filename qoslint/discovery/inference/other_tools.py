@@ -43,8 +43,8 @@ _EXPRESSION = re.compile(r"\{\{[^{}\n]{0,999}\}\}|\$\{[^{}\n]{0,999}\}|%s")
 _PATH = re.compile(r"(?<![\w./*-])[\w./*-]{1,999}+(?![\w./*(-])")
 """Matches what may be a path, but not the name of a function."""
 _POLICY_NAME = re.compile("limit_?range|resource_?quota", re.IGNORECASE)
-_CHARTS_ADVICE = "Copy the `charts` setting from `qoslint check -v`, fill it in"
-_COMMANDS_ADVICE = "Copy the `commands` setting from `qoslint check -v`, then pass --allow-exec."
+_CHARTS_ADVICE = "Copy the `charts` setting from {verbose_report}, fill it in"
+_COMMANDS_ADVICE = "Copy the `commands` setting from {verbose_report}, then pass --allow-exec."
 _MAX_WILDCARD_PATHS = 100
 _MAX_PRINTED_RELEASES = 20
 _REMOTE_CHART = {"url": "REPOSITORY/CHART", "version": "VERSION"}

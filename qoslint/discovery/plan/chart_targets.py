@@ -36,7 +36,10 @@ def iter_root_charts(
         environments = options.charts.get(directory, ())
         file, name = posixpath.join(directory, CHART_FILE), str(content["name"])
         chart = ChartSpec(
-            directory, _derive_release_name(name), "default", options.kubernetes(file)
+            directory,
+            _derive_release_name(name),
+            options.release_namespace,
+            options.kubernetes(file),
         )
         for environment in environments:
             title = f"{directory or file} ({environment.name})"
@@ -64,7 +67,10 @@ def resolve_remote_releases(
         if directory is None and not declaration and not may_fetch:
             raise UsageError(f"chart {chart.name} is not in the cache; pass --fetch")
         spec = ChartSpec(
-            directory or "", _derive_release_name(chart.name), "default", options.kubernetes(file)
+            directory or "",
+            _derive_release_name(chart.name),
+            options.release_namespace,
+            options.kubernetes(file),
         )
         target = _build_environment_target(name, environment, spec, file, repository.read)
         if directory is None and isinstance(target, RenderTarget):

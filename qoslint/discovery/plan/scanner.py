@@ -67,8 +67,8 @@ from qoslint.render.parsing import (
     ParsedFile,
     UnreadReason,
 )
-from qoslint.render.target import RenderResult
-from qoslint.source.document import Route
+from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.source.document import Document, Route
 from qoslint.source.encoding import read_text
 from qoslint.source.exclusion import build_exclude_filter, format_exclude_pattern
 from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
@@ -289,6 +289,10 @@ class Scanner:
     ) -> list[UnreadValue | Notice]:
         """Return the settings without effect in the selected targets. This may render again."""
         return self._work_list.find_unread_values(discovery, is_selected) if self._work_list else []
+
+    def render_trial(self, target: RenderTarget) -> list[Document]:
+        """Return the documents of a changed target, or none if it does not render."""
+        return self._work_list.render_trial(target) if self._work_list else []
 
     def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets. This may build other targets."""

@@ -25,7 +25,7 @@ from typing import NamedTuple
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice, Remark
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Advice, Cause, Gap
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.chart_values import StandaloneCharts
@@ -109,6 +109,10 @@ _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""
 
 _TOO_DEEP = f"GitOps objects nested more than {_MAX_ROUNDS} levels deep are not checked."
+_RENAME = Advice(
+    "another object has the same name",
+    "Give one of the two another name or namespace: a cluster can hold only one of them.",
+)
 
 
 def _iter_root_overlays(
@@ -551,6 +555,12 @@ class WorkList:
         search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
         return search.run(is_selected)
 
+    def render_trial(self, target: RenderTarget) -> list[Document]:
+        """Return the documents of a changed target, or none if it does not render."""
+        # Its own name keeps the source map of the original target intact.
+        [result] = self._runner.render([target._replace(name=f"trial of {target.name}")])
+        return [document for parsed in result.parsed_files for document in parsed.documents]
+
     def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets. This may build other targets."""
         auditor = PatchAuditor(self._runner, discovery.plan.targets, self._complete_statuses)
@@ -802,7 +812,9 @@ def _deduplicate_targets(resolutions: Iterable[TargetResolution]) -> Iterator[Ta
             message = f"{first.declared_at.file} declares the same name in the same cluster"
             file, line = resolution.declared_at
             parent_file = "" if file == resolution.file else resolution.file
-            yield UnresolvedTarget(resolution.name, file, line, message, parent_file=parent_file)
+            yield UnresolvedTarget(
+                resolution.name, file, line, message, parent_file=parent_file, advice=_RENAME
+            )
 
 
 def _merge_cycle(

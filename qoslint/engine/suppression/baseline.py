@@ -15,7 +15,8 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
-from qoslint.core.findings import Baseline, FindingKey, Notice, Report
+from qoslint.core.findings import Baseline, Finding, FindingKey, Notice, Report
+from qoslint.core.gaps import Cause
 from qoslint.core.grouping import group_by
 from qoslint.core.text import format_count
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
@@ -130,11 +131,21 @@ def _guess_former_names(absent_clusters: frozenset[str], file: str) -> frozenset
 
 
 def build_baseline(report: Report, strict: tuple[str, ...]) -> Baseline:
-    """Count findings by key, omitting those of `strict` rules."""
-    keys = (key for finding in report.findings for key in finding.occurrences)
-    return Baseline(
-        Counter(key for key in keys if not key.rule.startswith(strict)), report.clusters
-    )
+    """Count the findings that a baseline records, by key."""
+    counts: Counter[FindingKey] = Counter()
+    for finding in report.findings:
+        if is_recordable(finding, strict):
+            counts.update(finding.occurrences)
+    return Baseline(counts, report.clusters)
+
+
+def is_recordable(finding: Finding, strict: tuple[str, ...]) -> bool:
+    """Return whether a baseline records a finding. `strict` has the prefixes that it never does.
+
+    An unfetched source says something about this machine's cache, and not about the repository.
+    """
+    is_unfetched = any(cause in (Cause.REMOTE, Cause.FETCH_FAILED) for cause, _ in finding.gaps)
+    return not (is_unfetched or finding.rule.startswith(strict))
 
 
 def prune_baseline(baseline: Baseline, stale: Mapping[FindingKey, int]) -> Baseline:

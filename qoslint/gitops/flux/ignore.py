@@ -22,11 +22,15 @@ from qoslint.gitops.repository import LimitError, ReadText
 from qoslint.source.paths import secure_join
 from qoslint.source.remote import split_mount
 
-_DEFAULT_NAMES = frozenset(
-    {".github", ".circleci", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml"}
-    | {"cloudbuild.yaml", "codeship-services.yml", "codeship-steps.yml"}
-    | {".goreleaser.yml", ".sops.yaml", ".flux.yaml"}
+IGNORE_FILE = ".sourceignore"
+DEFAULT_PATTERNS = (
+    *("*.jpg", "*.jpeg", "*.gif", "*.png", "*.wmv", "*.flv", "*.tar.gz", "*.zip"),
+    *(".github/", ".circleci/", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml"),
+    *("cloudbuild.yaml", "codeship-services.yml", "codeship-steps.yml"),
+    *(".goreleaser.yml", ".sops.yaml", ".flux.yaml"),
 )
+"""What Flux excludes if there is no other pattern (source-controller SourceIgnoreFilter)."""
+_DEFAULT_NAMES = frozenset(item.rstrip("/") for item in DEFAULT_PATTERNS if "*" not in item)
 """The default exclusions that can match a YAML file."""
 _MAX_GITIGNORE_DEPTH = 16
 _MAX_GITIGNORE_PATTERNS = 250
@@ -53,7 +57,7 @@ class IgnoreRules(NamedTuple):
         names = path.split("/")
         texts = [
             (
-                context.repository.read(posixpath.join(self.root, *names[:depth], ".sourceignore")),
+                context.repository.read(posixpath.join(self.root, *names[:depth], IGNORE_FILE)),
                 depth,
             )
             for depth in range(len(names))
@@ -94,6 +98,11 @@ def is_git_ignored(path: str, read: ReadText) -> bool:
                 if compile_doublestar_glob(glob)("/".join((*names[depth:], "file"))):
                     is_ignored = ignores
     return is_ignored
+
+
+def has_patterns(text: str) -> bool:
+    """Return whether an ignore file has more than comments."""
+    return any(_parse_patterns(text))
 
 
 def _parse_patterns(text: str) -> Iterator[tuple[str, bool]]:

@@ -19,9 +19,9 @@ from qoslint.core.findings import (
     Report,
     Severity,
 )
-from qoslint.core.gaps import Cause, Gap, GapGroup
+from qoslint.core.gaps import SEE_MESSAGES, Cause, Gap, GapGroup
 from qoslint.core.style import Style
-from qoslint.core.text import format_count, join_with_and
+from qoslint.core.text import join_truncated, join_with_and
 
 _MAX_LISTED = 3
 _MAX_NAMED_FILES = 5
@@ -85,13 +85,27 @@ def describe_groups(groups: Iterable[GapGroup]) -> list[GapEntry]:
     ]
 
 
+def describe_groups_verbosely(groups: Iterable[GapGroup]) -> list[GapEntry]:
+    """Return the entries for a run with `-v`, which also prints all names and settings."""
+    entries = []
+    for group in groups:
+        text = _describe_group(group)
+        if group.verbose_remedy == SEE_MESSAGES and len(group.gaps) == 1:
+            text += f": {group.gaps[0].message}"
+        remedy = group.verbose_remedy or group.remedy
+        entries.append(GapEntry(sanitize_text(text), escape_hidden(remedy)))
+    return entries
+
+
 def summarize_groups(groups: Sequence[GapGroup], limit: int) -> list[GapEntry]:
     """Return at most `limit` entries, of which the last may count the remaining groups."""
     shown = list(groups)
     if len(groups) > limit:
         # A download is the least suspicious cause, but the easiest to remove.
-        routine = [group for group in groups if group.is_routine][-1:]
-        shown = [*groups[: limit - 1 - len(routine)], *routine]
+        shown = list(groups[: limit - 1])
+        routine = [group for group in groups if group.is_routine]
+        if routine and not any(group.is_routine for group in shown):
+            shown[-1:] = routine[-1:]
     entries = []
     for group, entry in zip(shown, describe_groups(shown), strict=True):
         # A command is never cut, and one that lists dozens of files would drown the report.
@@ -105,9 +119,19 @@ def summarize_groups(groups: Sequence[GapGroup], limit: int) -> list[GapEntry]:
 
 
 def count_gaps(groups: Iterable[GapGroup]) -> str:
-    """Return a text such as `2 targets and 1 pod`, or "" if there are no gaps."""
+    """Return a text such as `2 files and 1 pod`, or "" if there are no gaps."""
     counts = Counter(gap.cause.kind for group in groups for gap in group.gaps)
-    return join_with_and(format_count(count, kind) for kind, count in counts.items())
+    return join_with_and(_count_subjects(count, kind) for kind, count in counts.items())
+
+
+def _count_subjects(count: int, kind: str) -> str:
+    return f"{count} {_name_kind(kind, is_plural=count != 1)}"
+
+
+def _name_kind(kind: str, *, is_plural: bool) -> str:
+    if kind == "target":  # The word means nothing to a new user.
+        return "charts or directories" if is_plural else "chart or directory"
+    return f"{kind}s" if is_plural else kind
 
 
 def _describe_group(group: GapGroup) -> str:
@@ -117,12 +141,14 @@ def _describe_group(group: GapGroup) -> str:
         return format_remark(first)
     if len(group.gaps) == 1:
         return _describe_single_gap(first, group.wording)
-    text = f"{format_count(len(group.gaps), group.kind)} ({group.wording})"
+    text = f"{_count_subjects(len(group.gaps), group.kind)} ({group.wording})"
     files = list(
         dict.fromkeys(
             gap.subject if group.kind == "file" else gap.file or gap.subject for gap in group.gaps
         )
     )
+    if first.is_broken:
+        return f"{text}: {join_truncated(files, limit=_MAX_NAMED_FILES)}"
     directory = posixpath.commonpath([posixpath.dirname(file).lstrip("/") for file in files])
     if directory and len(files) > (_MAX_NAMED_FILES if group.kind == "file" else 1):
         return f"{text} in {directory}/"
@@ -157,9 +183,15 @@ def format_unchecked_names(groups: Iterable[GapGroup]) -> Iterator[str]:
     """Yield all subjects of each group that has several."""
     for group in groups:
         if len(group.gaps) > 1:
-            yield sanitize_text(f"Unchecked {group.kind}s ({group.wording}):")
-            for line in dict.fromkeys(gap.subject + _quote_failure(gap) for gap in group.gaps):
-                yield f"  - {sanitize_text(line)}"
+            subjects = _name_kind(group.kind, is_plural=True)
+            yield sanitize_text(f"Unchecked {subjects} ({group.wording}):")
+            lines = []
+            for gap in group.gaps:
+                is_quoted = group.verbose_remedy == SEE_MESSAGES
+                lines.append(
+                    gap.subject + (f": {gap.message}" if is_quoted else _quote_failure(gap))
+                )
+            yield from (f"  - {sanitize_text(line)}" for line in dict.fromkeys(lines))
 
 
 def format_remark(remark: Remark) -> str:

@@ -216,7 +216,8 @@ def _format_details(report: Report) -> Iterator[str]:
         yield from (_escape(steps.introduction), "", f"<pre>{commands}</pre>", "")
         yield from (SAMPLE_CAVEAT, "")
     # Neither Markdown nor mentions and addresses are interpreted in a code block.
-    details = [html.escape(line) for line in (*format_details(report), *format_settings(report))]
+    lines = (*format_details(report), *format_settings(report.coverage.unchecked))
+    details = [html.escape(line) for line in lines]
     shown = list(take_fitting_lines(_LIST_BUDGET, details))
     yield from ("<pre><code>" + "\n".join(shown), "</code></pre>", "")
     yield from _describe_omitted(len(details) - len(shown), "more line")

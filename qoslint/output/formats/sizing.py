@@ -40,6 +40,8 @@ def build_sizing_steps(report: Report) -> SizingSteps | None:
     usage = shlex.quote(f"{cluster}={_USAGE_FILE}" if cluster else _USAGE_FILE)
     is_named = cluster.partition("/")[0] not in ("", STANDALONE, DEFAULT_VARIANT)
     place = f"cluster {sanitize_text(cluster)}" if is_named else "your cluster"
+    if is_named and any(row.name == cluster and row.variant for row in report.checked):
+        place = f"the cluster that runs {sanitize_text(cluster)}"  # Only a path has this name.
     return SizingSteps(
         f"To set requests from current usage, point kubectl at {place} and run:",
         (

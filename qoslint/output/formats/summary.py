@@ -23,7 +23,7 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.output.console import Cell, Column, ListItem, Role, Table, join, styled
 from qoslint.output.formats.gaps import (
     GapEntry,
-    describe_groups,
+    describe_groups_verbosely,
     format_remark,
     format_unchecked_names,
     list_unreported_groups,
@@ -55,6 +55,7 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
         yield f"Not checked: {entry}"
     if style.verbosity > 0:
         yield from format_unchecked_names(groups)
+        yield from format_settings(groups)
     if _is_incomplete(report) and not count_checked_pods(report):
         yield _describe_empty_run(report)
 
@@ -93,8 +94,7 @@ def format_checked(report: Report) -> Iterator[Cell | Table]:
         if report.coverage.test_pods:
             total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
         if has_names and len(rows) == 1:
-            noun = "cluster" if rows[0].variant is None else "variant"
-            yield f"{total}: {counts} in {noun} {_name_cluster(rows[0])}"
+            yield f"{total}: {counts} in cluster {_name_cluster(rows[0])}"
         elif len(rows) > 1:
             yield f"{total}: {counts}"
         else:
@@ -140,7 +140,9 @@ def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
 
 
 def _list_entries(groups: Sequence[GapGroup], style: Style) -> list[GapEntry]:
-    return describe_groups(groups) if style.verbosity > 0 else summarize_groups(groups, _MAX_GAPS)
+    if style.verbosity > 0:
+        return describe_groups_verbosely(groups)
+    return summarize_groups(groups, _MAX_GAPS)
 
 
 def _format_gaps(entries: Iterable[GapEntry]) -> Iterator[Cell | ListItem]:
@@ -258,9 +260,9 @@ def format_details(report: Report) -> Iterator[str]:
     yield from format_unchecked_names(coverage.unchecked)
 
 
-def format_settings(report: Report) -> Iterator[str]:
+def format_settings(groups: Iterable[GapGroup]) -> Iterator[str]:
     """Yield the YAML that remedies refer to. Its lines must not be wrapped."""
-    for group in report.coverage.unchecked:
+    for group in groups:
         if group.setting:
             names = join_truncated(group.names, limit=1)
             yield sanitize_text(f"# The setting for {names}, to add to .qoslint.yaml:")

@@ -178,7 +178,7 @@ def _format_body(
         if report.pods:
             yield from (_build_pod_table(report.pods, style), "")
         yield from (*format_details(report), "")
-        if settings := list(format_settings(report)):
+        if settings := list(format_settings(report.coverage.unchecked)):
             yield from (join(line, wrap=False) for line in (*settings, ""))
 
 

@@ -27,7 +27,7 @@ from functools import cache, cached_property, partial
 from itertools import chain, takewhile
 
 from qoslint.core.fields import Fields, as_list
-from qoslint.core.gaps import Cause, Gap, GapGroup
+from qoslint.core.gaps import SEE_FINDINGS, SEE_MESSAGES, Cause, Gap, GapGroup
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
@@ -35,23 +35,32 @@ from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.paths import PathSet, iter_parents
 
 _SLOT = re.compile(r"\{(\w+)\}")
+_REPORT_SLOT = "{verbose_report}"
 _RANKS = {cause: rank for rank, cause in enumerate(Cause)}
 
 
-def group_gaps(gaps: Iterable[Gap], discovery: Discovery) -> tuple[GapGroup, ...]:
-    """Group the gaps of the selected `discovery` by cause and remedy, the most suspicious first."""
+def group_gaps(gaps: Iterable[Gap], discovery: Discovery, checked: int) -> tuple[GapGroup, ...]:
+    """Group the gaps of the selected `discovery` by cause and remedy, the most suspicious first.
+
+    `checked` is the number of targets that gave pods. If more are remote, those come first.
+    """
     exclusions = Exclusions(discovery)
-    ranked = sorted(_drop_implied_gaps(list(gaps)), key=lambda gap: _RANKS[gap.cause])
+    ranked = _rank_gaps(list(_drop_implied_gaps(list(gaps))), checked)
     groups = []
     for alike in group_by(ranked, _identify_entry).values():
         first = alike[0]
         remedy = first.remedy or first.cause.remedy
         if len(alike) > 1 and "{file}" in remedy:
             remedy = f"For each file: {remedy[0].lower()}{remedy[1:]}"
+        verbose = remedy.replace(_REPORT_SLOT, "this report")
+        remedy = remedy.replace(_REPORT_SLOT, "`qoslint check -v`")
+        if remedy == SEE_FINDINGS:
+            verbose = SEE_MESSAGES
         group = GapGroup(
             gaps=tuple(alike),
             wording=_fill_template(first.wording or first.cause.value, alike, exclusions),
             remedy=_fill_template(remedy, alike, exclusions),
+            verbose_remedy="" if verbose == remedy else _fill_template(verbose, alike, exclusions),
             first_remedy=_fill_template(remedy, [first], exclusions),
             setting=_merge_settings(gap.setting for gap in alike),
         )
@@ -59,9 +68,22 @@ def group_gaps(gaps: Iterable[Gap], discovery: Discovery) -> tuple[GapGroup, ...
     return tuple(groups)
 
 
+def _rank_gaps(gaps: Sequence[Gap], checked: int) -> list[Gap]:
+    def is_downloadable(gap: Gap) -> bool:
+        return gap.cause is Cause.REMOTE and not (gap.is_unfetchable or gap.wording)
+
+    is_mostly_remote = sum(map(is_downloadable, gaps)) > checked
+
+    def rank(gap: Gap) -> tuple[bool, bool, int]:
+        leads = is_mostly_remote and is_downloadable(gap)
+        return not leads, not gap.is_broken, _RANKS[gap.cause]
+
+    return sorted(gaps, key=rank)
+
+
 def _identify_entry(gap: Gap) -> Hashable:
     if gap.cause.kind != "input":
-        return gap.cause, gap.wording, gap.remedy
+        return gap.cause, gap.wording, gap.remedy, gap.is_broken
     # Such gaps are printed one by one, unless several objects get theirs from the same line.
     return gap.cause, gap.remedy, gap.file, gap.line or gap.subject, *gap.arguments.values()
 

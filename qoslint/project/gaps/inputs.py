@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Cause, Gap
 from qoslint.core.serialization import compute_digest
+from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.other_tools import get_tool_advice
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.layout import CHART_FILE
@@ -20,7 +21,7 @@ from qoslint.remote.store import FetchFailure
 from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.target import DirectorySpec
 from qoslint.source.availability import list_empty_submodules
-from qoslint.source.document import Document
+from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet, find_enclosing, iter_parents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTree
@@ -29,6 +30,7 @@ _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _VALUES_REMEDY = (
     "If it has Helm values, run `qoslint check {chart} -f {file}` and list it under `charts`"
 )
+_LISTED_CAUSES = (Cause.RENDER_FAILED, Cause.UNSUPPORTED)
 _SKIP_CAUSES: Mapping[str, Cause] = {
     SkipReason.TEMPLATE: Cause.TEMPLATE,
     SkipReason.SOPS: Cause.SOPS,
@@ -55,17 +57,21 @@ def iter_target_gaps(
     for target in selected.plan.unrendered:
         gap = _build_target_gap(target, _digest_target(target, documents, tree))
         # A failure that is only listed keeps its own cause.
-        cause = Cause.RENDER_FAILED if gap.cause is Cause.STANDALONE else gap.cause
-        failure = failures.get(((cause, gap.subject), target.route))
+        causes = _LISTED_CAUSES if gap.cause is Cause.STANDALONE else (gap.cause,)
+        keys = [((cause, gap.subject), target.route) for cause in causes]
+        failure = next((failures[key] for key in keys if key in failures), None)
         if failure and not target.blocked_by:
             # The failure's line is traced through any parent that renders the target.
             gap = replace(gap, file=failure.file, line=failure.span.start.line)
+            gap = replace(gap, is_broken=_is_broken_file(failure))
         directory, name = posixpath.split(target.files[-1])
         is_root = name in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES) and not target.declared_by
         remote = failure.remote if failure else None
         values_advice = failure.full_help if failure and failure.depends_on_values else ""
         if target.needs_program and not target.is_remote:
             yield replace(gap, cause=Cause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
+        elif failure and failure.wording and not target.blocked_by:
+            yield replace(gap, wording=failure.wording, remedy=failure.help)
         elif gap.cause is Cause.FETCH_FAILED and remote and remote.source:
             yield _explain_download(gap, fetch_errors[remote.source.id])
         elif gap.cause is Cause.NO_RENDERER and install_errors:
@@ -90,6 +96,10 @@ def iter_target_gaps(
             )
         else:
             yield gap
+
+
+def _is_broken_file(failure: InvalidDocument) -> bool:
+    return failure.is_broken and failure.facts.fault is Fault.BROKEN_INPUT
 
 
 def _build_target_gap(target: TargetStatus, digest: str) -> Gap:
@@ -190,7 +200,8 @@ def iter_file_gaps(selected: Discovery, whole: Discovery, tree: WorkTree) -> Ite
             elif is_values_template and find_enclosing(file, failed_helmfiles) is not None:
                 yield replace(gap, cause=Cause.RAW_INPUT)
             elif failure := failures.get((gap.cause, file)):
-                yield replace(gap, line=failure.span.start.line, message=failure.message)
+                line, is_broken = failure.span.start.line, _is_broken_file(failure)
+                yield replace(gap, line=line, message=failure.message, is_broken=is_broken)
             else:
                 yield _refine_remedy(gap, selected)
 

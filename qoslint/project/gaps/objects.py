@@ -14,7 +14,7 @@ from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.stray_settings import find_stray_settings
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import ADD_TO_CONTEXT, Cause, Gap
 from qoslint.core.grouping import group_by
 from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
@@ -94,8 +94,10 @@ def _find_pod_remedy(item: EvaluatedWorkload) -> str:
     remedies = [mutation.remedy for mutation in item.effective.injection.unknown]
     remedies += for_operator
     for unknown in item.effective.primary_outcome.unknowns:
-        if unknown.kind in ("PriorityClass", "RuntimeClass"):
-            remedies.append(f"Add each missing {unknown.kind} to Git, or to a `context` file.")
+        if definer := item.find_unbuilt_definer(unknown.kind, unknown.name):
+            remedies.append(f"Make {definer} render, which has the {unknown.kind}.")
+        elif unknown.kind in ("PriorityClass", "RuntimeClass"):
+            remedies.append(f"Add each missing {unknown.kind} to Git, or to {ADD_TO_CONTEXT}.")
         elif not (item.effective.injection.unknown or for_operator):
             return ""
     return " ".join(dict.fromkeys(remedies)) if all(remedies) else ""

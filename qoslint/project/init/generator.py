@@ -18,6 +18,7 @@ from qoslint.project.init.hints import Hint, find_hints, find_requested_injector
 from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal, build_proposal
 from qoslint.project.init.verification import comment_out_changes
 from qoslint.project.load import load_request
+from qoslint.project.placement import format_values_path
 from qoslint.project.request import Request
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
@@ -127,7 +128,8 @@ def _iter_lines(
         # Detected clusters share their context without being told.
         context = _build_context_hints(proposal, entry.context if has_paths else (), directory)
         yield from _iter_list("context", context + (own if len(clusters) > 1 else shared), _INDENT)
-    # If every entry had paths, a workload that is added elsewhere would not be checked.
+    # If every entry had paths, a workload that is added elsewhere would not be checked. Until
+    # there is one, this entry is no cluster.
     if has_paths and all(entry.has_paths for entry in proposal.clusters):
         yield AnnotatedLine(f"  - name: {STANDALONE}", "checks what is outside all paths")
         yield f"{_INDENT}complete: false"
@@ -172,17 +174,12 @@ def _iter_chart_lines(charts: Sequence[ChartEntry], directory: str) -> Iterator[
         lines = [f"  - path: {path}" + (f" # {chart.doubt}" if chart.doubt else "")]
         lines.append(f"{_INDENT}environments:")
         for name, files in chart.environments.items():
-            values = [_format_values_path(file, home) for file in files]
+            values = [format_values_path(file, home) for file in files]
             line = f"{_INDENT}  {format_flow_value(name)}: {format_flow_value({'values': values})}"
             if name in chart.omitted and not chart.doubt:
                 [line] = _comment_out([f"{line} # {chart.omitted[name]}"], f"{_INDENT}  ")
             lines.append(line)
         yield from _comment_out(lines, "  ") if chart.doubt else lines
-
-
-def _format_values_path(file: str, chart: str) -> str:
-    prefix = posixpath.join(chart, "")
-    return file.removeprefix(prefix) if file.startswith(prefix) else f"/{file}"
 
 
 def _comment_out(lines: Iterable[str], indent: str) -> list[str]:
@@ -221,7 +218,7 @@ def _build_version_line(hints: Sequence[Hint], indent: str) -> AnnotatedLine:
     elif files:
         [(found, file)] = files.items()
         version, comment = found, f"from {file}"
-    return AnnotatedLine(f'{indent}kubernetes: "{version}"', comment)
+    return AnnotatedLine(f'{indent}kubernetes: "{version}"', comment, enabled=len(files) == 1)
 
 
 def _iter_list(key: str, hints: Sequence[Hint], indent: str) -> Iterator[AnnotatedLine | str]:

@@ -96,6 +96,8 @@ def build_proposal(state: ProjectState) -> Proposal:
         has_objects = bool(cluster.workloads) or any(map(is_scope_object, cluster.objects))
         is_guessed_hub = cluster.is_guessed and cluster.variant is None
         is_used = has_objects or is_guessed_hub or any(map(cluster.contains, unchecked))
+        if not (cluster.is_environment or cluster.workloads):
+            continue  # Leftovers without pods are nothing to configure.
         if is_used and is_yaml_safe(cluster.name) and len(cluster.name) <= _MAX_NAME_LENGTH:
             clusters.append(ClusterEntry(cluster))
     charts = list(_iter_chart_entries(state))

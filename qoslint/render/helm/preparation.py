@@ -10,12 +10,15 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+from qoslint.core.doubts import ASSUMED_VERSION
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import Notice
+from qoslint.core.gaps import Advice
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
 from qoslint.core.verdicts import Fault
+from qoslint.k8s.api.features import DEFAULT_VERSION, SUPPORTED_VERSIONS
 from qoslint.remote.references import format_remedy
 from qoslint.remote.semver import is_version_in_range
 from qoslint.render.errors import RenderError
@@ -43,6 +46,10 @@ _INTERNAL_REFERENCE = re.compile(
     r"#|https?://json-schema\.org/(?:draft-0[467]/|draft/2019-09/|draft/2020-12/)?schema(?:#|\Z)"
 )
 """Matches a fragment, or a metaschema that is built into Helm."""
+_VERSION_ADVICE = Advice(
+    "requires another Kubernetes version",
+    "Set `kubernetes` in .qoslint.yaml to your version, and use a chart that supports it.",
+)
 
 
 class PreparedChart(NamedTuple):
@@ -133,10 +140,16 @@ def _check_kube_version(tree: ChartTree, chart: ChartSpec) -> None:
             tree, f"kubeVersion {constraint!r} is not a valid version range", ("kubeVersion",)
         )
     if not is_supported:
-        message = (
-            f"{tree.name} requires Kubernetes {constraint}, but the cluster runs {chart.kubernetes}"
+        message = f"{tree.name} requires Kubernetes {constraint}, and not {chart.kubernetes}"
+        error = _build_chart_error(tree, message, ("kubeVersion",))
+        error.advice = _VERSION_ADVICE
+        has_alternative = any(
+            is_version_in_range(str(version), constraint) for version in SUPPORTED_VERSIONS
         )
-        raise _build_chart_error(tree, message, ("kubeVersion",))
+        # `project.error_facts` drops the doubt if the default version is also the stated one.
+        if has_alternative and chart.kubernetes == str(DEFAULT_VERSION):
+            error.doubts = (ASSUMED_VERSION,)
+        raise error
 
 
 def _find_missing_dependencies(tree: ChartTree) -> Iterator[tuple[int, ChartDependency]]:

@@ -626,6 +626,7 @@ def run_build(
             raise_if_shim_failed(result.stderr)
             failure = _parse_build_error(result, sandbox, overlay)
             failure.cacheable &= inflater.is_reproducible
+            failure.doubts += inflater.doubts
             raise failure
     # Unlike a deployer, kubectl 1.32 lacks its Kustomize version, and writes an invalid label.
     text = result.stdout.decode("utf-8", "replace")

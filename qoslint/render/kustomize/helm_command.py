@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, NamedTuple, NoReturn
 
+from qoslint.core.doubts import DoubtKind, Doubts, select_doubts
 from qoslint.core.errors import ResourceError, raise_if_exhausted
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.rendering import render_charts, strip_hooks
@@ -90,6 +91,8 @@ class ChartInflater:
         self.templates: list[InflatedTemplate] = []
         self.is_reproducible = True
         """False after a chart fails in a way that may not recur, such as a timeout."""
+        self.doubts: Doubts = ()
+        """Why a chart that failed may not fail in the cluster."""
 
     @contextmanager
     def serve(self, command: HelmCommand | None) -> Iterator[dict[str, str]]:
@@ -159,6 +162,7 @@ class ChartInflater:
             # Kustomize does not build dependencies.
             error = result if isinstance(result, RenderError) else result.omitted[0]
             self.is_reproducible = error.cacheable
+            self.doubts = select_doubts(error.doubts, DoubtKind.ASSUMED_VERSION)
             position = f"{error.file}:{error.line}" if error.line else error.file
             raise ValueError(f"{chart.name}/{position}: {error.message}")
         self._calls += 1

@@ -17,14 +17,10 @@ _COLUMNS = (
 
 
 def render_clusters(document: ClustersDocument, style: Style) -> str:
-    """Return tables of the clusters and variants, then their gaps or, if verbose, all targets."""
+    """Return a table of the clusters, then their gaps or, if verbose, all targets."""
     blocks: list[Block] = []
-    for header, is_standalone in (("CLUSTER", False), ("VARIANT", True)):
-        entries = [item for item in document["clusters"] if item["standalone"] == is_standalone]
-        if entries and blocks:
-            blocks.append("")
-        if entries:
-            blocks.append(Table((Column(header), *_COLUMNS), [*map(_build_row, entries)]))
+    if entries := sorted(document["clusters"], key=lambda item: item["standalone"]):
+        blocks.append(Table((Column("CLUSTER"), *_COLUMNS), [*map(_build_row, entries)]))
     if style.verbosity >= 0 and any(item["guessed"] for item in document["clusters"]):
         blocks.append("To correct a guess, edit the configuration that `qoslint init` prints.")
     if style.verbosity > 0:

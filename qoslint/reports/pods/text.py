@@ -39,13 +39,12 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
         rows = _prepend_column("TARGET", [pod["target"] for pod in pods], rows)
     if any(pod["memoryPeak"] for pod in pods):
         rows = [_add_memory_usage(row, pod) for row, pod in zip(rows, pods, strict=True)]
-    header = "VARIANT" if all(pod["standalone"] for pod in pods) else "CLUSTER"
     has_clusters = len({pod["cluster"] for pod in pods}) > 1
     headings: dict[int, Cell] = {}
     if style.is_terminal and has_clusters:
-        headings = _build_cluster_headings(pods, header.capitalize())
+        headings = _build_cluster_headings(pods)
     elif not style.is_terminal and (wide or has_clusters):
-        rows = _prepend_column(header, [pod["cluster"] for pod in pods], rows)
+        rows = _prepend_column("CLUSTER", [pod["cluster"] for pod in pods], rows)
     hidden = _choose_hidden_columns(pods, rows, style.width) if style.is_terminal else []
     details = _describe_hidden_cells(rows, hidden) if wide else {}
     for index, pod in enumerate(pods):
@@ -80,12 +79,12 @@ def _fold_unknown_templates(pods: list[PodRow]) -> list[PodRow]:
     return kept if kept and len(pods) - len(kept) > 1 else pods
 
 
-def _build_cluster_headings(pods: list[PodRow], noun: str) -> dict[int, Cell]:
+def _build_cluster_headings(pods: list[PodRow]) -> dict[int, Cell]:
     """Name each cluster above its pods, which takes less room than a column."""
     headings: dict[int, Cell] = {}
     for index, pod in enumerate(pods):
         if index == 0 or pod["cluster"] != pods[index - 1]["cluster"]:
-            headings[index] = styled(f"{noun} {pod['cluster']}", "note")
+            headings[index] = styled(f"Cluster {pod['cluster']}", "note")
     return headings
 
 

@@ -124,7 +124,7 @@ def _name_node(ranking: RankingJson, document: RankDocument) -> str:
     if node["generic"]:
         name = f"a generic {format_size(node['capacity']['memory'])} node"
     if len({other["cluster"] for other in document["rankings"]}) > 1:
-        name += f" in {'variant' if ranking['standalone'] else 'cluster'} {ranking['cluster']}"
+        name += f" in cluster {ranking['cluster']}"
     return name
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import posixpath
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
@@ -109,11 +108,20 @@ def _find_table_line(path: FieldPath) -> int:
     return int(path[0]) + 1 if path else 1
 
 
+class UnmatchedUsage(NamedTuple):
+    """The measurements of a file that match no workload, and the clusters that the file is for."""
+
+    file: str
+    clusters: frozenset[str]
+    usages: Sequence[MeasuredUsage]
+
+
 class LoadedUsage(NamedTuple):
     """Measured usage by cluster name, and notices about unused measurements."""
 
     by_cluster: Mapping[str, ClusterMeasurements]
     notices: tuple[Remark, ...]
+    unmatched: tuple[UnmatchedUsage, ...] = ()
 
     def for_cluster(self, cluster: EvaluatedCluster) -> ClusterMeasurements:
         """Return the measured usage of a cluster's pods."""
@@ -163,17 +171,19 @@ def load_usage(
         for entry in dict.fromkeys(unused)
         if entry.ref.object.source in usage_files
     ]
+    known = PodOwnerIndex(workloads.owners)
+    unmatched: list[UnmatchedUsage] = []
     for file in usage_files.values():
-        readers = [cluster for cluster in clusters if cluster.cluster.name in targets[file.name]]
-        notices += _suggest_namespace(file.name, file.usages, readers, by_cluster, workloads.owners)
+        unmatched += _find_unmatched(file.name, file.usages, targets[file.name], known)
     for name, snapshot in snapshots.items():
         readers = [cluster for cluster in clusters if cluster.cluster.snapshot.file == name]
         measured = {owner for item in readers for owner, _ in by_cluster[item.cluster.name].pods}
         unmeasured = {owner for item in readers for owner in owners[item]} - measured
         is_explained = bool(measured) or len(snapshot_usages[name]) < len(snapshot.usages)
         notices += _report_unmeasured(snapshot, unmeasured, is_explained=is_explained)
-        notices += _suggest_namespace(name, snapshot.usages, readers, by_cluster, workloads.owners)
-    return LoadedUsage(by_cluster, tuple(notices))
+        names = [item.cluster.name for item in readers]
+        unmatched += _find_unmatched(name, snapshot.usages, names, known)
+    return LoadedUsage(by_cluster, tuple(notices), tuple(unmatched))
 
 
 def _select_live_usages(
@@ -243,51 +253,10 @@ def _report_unmeasured(
     yield Notice(message, snapshot.file.name, kind=kind)
 
 
-def _suggest_namespace(
-    file: str,
-    usages: Iterable[MeasuredUsage],
-    clusters: Sequence[EvaluatedCluster],
-    by_cluster: Mapping[str, ClusterMeasurements],
-    all_owners: Iterable[PodOwner],
-) -> Iterator[Remark]:
-    """Give the setting that matches usage to a workload whose namespace is not in Git.
-
-    Matching by name alone could size production from the usage of staging.
-    """
-    clusters_by_owner: dict[PodOwner, list[str]] = {}
-    charts = {}
-    for cluster in clusters:
-        measured = by_cluster[cluster.cluster.name].usages
-        for workload in cluster.workloads:
-            owner = build_pod_owner(workload)
-            if not workload.stated_namespace and owner not in measured:
-                clusters_by_owner.setdefault(owner, []).append(cluster.cluster.name)
-                if (obj := workload.workload.object).namespace:  # It is that of the release.
-                    charts[owner] = posixpath.dirname(obj.document.source.path) or "."
-    if not clusters_by_owner:
-        return
-    has_matches = any(by_cluster[cluster.cluster.name].usages for cluster in clusters)
-    unmeasured, known = PodOwnerIndex(clusters_by_owner), PodOwnerIndex(all_owners)
-    for usage in usages:
-        owners = find_owners(unmeasured, usage._replace(namespace=None))
-        if usage.namespace is None or not owners or find_owners(known, usage):
-            continue
-        names = sorted({name for owner in owners for name in clusters_by_owner[owner]})
-        namespace = usage.namespace[:253]
-        name = names[0] if len(names) == 1 else "NAME"
-        choices = "" if len(names) == 1 else f", where NAME is one of {join_truncated(names)}"
-        setting = f"clusters: [{{name: {name}, namespace: {namespace}}}]"
-        if chart := charts.get(owners[0]):
-            environments = f"{{{name}: {{namespace: {namespace}}}}}"
-            setting = f"charts: [{{path: {chart}, environments: {environments}}}]"
-            choices += ", and list all of the chart's environments there, with their `values`"
-        subject = f"{owners[0].kind} {owners[0].name}"
-        message = (
-            f"The usage of {subject} is in namespace {namespace}, but its manifest names none."
-        )
-        remedy = f"To match them, put `{setting}` in .qoslint.yaml{choices}."
-        if has_matches:  # This workload may only have the name of another team's.
-            yield Notice(f"{message} {remedy}", file)
-        else:
-            yield Gap(Cause.UNMATCHED_USAGE, subject, file, message=message, remedy=remedy)
-        return
+def _find_unmatched(
+    file: str, usages: Iterable[MeasuredUsage], clusters: Iterable[str], known: PodOwnerIndex
+) -> Iterator[UnmatchedUsage]:
+    # One resource is enough, since all of a container's have the same owner.
+    by_container = {(item.namespace, item.kind, item.name, item.container): item for item in usages}
+    if unknown := [item for item in by_container.values() if not find_owners(known, item)]:
+        yield UnmatchedUsage(file, frozenset(clusters), unknown)

@@ -36,17 +36,17 @@ def test_write_creates_usable_config(qoslint, root):
     printed = qoslint("init").stdout
     result = qoslint("init", "--write")
     assert (result.returncode, result.stdout) == (0, "")
-    assert result.stderr.startswith("qoslint: wrote .qoslint.yaml\n")
-    assert ".qoslint.schema.json, for completion in editors;" in result.stderr
-    assert result.stderr.endswith("commit it too\n")
-    assert (root / ".qoslint.yaml").read_text("utf-8").endswith(printed)
+    assert result.stderr == "qoslint: wrote .qoslint.yaml\n"
+    assert {path.name for path in root.iterdir()} == {".qoslint.yaml", "api.yaml"}
+    assert (root / ".qoslint.yaml").read_text("utf-8") == printed
+    assert printed.startswith('# kubernetes: "1.36" # assumed')
     checked = qoslint("check", ".", "--require-complete", "-v")
     assert checked.returncode == 0
     assert "is ignored" not in checked.stdout
 
 
 def test_written_schema_validates_without_other_files(qoslint, root):
-    qoslint("init", "--write")
+    qoslint("init", "--write", "--schema")
     comment, _, text = (root / ".qoslint.yaml").read_text("utf-8").partition("\n")
     content = (root / comment.removeprefix("# yaml-language-server: $schema=")).read_text("utf-8")
     assert '"$ref"' not in content
@@ -104,7 +104,7 @@ def test_untrusted_names_cannot_escape_comments(qoslint, root):
     result = qoslint("init")
     assert (result.returncode, result.stderr) == (0, "")
     assert "\x1b" not in result.stdout
-    assert {"kubernetes", "clusters"} == load_yaml(result.stdout).keys()
+    assert {"clusters"} == load_yaml(result.stdout).keys()
 
 
 def test_missing_directory_is_an_error(qoslint):

@@ -117,7 +117,7 @@ def test_each_cluster_gets_a_table(qoslint, repository):
 
 def test_a_variant_is_not_called_a_cluster(qoslint, repository):
     repository.write({"envs/dev/all.yaml": FOUR_PODS, "envs/prod/all.yaml": FOUR_PODS})
-    assert "Eviction order on a generic 32Gi node in variant prod\n" in qoslint("rank").stdout
+    assert "Eviction order on a generic 32Gi node in cluster prod\n" in qoslint("rank").stdout
 
 
 @pytest.mark.parametrize(("request_", "memory"), [("1Gi", "32Gi"), ("48Gi", "128Gi")])

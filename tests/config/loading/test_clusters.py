@@ -47,6 +47,7 @@ def test_parses_cluster_fields(repository):
         feature_gates={"PodLevelResources": False},
         complete=False,
         namespace="shop",
+        is_namespace_stated=True,
         injectors=(load_injectors()["istio"],),
     )
 

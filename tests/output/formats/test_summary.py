@@ -50,7 +50,11 @@ def test_assumptions_are_hidden_unless_verbose(repository):
 @pytest.mark.parametrize("name", HUMAN_FORMATS)
 def test_remote_charts_are_summarized_once(remote_report, name):
     output = render(remote_report, name)
-    assert output.count("5 targets (remote source)") == output.count("qoslint fetch") == 1
+    assert (
+        output.count("5 charts or directories (remote source)")
+        == output.count("qoslint fetch")
+        == 1
+    )
     assert "No pods were checked" in (output if name == "markdown" else output.splitlines()[-1])
     assert "QOS902" not in output
     assert "No findings" not in output

@@ -140,7 +140,7 @@ def test_a_failed_build_does_not_remove_entries(project, lock):
     original = lock.read_text()
     project.write({"a.yaml": pod("a"), "kustomization.yaml": "resources: [absent.yaml]"})
 
-    assert "1 target still cannot be rendered" in project.run("fetch", "--lock").stderr
+    assert "1 chart or directory still cannot be rendered" in project.run("fetch", "--lock").stderr
     assert lock.read_text() == original
 
 

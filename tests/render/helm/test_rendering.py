@@ -144,7 +144,7 @@ def test_incompatible_kube_version_is_rejected(tmp_path, embedded_helm):
     with (tmp_path / "web/Chart.yaml").open("a") as file:
         file.write("kubeVersion: '>=1.37.0-0'\n")
     error = render_expecting_error(tmp_path, embedded_helm)
-    assert error.message == ("web requires Kubernetes >=1.37.0-0, but the cluster runs 1.36")
+    assert error.message == "web requires Kubernetes >=1.37.0-0, and not 1.36"
     assert (error.file, error.line) == ("web/Chart.yaml", 4)
     assert render_texts(tmp_path, embedded_helm, CHART._replace(kubernetes="1.37"))
 

@@ -400,12 +400,10 @@ def test_chart_gets_the_version_of_its_cluster(repository, files):
 def test_clusters_command(run_command):
     plugin = app("c", "a", "name: east", "plugin: {name: vault}")
     files = {**FLEET, "argo/c.yaml": plugin, "old/pod.yaml": pod("old")}
-    assert run_command("clusters", files).splitlines()[:8] == [
-        "CLUSTER  WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
-        "east             1        2           1  destination of Application argocd/a",
-        "west             1        1           0  destination of Application argocd/b",
-        "",
-        "VARIANT     WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
+    assert run_command("clusters", files).splitlines()[:6] == [
+        "CLUSTER     WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
+        "east                1        2           1  destination of Application argocd/a",
+        "west                1        1           0  destination of Application argocd/b",
         "standalone          1        1           0  no cluster is stated",
         "",
         "Not fully rendered: Application argocd/c",

@@ -100,7 +100,7 @@ def test_suggested_namespace_setting_matches_the_usage(repository, qoslint, opti
     del web["metadata"]["namespace"]
     repository.write({"web.yaml": json.dumps(web), "live.txt": text})
     output = qoslint("check", option, "live.txt").stdout
-    setting = "clusters: [{name: default, namespace: shop}]"
+    setting = "clusters: [{name: default, namespace: shop, complete: false}]"
     assert f"`{setting}`" in output
     assert "QOS508" not in output
 

@@ -110,7 +110,7 @@ def _blame_template(
         return HelmFieldOrigin(line)
     cause = (
         f"This line writes the value `{format_field_path(key[:-2])}` to the wrong level. "
-        "Indent it under `resources:`, or delete it if another line does that."
+        "Put it right under `resources:`, or delete it if another line does that."
     )
     return HelmFieldOrigin(replace(line_map.find_output(line, str(key[-3])), cause=cause))
 

@@ -1,4 +1,4 @@
-kubernetes: "1.36" # assumed; see `kubectl version`
+# kubernetes: "1.36" # assumed; see `kubectl version`
 nodes:
   - infra/shared.yaml
 
@@ -15,11 +15,3 @@ clusters:
       - infra/shared.yaml
     context:
       - exported/prod.yaml
-  - name: standalone # no cluster is stated
-    # paths: # nothing in Git deploys these; move them to their cluster
-    #   - exported/limits.yaml
-    complete: false
-  - name: standalone/prod # paths or values files named prod
-    # paths: # nothing in Git deploys these; move them to their cluster
-    #   - exported/prod.yaml
-    complete: false

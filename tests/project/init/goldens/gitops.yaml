@@ -1,4 +1,4 @@
-kubernetes: "1.36" # assumed; see `kubectl version`
+# kubernetes: "1.36" # assumed; see `kubectl version`
 
 # With `complete: true`, a PriorityClass that is not in Git is an error.
 # The paths are guessed. To correct a guess, move a path to another cluster.

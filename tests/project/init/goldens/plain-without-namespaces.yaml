@@ -1,4 +1,4 @@
-kubernetes: "1.36" # assumed; see `kubectl version`
+# kubernetes: "1.36" # assumed; see `kubectl version`
 # nodes: [eks/m6i.2xlarge] # adds OOM scores and ranks per node
 
 # With `complete: true`, a PriorityClass that is not in Git is an error.

@@ -1,4 +1,4 @@
-kubernetes: "1.36" # assumed; see `kubectl version`
+# kubernetes: "1.36" # assumed; see `kubectl version`
 nodes:
   - nodes/large.yaml
   - nodes/small.yaml

@@ -1,0 +1,57 @@
+"""The YAML files that stop Flux, because they are under its path and are not manifests."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Mapping
+
+from qoslint.core.fields import iter_strings
+from qoslint.core.gaps import Advice
+from qoslint.core.verdicts import Fault
+from qoslint.gitops.flux.ignore import IGNORE_FILE
+from qoslint.gitops.repository import ReadText
+from qoslint.render.errors import RenderError
+from qoslint.render.records import Overlay
+from qoslint.render.target import RenderTarget
+from qoslint.source.document import load_yaml
+from qoslint.source.loader import YamlError
+from qoslint.source.remote import is_mounted
+
+_WORDING = "its path has a file that is not a manifest"
+_DEFAULTS_WARNING = (
+    f" A new {IGNORE_FILE} replaces Flux's default exclusions, so list `.github/` and `.sops.yaml`"
+    " there too."
+)
+_OBJECT_KEYS = ("apiVersion", "kind", "metadata", "spec")
+
+
+def find_foreign_files(target: RenderTarget, read: ReadText) -> list[RenderError]:
+    """Return an error for each such file in a kustomization that Flux generates.
+
+    Flux decodes these files before it builds anything (fluxcd/pkg kustomize scanManifests), so the
+    errors hold even if a remote base is unavailable.
+    """
+    if not isinstance(target.spec, Overlay) or is_mounted(target.directory):
+        return []
+    errors = []
+    for entry in iter_strings(target.spec.additions.get("resources")):
+        file = posixpath.normpath(posixpath.join(target.directory, entry))
+        if target.deployer == "Kustomization" and _is_foreign(read(file) or ""):
+            remedy = f"Add the line `/{file}` to {IGNORE_FILE} at the root of the repository."
+            if read(IGNORE_FILE) is None:
+                remedy += _DEFAULTS_WARNING
+            message = f"Flux reads every YAML file under its path, and {file} is not a manifest"
+            advice = Advice(_WORDING, remedy)
+            errors.append(RenderError(message, file, 1, fault=Fault.BROKEN_INPUT, advice=advice))
+    return errors
+
+
+def _is_foreign(text: str) -> bool:
+    """Return whether a text has data, but nothing of an object, not even of a broken one."""
+    if "\nkind:" in text:  # This spares parsing nearly all files.
+        return False
+    try:
+        data = load_yaml(text)
+    except YamlError:
+        return False
+    return isinstance(data, Mapping) and bool(data) and data.keys().isdisjoint(_OBJECT_KEYS)

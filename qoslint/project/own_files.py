@@ -1,0 +1,140 @@
+"""Keeping the files that qoslint writes away from deployers.
+
+Flux reads every YAML file under a path that has no kustomization, and stops at the first one that
+is not a manifest. Argo CD does the same with some files of a directory. To find out whether a new
+file would be read, the project is discovered as if the file existed:
+
+    with an empty .qoslint.yaml              Kustomization flux-system has it as an input
+    and with that line in .sourceignore      it no longer has, so the file is safe to write
+"""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from qoslint.config.loader import Config
+from qoslint.core.errors import UsageError
+from qoslint.gitops.flux.ignore import DEFAULT_PATTERNS, IGNORE_FILE, has_patterns
+from qoslint.project.loader import RevisionLoader
+from qoslint.project.request import Request
+from qoslint.project.selection.types import Selection
+from qoslint.render.records import Overlay
+from qoslint.render.target import DirectorySpec, RenderTarget
+from qoslint.source.encoding import read_text
+from qoslint.source.paths import PathSet
+from qoslint.source.worktree import WorkTree
+from qoslint.targets.shared_renders import SharedRenders
+
+_DEFAULTS_COMMENT = "# Flux's default exclusions, which it drops if this file exists."
+_OWN_COMMENT = "# These files are not manifests."
+_EXCLUDED_BY_DEFAULT = ".flux.yaml"
+_GLOB_CHARACTER = re.compile(r"[\\*?\[]")
+_MANIFEST_WORDS = ("apiVersion:", "kind:", "metadata:")
+
+
+class IgnoreEdit(NamedTuple):
+    """The lines to append to the `.sourceignore` at the root of the project."""
+
+    files: tuple[str, ...]
+    """The files that the lines exclude."""
+    deployer: str
+    """The name of a Flux Kustomization that would read the files."""
+    addition: str
+
+
+def plan_ignore_edit(config: Config, texts: Mapping[str, str], option: str) -> IgnoreEdit | None:
+    """Return the edit that keeps Flux from reading these files, or None if none is needed.
+
+    `texts` has the content of each file by its path from the root. The first is about to be
+    written, and `option` is the command-line option that names it at another place.
+
+    Raises:
+        UsageError: A deployer would fail on a file, and `.sourceignore` cannot prevent that.
+    """
+    # Only a source without `spec.ignore` leaves this file out.
+    probe = posixpath.join(posixpath.dirname(next(iter(texts))), _EXCLUDED_BY_DEFAULT)
+    stand_ins = dict.fromkeys((*texts, probe), b"{}\n")
+    by_flux = {}
+    readers = _find_readers(config, stand_ins)
+    for file, text in texts.items():
+        for reader in readers.get(file, ()):
+            if isinstance(reader.spec, Overlay):
+                by_flux[file] = reader
+            elif _breaks_argocd(file, text):
+                raise _build_refusal(file, reader, "Argo CD has no ignore file", option)
+    if not by_flux:
+        return None
+
+    tree = WorkTree(config.root)
+    first, reader = next(iter(by_flux.items()))
+    if not _can_append(config):
+        raise _build_refusal(first, reader, f"{IGNORE_FILE} cannot be written", option)
+    existing = tree.read(IGNORE_FILE) if os.path.lexists(config.root / IGNORE_FILE) else b""
+    lines = [_OWN_COMMENT, *map(_format_pattern, by_flux)]
+    if probe not in readers and not _has_ignore_patterns(tree):
+        lines = [_DEFAULTS_COMMENT, *DEFAULT_PATTERNS, "", *lines]
+    separator = "\n" if existing and not existing.endswith(b"\n") else ""
+    addition = separator + "".join(f"{line}\n" for line in lines)
+
+    remaining = _find_readers(config, {**stand_ins, IGNORE_FILE: existing + os.fsencode(addition)})
+    for file in by_flux:
+        for other in remaining.get(file, ()):
+            if isinstance(other.spec, Overlay):
+                reason = f"its source would include the file in spite of {IGNORE_FILE}"
+                raise _build_refusal(file, other, reason, option)
+    return IgnoreEdit(tuple(by_flux), reader.name, addition)
+
+
+def _find_readers(config: Config, files: Mapping[str, bytes]) -> dict[str, list[RenderTarget]]:
+    """Return the deployed directories that would read each file, if the project had the files."""
+    selection = Selection((config.directory or ".",))
+    request = Request(config, selection, tree=WorkTree(config.root, files))
+    discovery = RevisionLoader(request, PathSet.from_paths(()), SharedRenders()).discover()
+    readers: dict[str, list[RenderTarget]] = {}
+    for status in discovery.plan.targets:
+        target = status.definition
+        if target and _reads_whole_directory(target):
+            for file in files.keys() & status.inputs:
+                readers.setdefault(file, []).append(target)
+    return readers
+
+
+def _reads_whole_directory(target: RenderTarget) -> bool:
+    if isinstance(target.spec, Overlay):
+        return target.deployer == "Kustomization"
+    return isinstance(target.spec, DirectorySpec) and target.deployer.startswith("Application")
+
+
+def _breaks_argocd(file: str, text: str) -> bool:
+    """Return whether Argo CD fails on a file without objects (reposerver findManifests)."""
+    return file.endswith(".json") or all(word in text for word in _MANIFEST_WORDS)
+
+
+def _can_append(config: Config) -> bool:
+    file = config.root / IGNORE_FILE
+    if not os.path.lexists(file):
+        return os.access(config.root, os.W_OK)
+    is_text = read_text(WorkTree(config.root), IGNORE_FILE) is not None
+    return is_text and not file.is_symlink() and os.access(file, os.W_OK)
+
+
+def _has_ignore_patterns(tree: WorkTree) -> bool:
+    paths = (item.path for item in tree.walk(["."]))
+    ignore_files = [path for path in paths if posixpath.basename(path) == IGNORE_FILE]
+    return any(has_patterns(read_text(tree, file) or "") for file in ignore_files)
+
+
+def _format_pattern(file: str) -> str:
+    return "/" + _GLOB_CHARACTER.sub(r"\\\g<0>", file)
+
+
+def _build_refusal(file: str, reader: RenderTarget, reason: str, option: str) -> UsageError:
+    place = f"outside {reader.directory}/" if reader.directory else "outside the repository"
+    return UsageError(
+        f"wrote nothing: {reader.name} would read {file} as a manifest and fail, and {reason}. "
+        f"Put the file {place}, or give it a name that ends in .txt, and name it with {option}"
+    )

@@ -1,0 +1,254 @@
+"""Loading usage, and finding the settings under which unmatched pods would match.
+
+A chart that a script installs is rendered with its own name as the release, in `default`. To learn
+how the release name shapes the names of its workloads, it is rendered again with a sentinel:
+
+    rendered with the sentinel      Deployment SENTINEL-ledger
+    measured                        pod books-ledger-6d8f7c9b54-2xk7p in finance
+    the setting                     release: books, namespace: finance
+
+The setting is only printed. Matching by name alone could size production from the usage of staging.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
+from qoslint.cluster.manifests.objects import KubeObject, iter_objects
+from qoslint.core.findings import Notice, Remark
+from qoslint.core.gaps import Cause, Gap
+from qoslint.core.grouping import group_by
+from qoslint.core.measurements import MeasuredUsage
+from qoslint.core.text import join_truncated
+from qoslint.discovery.inference.variants import split_variant
+from qoslint.project.placement import Installation, Placement, describe_settings, list_installations
+from qoslint.project.state import ProjectState
+from qoslint.render.records import ChartSpec
+from qoslint.render.target import RenderTarget
+from qoslint.usage.measurements import find_owners
+from qoslint.usage.readers.loader import LoadedUsage, UnmatchedUsage, load_usage
+
+_SENTINEL = "qslrelease"
+_MAX_RELEASE_LENGTH = 53
+_MAX_NAME_LENGTH = 253
+
+
+class _NamePattern(NamedTuple):
+    """A workload, and how its name depends on that of the release."""
+
+    owner: PodOwner
+    object_name: str
+    name: str
+    """The name with `_SENTINEL` in place of the release."""
+    is_placed: bool
+    """Whether its namespace is stated."""
+    containers: frozenset[str]
+    """The names of its containers, with `_SENTINEL` too."""
+    needs: str = ""
+    """A text that the release must contain for the name to have this form."""
+    excludes: str = ""
+    """A text that the release must not contain."""
+
+    def allows(self, release: str) -> bool:
+        """Return whether the name has this form under a release name."""
+        is_excluded = bool(self.excludes) and self.excludes in release
+        return self.needs in release and not is_excluded
+
+    def build_owner(self, release: str) -> PodOwner:
+        """Return the workload as it is named in a release."""
+        name = self.name.replace(_SENTINEL, release)
+        return self.owner._replace(
+            name=name,
+            pod_name=self.owner.pod_name.replace(self.object_name, name, 1),
+            running=frozenset(item.replace(_SENTINEL, release) for item in self.containers),
+        )
+
+
+class _Match(NamedTuple):
+    """A placement, and the measurements that it would match."""
+
+    placement: Placement
+    usages: Sequence[MeasuredUsage]
+    rivals: Sequence[str]
+    """The other releases or namespaces that match as well."""
+
+
+def load_project_usage(state: ProjectState, clusters: Sequence[EvaluatedCluster]) -> LoadedUsage:
+    """Match the usage files and snapshots to `clusters`, and explain what matches nothing.
+
+    Raises:
+        ConfigError: A file is unreadable or invalid.
+    """
+    usage = load_usage(state.config.usage, clusters, state.config.snapshots)
+    remarks: list[Remark] = []
+    for unmatched in usage.unmatched:
+        remarks += _suggest_settings(unmatched, usage, state)
+    return usage._replace(notices=(*usage.notices, *remarks))
+
+
+def _suggest_settings(
+    unmatched: UnmatchedUsage, usage: LoadedUsage, state: ProjectState
+) -> Iterator[Remark]:
+    matches = []
+    for installation in list_installations(state):
+        if installation.cluster not in unmatched.clusters:
+            continue
+        measured = usage.by_cluster[installation.cluster].usages
+        is_measured = any(build_pod_owner(item) in measured for item in installation.workloads)
+        # A release has one name and one namespace, so one matching workload confirms both.
+        if installation.chart and is_measured:
+            continue
+        patterns = [
+            item for item in _iter_patterns(installation, state) if item.owner not in measured
+        ]
+        if match := _find_best_match(installation, patterns, unmatched.usages):
+            matches.append(match)
+    if not matches:
+        return
+
+    by_cluster = group_by(matches, lambda match: match.placement.installation.cluster)
+    named = [name for name, own in by_cluster.items() if _has_environment_name(own[0].placement)]
+    candidates = named or list(by_cluster)
+    first = by_cluster[candidates[0]][0]
+    message = _describe_match(first)
+    if len(candidates) > 1:
+        remedy = (
+            f"To get the setting that matches them, name their cluster with `--usage NAME="
+            f"{unmatched.file}`, where NAME is one of {join_truncated(sorted(candidates))}."
+        )
+    else:
+        remedy = describe_settings([match.placement for match in by_cluster[candidates[0]]], state)
+        if first.rivals:
+            remedy += f" The pods of {join_truncated(first.rivals)} match too, so check the choice."
+    if any(usage.by_cluster[name].usages for name in unmatched.clusters):
+        # These workloads may only have the names of another team's.
+        yield Notice(f"{message} {remedy}", unmatched.file, is_usage_mismatch=True)
+    else:
+        file = unmatched.file
+        yield Gap(Cause.UNMATCHED_USAGE, file, file, message=message, remedy=remedy)
+
+
+def _describe_match(match: _Match) -> str:
+    installation, namespace, release = match.placement
+    label = match.usages[0].label[:_MAX_NAME_LENGTH]
+    if installation.chart is None:
+        return f"The usage of {label} is not used, because its manifest names no namespace."
+    lacking = [
+        name for name, value in (("release name", release), ("namespace", namespace)) if value
+    ]
+    return (
+        f"The usage of {label} is not used, because nothing states the {' and '.join(lacking)} "
+        f"of chart {installation.chart.directory or '.'}."
+    )
+
+
+def _iter_patterns(installation: Installation, state: ProjectState) -> Iterator[_NamePattern]:
+    chart = installation.chart
+    assumed = chart.assumed_release if chart else ""
+    renamed = _render_with_sentinel(chart, state) if chart and assumed else []
+    counterparts = group_by(renamed, _identify_template)
+    by_object = group_by(installation.workloads, lambda item: item.workload.object)
+    for obj, workloads in by_object.items():
+        same = counterparts.get(_identify_template(obj))
+        name = same.pop(0).name if same else obj.name
+        for workload in workloads:
+            owner = build_pod_owner(workload)
+            pattern = _NamePattern(
+                owner, obj.name, name, bool(workload.stated_namespace), owner.running
+            )
+            if _SENTINEL not in name:
+                yield pattern
+            elif name.replace(_SENTINEL, assumed) == obj.name:
+                yield _add_renamed_containers(pattern, assumed)
+            else:
+                # Helm's usual helper adds no chart name to a release name that contains it.
+                short = obj.name.replace(assumed, _SENTINEL, 1)
+                yield _add_renamed_containers(pattern._replace(excludes=assumed), assumed)
+                yield _add_renamed_containers(pattern._replace(name=short, needs=assumed), assumed)
+
+
+def _add_renamed_containers(pattern: _NamePattern, assumed: str) -> _NamePattern:
+    """Allow for containers that are named after the release or the workload."""
+    names = set(pattern.containers)
+    for name in pattern.containers:
+        names.add(name.replace(assumed, _SENTINEL))
+        names.add(name.replace(pattern.object_name, pattern.name))
+    return pattern._replace(containers=frozenset(names))
+
+
+def _identify_template(obj: KubeObject) -> tuple[str, str]:
+    return obj.document.source.name, obj.kind
+
+
+def _render_with_sentinel(chart: RenderTarget, state: ProjectState) -> list[KubeObject]:
+    assert isinstance(chart.spec, ChartSpec)
+    trial = chart._replace(spec=chart.spec._replace(release=_SENTINEL))
+    documents = state.loader.scanner.render_trial(trial)
+    return [obj for document in documents for obj in iter_objects(document)]
+
+
+def _find_best_match(
+    installation: Installation, patterns: Sequence[_NamePattern], usages: Iterable[MeasuredUsage]
+) -> _Match | None:
+    """Return the namespace and release under which the most workloads have usage."""
+    found: dict[tuple[str, str], dict[PodOwner, MeasuredUsage]] = defaultdict(dict)
+    for usage in usages:
+        for pattern in patterns:
+            if pattern.is_placed and usage.namespace not in (None, pattern.owner.namespace):
+                continue
+            namespace = "" if pattern.is_placed else usage.namespace or ""
+            for release in _iter_releases(pattern, usage):
+                found[namespace, release].setdefault(pattern.owner, usage)
+    # A workload whose name is fixed matches under every release in its namespace.
+    for (namespace, release), matched in found.items():
+        if release:
+            matched.update(found.get((namespace, ""), {}))
+
+    assumed = installation.chart.assumed_release if installation.chart else ""
+    ranked = []
+    for (namespace, release), matched in found.items():
+        placement = Placement(installation, namespace, "" if release == assumed else release)
+        if placement.namespace or placement.release:
+            score = len(matched), _has_environment_name(placement), not placement.release
+            ranked.append((score, placement, list(matched.values())))
+    if not ranked:
+        return None
+    best = max(score for score, _, _ in ranked)
+    (placement, matched_usages), *others = (item[1:] for item in ranked if item[0] == best)
+    rivals = ["/".join(filter(None, (other.namespace, other.release))) for other, _ in others]
+    return _Match(placement, matched_usages, rivals)
+
+
+def _iter_releases(pattern: _NamePattern, usage: MeasuredUsage) -> Iterator[str]:
+    """Yield the release names under which a workload has this usage; "" stands for any."""
+    anywhere = usage._replace(namespace=None)
+    prefix, sentinel, suffix = pattern.name.partition(_SENTINEL)
+    if not sentinel:
+        if find_owners(PodOwnerIndex([pattern.owner]), anywhere):
+            yield ""
+        return
+    if not usage.name.startswith(prefix) or suffix not in usage.name:
+        return
+    words = usage.name[len(prefix) : _MAX_NAME_LENGTH].split("-")
+    for count in range(1, len(words) + 1):
+        release = "-".join(words[:count])
+        if len(release) > _MAX_RELEASE_LENGTH or not pattern.allows(release):
+            continue
+        owner = pattern.build_owner(release)
+        # A name such as RELEASE alone fits every pod of the cluster, so the container must fit too.
+        if usage.container is None:
+            has_container = bool(prefix or suffix or pattern.needs)
+        else:
+            has_container = usage.container in owner.running
+        if has_container and find_owners(PodOwnerIndex([owner]), anywhere):
+            yield release
+
+
+def _has_environment_name(placement: Placement) -> bool:
+    """Return whether the namespace or the release is named after the cluster, as `shop-prod` is."""
+    words = split_variant(f"{placement.namespace}-{placement.release}")
+    return split_variant(placement.installation.cluster) <= words

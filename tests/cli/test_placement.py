@@ -1,0 +1,162 @@
+"""Usage, --context and versions reach workloads whose installation is not in Git."""
+
+import json
+import re
+
+import pytest
+
+from tests.builders import format_container, format_pod
+
+DEPLOYMENT = """
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: %s, namespace: {{ .Release.Namespace }}}
+    spec:
+      selector: {matchLabels: {app: x}}
+      template:
+        metadata: {labels: {app: x}}
+        spec:
+          containers: [{name: main, image: main, resources: {{ toJson .Values.resources }}}]
+    """
+FULL_NAME = (
+    "{{ if contains .Chart.Name .Release.Name }}{{ .Release.Name }}"
+    "{{ else }}{{ .Release.Name }}-{{ .Chart.Name }}{{ end }}"
+)
+LIMIT_RANGE = """
+    apiVersion: v1
+    kind: LimitRange
+    metadata: {name: defaults, namespace: %s}
+    spec: {limits: [{type: Container, default: {cpu: 500m, memory: 512Mi}}]}
+    ---
+    """
+LARGE = "{requests: {memory: 1Gi}}"
+
+
+def build_chart(name=FULL_NAME, resources="{}", metadata=""):
+    return {
+        "chart/Chart.yaml": f"apiVersion: v2\nname: ledger\nversion: 1.0.0\n{metadata}",
+        "chart/values.yaml": f"resources: {resources}\n",
+        "chart/templates/web.yaml": DEPLOYMENT % name,
+    }
+
+
+def format_top(*deployments, container="main"):
+    rows = ["NAMESPACE POD NAME CPU(cores) MEMORY(bytes)"]
+    for deployment in deployments:
+        rows.append(f"{deployment.replace('/', ' ')}-6d8f7c9b54-2xk7p {container} 20m 300Mi")
+    return "\n".join(rows) + "\n"
+
+
+def list_rules(result):
+    return {finding["rule"] for finding in json.loads(result.stdout)["findings"]}
+
+
+@pytest.mark.parametrize(
+    ("name", "pod", "fields"),
+    [
+        (FULL_NAME, "finance/books-ledger", "release: books, namespace: finance"),
+        (FULL_NAME, "finance/ledger-eu", "release: ledger-eu, namespace: finance"),
+        (FULL_NAME, "finance/ledger", "namespace: finance"),
+        (
+            "{{ .Release.Name }}-api",
+            "finance/old-books-api",
+            "release: old-books, namespace: finance",
+        ),
+    ],
+)
+def test_printed_setting_matches_the_usage(qoslint, repository, name, pod, fields):
+    repository.write({**build_chart(name), "top.txt": format_top(pod)}).commit()
+    output = qoslint("check", "--usage", "top.txt").stdout
+    (setting,) = re.findall(r"Add `(charts: .*)` to \.qoslint\.yaml", output)
+    assert setting == f"charts: [{{path: chart, environments: {{default: {{{fields}}}}}}}]"
+    repository.write({".qoslint.yaml": setting})
+    assert "300Mi" in qoslint("pods", "--usage", "top.txt").stdout
+
+
+@pytest.mark.parametrize(
+    ("name", "top"),
+    [
+        ("ledger", format_top("finance/books-ledger")),
+        ("{{ .Release.Name }}", format_top("kube-system/coredns", container="coredns")),
+    ],
+    ids=["fixed name", "other container"],
+)
+def test_no_release_is_proposed_for_the_pods_of_something_else(qoslint, repository, name, top):
+    repository.write({**build_chart(name), "top.txt": top}).commit()
+    output = qoslint("check", "--usage", "top.txt", "-v").stdout
+    assert "match no workload" in output
+    assert "release:" not in output
+    assert " -v" not in output
+
+
+def test_setting_keeps_a_configured_environment_and_prefers_its_namespace(qoslint, repository):
+    config = "charts: [{path: chart, environments: {prod: {set: {a: 1}}, staging: {}}}]"
+    top = format_top("shop-staging/books-ledger", "shop-production/books-ledger")
+    repository.write({**build_chart(), ".qoslint.yaml": config, "top.txt": top})
+    output = qoslint("check", "--usage", "prod=top.txt").stdout
+    assert "`prod: {set: {a: 1}, release: books, namespace: shop-production}`" in output
+
+
+@pytest.mark.parametrize(
+    "files",
+    [build_chart(resources=LARGE), {"web.yaml": format_pod("web", format_container(LARGE))}],
+)
+def test_context_applies_if_it_has_one_namespace(qoslint, repository, files):
+    repository.write({f"app/{name}": text for name, text in files.items()})
+    repository.write({"one.yaml": LIMIT_RANGE % "shop", "two.yaml": LIMIT_RANGE % "blog"})
+    result = qoslint("check", "app", "--context", "one.yaml")
+    assert result.returncode == 1
+    assert "Assuming that workloads without a namespace run in shop" in result.stdout
+
+    both = ("check", "app", "--context", "one.yaml", "--context", "two.yaml")
+    result = qoslint(*both)
+    assert result.returncode == 0
+    assert "they are in blog and shop" in result.stdout
+    assert "Pass one with --context" not in result.stdout
+    (setting,) = re.findall(r"Add `(.*)` to \.qoslint\.yaml", result.stdout)
+    repository.write({"app/.qoslint.yaml": setting})
+    assert qoslint(*both).returncode == 1
+
+
+def test_context_does_not_replace_a_stated_namespace(qoslint, repository):
+    repository.write(
+        {
+            "app/web.yaml": format_pod("web", format_container(LARGE)),
+            "app/.qoslint.yaml": "clusters: [{name: default, namespace: default}]",
+            "one.yaml": LIMIT_RANGE % "shop",
+        }
+    )
+    assert qoslint("check", "app", "--context", "one.yaml").returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("constraint", "config", "status"),
+    [("< 1.36.0-0", "", 0), ("< 1.36.0-0", 'kubernetes: "1.36"', 1), ("< 1.10.0", "", 1)],
+)
+def test_assumed_version_fails_no_chart_that_another_supports(
+    qoslint, repository, constraint, config, status
+):
+    config += "\ncharts: [{path: chart, environments: {prod: {}}}]"
+    chart = build_chart(metadata=f'kubeVersion: "{constraint}"')
+    repository.write({**chart, ".qoslint.yaml": config})
+    for _ in ("cold", "warm"):
+        result = qoslint("check")
+        assert result.returncode == status
+        assert "Set `kubernetes` in .qoslint.yaml" in result.stdout
+
+
+@pytest.mark.parametrize(
+    ("fields", "options", "status"),
+    [
+        ("featureGates: {InPlacePodVerticalScaling: false}", (), 0),
+        ("featureGates: {InPlacePodVerticalScaling: false}", ("--kube-version", "1.36"), 1),
+        ("evictionHard: {memory.available: lots}", (), 1),
+    ],
+)
+def test_assumed_version_fails_no_kubelet_that_another_starts(
+    qoslint, repository, fields, options, status
+):
+    header = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+    repository.write({"kubelet.yaml": header + fields})
+    result = qoslint("check", "--select", "QOS603", "-o", "json", *options)
+    assert (result.returncode, list_rules(result)) == (status, {"QOS603"})

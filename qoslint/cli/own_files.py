@@ -11,8 +11,6 @@ from qoslint.cli.streams import print_stderr
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
 from qoslint.core.text import join_with_and
-from qoslint.gitops.flux.ignore import IGNORE_FILE
-from qoslint.project.own_files import plan_ignore_edit
 
 
 def hide_from_deployers(config: Config, texts: Mapping[Path, str], option: str) -> None:
@@ -23,6 +21,10 @@ def hide_from_deployers(config: Config, texts: Mapping[Path, str], option: str) 
     Raises:
         UsageError: A deployer would fail on one of the files in any case. Nothing is written.
     """
+    # Most checks write nothing, and do not need Flux.
+    from qoslint.gitops.flux.ignore import IGNORE_FILE
+    from qoslint.project.own_files import plan_ignore_edit
+
     inside = {}
     for file, text in texts.items():
         path = file.parent.resolve() / file.name

@@ -219,7 +219,10 @@ def _find_best_match(
         return None
     best = max(score for score, _, _ in ranked)
     (placement, matched_usages), *others = (item[1:] for item in ranked if item[0] == best)
-    rivals = ["/".join(filter(None, (other.namespace, other.release))) for other, _ in others]
+    rivals = []
+    for other, other_usages in others:
+        if other_usages != matched_usages:  # Two release names can give the same pods.
+            rivals.append("/".join(filter(None, (other.namespace, other.release))))
     return _Match(placement, matched_usages, rivals)
 
 

@@ -108,6 +108,8 @@ class EditFinder:
         for related in violation.related:
             yield self._find_head_edit(related.location)
         yield from self._iter_cause_edits(violation, changes)
+        if violation.ref in self._references:
+            return  # The user of a missing object is not at fault, unless its location is edited.
         for obj in _list_objects(violation):
             yield self._find_upgrade_edit(obj)
             fields = (item for item in self._diff_object(obj) if _is_relevant(item, violation))
@@ -217,7 +219,7 @@ class EditFinder:
                     targets.append(name_target(document))
                     is_failure |= isinstance(document, InvalidDocument)
             for _, before in self._references.get(violation.ref, ()):
-                words |= split_words(before.name)
+                words |= split_words(before.name) | {before.name.rpartition("/")[2]}
                 if before.provider:
                     files.append(before.provider.file)
                     targets += self._base_names.get(before.provider.target, ())
@@ -264,7 +266,7 @@ class EditFinder:
             return ()
         if self._head.read_text(file) is not None:
             return self._files.index_edits(file).edits
-        return [LineEdit(file, 0, frozenset(), frozenset([posixpath.basename(file)]))]
+        return [LineEdit(file, 0, frozenset(), frozenset())]
 
     def _iter_edits(self, clues: _Clues) -> Iterator[LineEdit]:
         """Yield a limited number of the change's edits, starting with the closest inputs."""
@@ -278,13 +280,14 @@ class EditFinder:
         def rank(edit: LineEdit) -> tuple[object, ...]:
             is_input = edit.file in clues.inputs
             lost_names = len(edit.removed_words & clues.words) + _refers_to(edit, clues.paths)
+            is_gone = not edit.line and self._base.read_text(edit.file) is not None
             shared = posixpath.commonprefix([edit.file.split("/"), location.file.split("/")])
             is_same_file = edit.file == location.file
             return (
                 not edit.is_comment,
                 is_input,
                 0 if is_input else len(shared),
-                bool(lost_names),
+                bool(lost_names) or is_gone,
                 -clues.inputs.get(edit.file, 0),
                 lost_names,
                 len(edit.words & clues.words),

@@ -342,3 +342,21 @@ def test_a_deleted_template_is_named_if_all_variants_fail(history):
     history.commit(files | variants | {"notes.yaml": "resources: size\n"})
     [finding] = check(history.commit({"notes.yaml": "a: b\n"}, "web/templates/_helpers.tpl"))
     assert finding["edit"] == {"file": "web/templates/_helpers.tpl", "line": None}
+
+
+@slow
+@pytest.mark.parametrize("new_name", ["other", None])
+def test_a_broken_reference_is_found_at_what_it_named(history, new_name):
+    release = f"{RELEASE}  valuesFrom: [{{kind: ConfigMap, name: sizes}}]\n"
+    sizes = """
+        apiVersion: v1
+        kind: ConfigMap
+        metadata: {name: %s, namespace: shop}
+        data: {values.yaml: "{}"}
+    """
+    history.commit(CHART | {"release.yaml": release, "sizes.yaml": sizes % "sizes"})
+    (history.root / "sizes.yaml").unlink()
+    renamed = {"sizes.yaml": sizes % new_name} if new_name else {}
+    history.commit(renamed | {"release.yaml": release.replace("1Gi", "2Gi")})
+    edits = [item["edit"] for item in check(history) if item["rule"] == "QOS010"]
+    assert edits == [{"file": "sizes.yaml", "line": 3 if new_name else None}]

@@ -166,7 +166,8 @@ def select_fitting_members(
     """Return the indexes of the pods known to share the node, or else of a set that fits on it.
 
     DaemonSets and the `required` pods are always selected. Stateful pods get the remaining room
-    first, and Jobs last. A pod without a memory request takes `UNREQUESTED_USAGE`.
+    first, and Jobs last. Pods without a memory request, which any node would accept, go before
+    the other services, and take `UNREQUESTED_USAGE` each.
     """
     members = population.members
     if population.known:
@@ -176,9 +177,10 @@ def select_fitting_members(
         if member.evaluated.workload.object.kind == DAEMON_SET:
             kept.add(index)
 
-    def get_precedence(index: int) -> tuple[bool, bool, bool]:
+    def get_precedence(index: int) -> tuple[bool, ...]:
         member = members[index]
-        return index not in kept, not is_stateful(member.evaluated), member.is_job
+        has_request = bool(member.requests.get(MEMORY))
+        return index not in kept, not is_stateful(member.evaluated), member.is_job, has_request
 
     order = sorted(range(len(members)), key=get_precedence)
     requests = (_estimate_needs(members[index]) for index in order)

@@ -408,7 +408,7 @@ def run_simulation(
         kubelet=kubelet,
         population=population,
         eligible=eligible,
-        unrequested_usage=unrequested_usage,
+        unrequested_usage=unrequested_usage if unrequested else 0,
         names=tuple(iter_member_names(population)),
         scenario=scenario.name,
         measured=candidate_set.measured,
@@ -462,7 +462,7 @@ def estimate_unrequested_usage(
     `used` is the bytes that the other pods use.
     """
     if count == 0:
-        return 0
+        return UNREQUESTED_USAGE
     free = _compute_room_for_pods(kubelet, machine) - used
     whole_mebibytes = free // count // MEBIBYTE * MEBIBYTE
     return max(1, min(UNREQUESTED_USAGE, whole_mebibytes))

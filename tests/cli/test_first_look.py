@@ -150,7 +150,7 @@ def test_verbose_output_names_every_unchecked_file(qoslint, repository, command,
 def test_remedies_for_a_render_failure_can_be_followed(qoslint, repository, command):
     repository.write({"web.yaml": UNSIZED, "old/kustomization.yaml": "resources: [gone.yaml]"})
     repository.commit()
-    [arguments] = re.findall(r"`qoslint (check .*?)`", qoslint(*command.split()).stderr)
+    [arguments] = re.findall(r"`qoslint (check .*?)`", qoslint(*command.split(), "-v").stderr)
     output = qoslint(*arguments.split()).stdout
     assert "gone.yaml does not exist" in output
     assert "`--exclude` its kustomization file" in output

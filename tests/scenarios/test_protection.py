@@ -4,7 +4,10 @@ import json
 
 import pytest
 
+from qoslint import load
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
+from qoslint.reports.html.document import build_explorer_document
+from qoslint.usage.measurements import NO_MEASUREMENTS
 from tests.usage.snapshot.manifests import (
     PEAK,
     autoscaler,
@@ -453,3 +456,13 @@ def test_simulation_uses_the_node_of_the_ramped_pod(qoslint, repository):
         "shop/Deployment/web",
         "shop/StatefulSet/db",
     ]
+
+
+def test_the_report_and_the_simulation_assume_the_same_usage(qoslint, repository):
+    hook = make_job("migrate", {"helm.sh/hook": "pre-install"})
+    repository.write({".qoslint.yaml": NODE, "hook.json": hook, "web.yaml": deployment("web")})
+    assert json.loads(qoslint("simulate", "-ojson").stdout)["unrequestedUsage"] == "64Mi"
+    clusters = load(repository.root).state.clusters
+    (node,) = build_explorer_document(clusters, lambda _: NO_MEASUREMENTS, set())["nodes"]
+    assert [usage for _, usage, _ in node["members"]] == [64 * 2**20]
+    assert "Unmeasured pods without a memory request start at 64Mi." in node["assumptions"]

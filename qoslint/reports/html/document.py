@@ -301,7 +301,7 @@ def _serialize_node(
     if unrequested := _list_unrequested(population, candidates):
         used = sum(usages[index] for index in selected)
         assumed = estimate_unrequested_usage(
-            kubelet, machine, used, len(selected.intersection(unrequested)) or 1
+            kubelet, machine, used, len(selected.intersection(unrequested))
         )
         for index in unrequested:
             usages[index] = min(assumed, candidates.max_usages[index])

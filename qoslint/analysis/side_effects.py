@@ -53,6 +53,10 @@ class ClusterSizes:
         evaluated = self.workloads.get(key)
         return index_resources(evaluated.effective.pod) if evaluated and evaluated.effective else {}
 
+    def explain_absence(self, old: EvaluatedWorkload) -> str:
+        """Return a clause about a workload that existed only before the edit."""
+        return f"{old.label} would no longer render"
+
     def sum_requests(self, name: str, resource: UsageResource) -> int:
         """Return the bytes or millicores that all replicas in the named cluster request."""
         total = 0
@@ -104,7 +108,7 @@ def find_side_effects(
     for key, old in before.workloads.items():
         new = after.workloads.get(key)
         if new is None:
-            effects[key] = f"{old.label} would no longer render"
+            effects[key] = after.explain_absence(old)
         elif new.rejections and not old.rejections:
             rejection = new.rejections[0]
             judge = rejection.cause_name or "the API server"

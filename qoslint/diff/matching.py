@@ -112,7 +112,10 @@ def pair_workloads(clusters: ClusterPair) -> Iterator[WorkloadPair]:
         matches = _match_by_key(
             removed, added, key, allow_duplicates=change_type is WorkloadChangeType.RETAINED
         )
-        yield from (WorkloadPair(before, after, change_type) for before, after in matches)
+        for before, after in matches:
+            is_stated_only = change_type is WorkloadChangeType.MOVED and _is_placed(before, after)
+            kept = WorkloadChangeType.RETAINED if is_stated_only else change_type
+            yield WorkloadPair(before, after, kept)
         matched = {evaluated for match in matches for evaluated in match}
         removed = [evaluated for evaluated in removed if evaluated not in matched]
         added = [evaluated for evaluated in added if evaluated not in matched]
@@ -172,6 +175,17 @@ def _key_by_containers(evaluated: EvaluatedWorkload) -> Hashable:
         return None
     names = tuple(container.name for container in evaluated.effective.authored.containers)
     return obj.group, obj.kind, evaluated.namespace, obj.target, names
+
+
+def _is_placed(before: EvaluatedWorkload, after: EvaluatedWorkload) -> bool:
+    """Return whether the configuration only states a namespace that was unknown before."""
+    obj = after.workload.object
+    rendered = obj.document.source.rendered
+    if before.stated_namespace:
+        return False
+    if rendered and obj.is_chart_output and not rendered.declared_by:
+        return obj.namespace in (None, rendered.namespace)
+    return obj.namespace is None
 
 
 def _key_by_file(evaluated: EvaluatedWorkload) -> Hashable:

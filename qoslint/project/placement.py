@@ -85,8 +85,8 @@ def describe_settings(placements: Sequence[Placement], state: ProjectState) -> s
         if chart and chart.is_configured and not config.is_release:
             environment = format_flow_value(_build_environments([chart], placement, config))
             sentences.append(
-                f"In {file}, make `{environment[1:-1]}` that environment of chart "
-                f"{chart.directory or '.'}."
+                f"In {file}, change the environment of the chart in {chart.directory or '.'}/ to "
+                f"`{environment[1:-1]}`."
             )
         elif chart:
             siblings = [item for item in _list_own_charts(state) if item.file == chart.file]

@@ -142,7 +142,7 @@ def _describe_match(match: _Match) -> str:
     ]
     return (
         f"The usage of {label} is not used, because nothing states the {' and '.join(lacking)} "
-        f"of chart {installation.chart.directory or '.'}."
+        f"of the chart in {installation.chart.directory or '.'}/."
     )
 
 

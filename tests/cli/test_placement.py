@@ -2,6 +2,7 @@
 
 import json
 import re
+import textwrap
 
 import pytest
 
@@ -160,3 +161,27 @@ def test_assumed_version_fails_no_kubelet_that_another_starts(
     repository.write({"kubelet.yaml": header + fields})
     result = qoslint("check", "--select", "QOS603", "-o", "json", *options)
     assert (result.returncode, list_rules(result)) == (status, {"QOS603"})
+
+
+def test_stating_the_namespace_moves_no_workload(qoslint, repository):
+    repository.write({"web.yaml": format_pod("web", format_container())}).commit()
+    config = "clusters: [{name: default, namespace: shop}]"
+    repository.write(
+        {"web.yaml": format_pod("web", format_container(LARGE)), ".qoslint.yaml": config}
+    )
+    rules = list_rules(qoslint("check", "--since", "HEAD", "-o", "json"))
+    assert rules & {"QOS001", "QOS004"} == {"QOS001"}
+
+
+def test_refused_resize_names_the_template_that_breaks(qoslint, repository):
+    files = build_chart("ledger")
+    head = textwrap.dedent(files["chart/templates/web.yaml"]).partition("containers:")[0]
+    # The spaces before the action shift only the first line of its output.
+    files["chart/templates/web.yaml"] = (
+        f"{head}containers:\n      - name: main\n        image: main\n        resources:\n"
+        "  {{ toYaml .Values.resources | indent 10 }}\n"
+    )
+    config = "charts: [{path: chart, environments: {prod: {namespace: finance}}}]"
+    repository.write({**files, ".qoslint.yaml": config, "top.txt": format_top("finance/ledger")})
+    result = qoslint("check", "--usage", "top.txt", "--fix", "--unsafe-fixes")
+    assert "templates/web.yaml would no longer render" in result.stderr

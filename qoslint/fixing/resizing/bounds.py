@@ -47,9 +47,21 @@ class ProjectSizes(ClusterSizes):
         self.snapshots = state.config.snapshots
         self.tool_files = state.discovery.guessed_routes
         """By route, the file of a tool that sets values which qoslint does not see."""
+        self._failures = state.discovery.invalid
         self._targets = state.discovery.plan.targets
         self.copies = dict(self._iter_copies(state.discovery.plan.graph))
         """For each document that only repeats a deployed workload, the deployed document."""
+
+    def explain_absence(self, old: EvaluatedWorkload) -> str:
+        """Name the failure of the workload's target, which may be in another workload's file."""
+        source = old.workload.object.document.source
+        for failure in self._failures:
+            rendered = failure.source.rendered
+            if rendered and source.rendered and rendered.target == source.rendered.target:
+                message = failure.message.replace(OBJECT, rendered.target)
+                file = failure.file or failure.source.name or failure.source.path
+                return f"{file} would no longer render with these amounts ({message})"
+        return super().explain_absence(old)
 
     def _iter_copies(self, graph: DeploymentGraph) -> Iterator[tuple[Document, Document]]:
         for item in self.clusters:

@@ -70,7 +70,8 @@ def group_gaps(gaps: Iterable[Gap], discovery: Discovery, checked: int) -> tuple
 
 def _rank_gaps(gaps: Sequence[Gap], checked: int) -> list[Gap]:
     def is_downloadable(gap: Gap) -> bool:
-        return gap.cause is Cause.REMOTE and not (gap.is_unfetchable or gap.wording)
+        is_unfetched = gap.cause is Cause.REMOTE and not (gap.is_unfetchable or gap.wording)
+        return is_unfetched or gap.cause is Cause.FETCH_FAILED
 
     is_mostly_remote = sum(map(is_downloadable, gaps)) > checked
 

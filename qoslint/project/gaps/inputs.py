@@ -7,6 +7,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from qoslint.core.findings import OBJECT
 from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Cause, Gap
 from qoslint.core.serialization import compute_digest
 from qoslint.core.verdicts import Fault
@@ -71,7 +72,8 @@ def iter_target_gaps(
         if target.needs_program and not target.is_remote:
             yield replace(gap, cause=Cause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
         elif failure and failure.wording and not target.blocked_by:
-            yield replace(gap, wording=failure.wording, remedy=failure.help)
+            message = failure.message.replace(OBJECT, "it")  # Not what the renderer made of it.
+            yield replace(gap, message=message, wording=failure.wording, remedy=failure.help)
         elif gap.cause is Cause.FETCH_FAILED and remote and remote.source:
             yield _explain_download(gap, fetch_errors[remote.source.id])
         elif gap.cause is Cause.NO_RENDERER and install_errors:

@@ -259,3 +259,14 @@ def test_inapplicable_diff_names_its_example(run_examples):
     result = run_examples(FIXABLE_PAGE + DIFF.replace("-      resources", "-      res"))
     assert result.returncode == 2
     assert "Milli-bytes: a diff hunk must match once, but matches 0 times" in result.stderr
+
+
+def test_package_in_the_current_directory_needs_no_python_path(qoslint_process, tmp_path):
+    example = Path(__file__).parents[3] / "examples/plugin/acme_qoslint"
+    for name in ("rules/ACME103-small-jvm.md", "checks/small_jvm.py"):
+        (tmp_path / "my_pack" / name).parent.mkdir(parents=True)
+        shutil.copy(example / name, tmp_path / "my_pack" / name)
+    # Like the script that pipx installs, this has neither PYTHONPATH nor the directory on its path.
+    environment = {**os.environ, "PYTHONSAFEPATH": "1"}
+    result = qoslint_process("test", "my_pack/rules", "--package=my_pack.checks", env=environment)
+    assert result.stdout.endswith("1 example, 0 failed.\n")

@@ -136,7 +136,8 @@ def _format_values(
             value = values.get(key)
             name = f"oom_score_adj on {key.node}" if key.field == SCORE else key.field
             if key.field != CONTAINER and (is_paired or value not in _DEFAULTS):
-                parts.append(f"{name} {'none' if value is None else value}")
+                text = "none" if value is None else value
+                parts.append(f"{name} {text}")
         if container:
             yield f"{container}: {', '.join(parts) or 'no requests or limits'}"
         elif parts:

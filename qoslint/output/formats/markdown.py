@@ -83,7 +83,8 @@ def _describe_result(report: Report, is_failing: bool) -> str:
         counts = f"{counts or 'no findings'}. No pods were checked"
     elif not counts:
         counts = "no findings in the checked input" if is_incomplete else "no findings"
-    return f"qoslint {'failed' if is_failing else 'passed'}: {counts}"
+    result = "failed" if is_failing else "passed"
+    return f"qoslint {result}: {counts}"
 
 
 def _format_findings(report: Report) -> Iterator[str]:

@@ -77,6 +77,7 @@ class EditFinder:
         self._head, self._base = compared.head, compared.base
         self._diff_object = cache(self._compute_object_diff)
         self._find_ref_edit = cache(self._locate_edit)
+        self._list_edits = cache(self._collect_edits)
         self._list_inputs = cache(self._collect_inputs)
 
     def find(self, location: Location, group: Sequence[Violation] = ()) -> CausingEdit | None:
@@ -99,12 +100,11 @@ class EditFinder:
 
     def _iter_field_edits(self, violation: Violation) -> Iterator[CausingEdit | None]:
         """Try the fields that may cause a violation, the most likely first."""
-        changes = [
-            change
-            for obj in _list_objects(violation)
-            for change in self._changes.get(obj, ())
-            if violation.affected.cluster in ("", change.subject.cluster)
-        ]
+        changes: list[WorkloadChange] = []
+        for obj in _list_objects(violation):
+            changes += self._changes.get(obj, ())
+        if cluster := violation.affected.cluster:
+            changes = [change for change in changes if change.subject.cluster == cluster]
         for related in violation.related:
             yield self._find_head_edit(related.location)
         yield from self._iter_cause_edits(violation, changes)
@@ -240,7 +240,7 @@ class EditFinder:
         for config in (self._head.config.file, self._base.config.file):
             if config:  # An object that renders, and has no like field edited, is a poor suspect.
                 inputs[config.name] = 1 if is_failure else -1
-        paths = {path for file in files for path in (file, *iter_parents(file)) if path}
+        paths = {*files, *chain.from_iterable(map(iter_parents, files))} - {""}
         return _Clues(inputs, frozenset(words), frozenset(paths))
 
     def _collect_inputs(self, name: TargetName) -> dict[str, int]:
@@ -259,7 +259,7 @@ class EditFinder:
                     pending.append((name_target(deployer), distance + 1))
         return inputs
 
-    def _list_edits(self, file: str) -> Sequence[LineEdit]:
+    def _collect_edits(self, file: str) -> Sequence[LineEdit]:
         """Return the edits of a file. One that is gone, or is not text, has one without a line."""
         trees = self._base.loader.tree, self._head.loader.tree
         if is_mounted(file) or trees[0].identify(file) == trees[1].identify(file):
@@ -329,11 +329,10 @@ class EditFinder:
     @cached_property
     def _former_targets(self) -> dict[str, list[TargetName]]:
         """By label, the targets that had the objects which are no longer checked or deployed."""
-        losses = group_by(self._compared.losses, lambda loss: loss.label)
-        return {
-            label: [name_target(loss.before.document) for loss in alike]
-            for label, alike in losses.items()
-        }
+        names: dict[str, list[TargetName]] = {}
+        for loss in self._compared.losses:
+            names.setdefault(loss.label, []).append(name_target(loss.before.document))
+        return names
 
     @cached_property
     def _statuses(self) -> Mapping[TargetName, Sequence[tuple[ProjectState, TargetStatus]]]:

@@ -30,13 +30,19 @@ class Fault(Enum):
     INVALID_OBJECT = auto()
     """Any other reason for which the API server rejects an object."""
     BROKEN_INPUT = auto()
-    """A failure that no values or options avoid, such as a syntax error or a missing file."""
+    """A file is wrong with any values or options, as with a syntax error or a duplicate object."""
+    MISSING_FILE = auto()
+    """A local file that the target refers to does not exist."""
     RENDER = auto()
     """Any other failure to render."""
     UNAVAILABLE = auto()
     """qoslint lacks a source, a feature or a key. Nothing is known to be wrong."""
     CONSEQUENCE = auto()
     """A failure whose cause is not in the target, and is reported elsewhere."""
+
+
+RENDER_FAULTS = (Fault.BROKEN_INPUT, Fault.MISSING_FILE, Fault.RENDER)
+"""The failures that the deployer would have too."""
 
 
 class Standing(Enum):
@@ -50,8 +56,10 @@ class Standing(Enum):
     """It may be a GitOps entry point, which looks unused while it is broken."""
     UNREACHED = auto()
     """Not reached, in a project with GitOps."""
+    IN_USE = auto()
+    """In a project without GitOps, and an environment, or under a PATH below the project's root."""
     STANDALONE = auto()
-    """In a project without GitOps."""
+    """Any other target in a project without GitOps, such as a scaffold."""
 
 
 class History(Enum):
@@ -107,26 +115,30 @@ class Verdict(NamedTuple):
 class _Row(NamedTuple):
     resources: Severity
     invalid_object: Severity
-    failure: Severity | None
+    broken_input: Severity | None
+    missing_file: Severity | None
+    other_failure: Severity | None
     environment_failure: Severity | None
+    """The severity of any failure of an environment, in place of the three before it."""
     unavailable: Severity | None
 
 
 _ERROR, _WARNING, _LISTED = Severity.ERROR, Severity.WARNING, None
 _MAXIMUMS: Mapping[Standing, _Row] = {
-    #                          resources  invalid    failure  of an environment  unavailable
-    Standing.DEPLOYED:    _Row(_ERROR,    _ERROR,    _ERROR,  _ERROR,            _WARNING),
-    Standing.IGNORED:     _Row(_WARNING,  _WARNING,  _LISTED, _LISTED,           _LISTED),
-    Standing.ENTRY_POINT: _Row(_ERROR,    _ERROR,    _ERROR,  _ERROR,            _WARNING),
-    Standing.UNREACHED:   _Row(_ERROR,    _WARNING,  _LISTED, _WARNING,          _LISTED),
-    Standing.STANDALONE:  _Row(_ERROR,    _ERROR,    _LISTED, _ERROR,            _WARNING),
+    #                          resources invalid   broken   missing   other    environment
+    Standing.DEPLOYED:    _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
+    Standing.IGNORED:     _Row(_WARNING, _WARNING, _LISTED, _LISTED,  _LISTED, _LISTED,  _LISTED),
+    Standing.ENTRY_POINT: _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
+    Standing.UNREACHED:   _Row(_ERROR,   _WARNING, _LISTED, _LISTED,  _LISTED, _WARNING, _LISTED),
+    Standing.IN_USE:      _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _LISTED, _ERROR,   _WARNING),
+    Standing.STANDALONE:  _Row(_ERROR,   _WARNING, _ERROR,  _WARNING, _LISTED, _ERROR,   _WARNING),
 }  # fmt: skip
 
 _REASONS = {
     Standing.IGNORED: "it is a sample, is retired, or is left out by GitOps",
     Standing.UNREACHED: "Argo CD and Flux do not reach it",
+    Standing.STANDALONE: "nothing shows that it is deployed as it is",
 }
-_HIDDEN_VALUES = (DoubtKind.PLACEHOLDER, DoubtKind.UNREADABLE_VALUES)
 _BEYOND_GIT = (
     DoubtKind.LOOKUP,
     DoubtKind.CLUSTER_DEFAULTS,
@@ -165,8 +177,11 @@ def decide(facts: Facts) -> Verdict:
 def _choose_row(facts: Facts) -> Standing:
     if facts.history is History.BROKEN:
         return Standing.DEPLOYED  # What worked must keep working, wherever it is.
-    if facts.history is History.ADDED and facts.standing is Standing.UNREACHED:
-        return Standing.STANDALONE  # It is no leftover, and a later change may deploy it.
+    is_unclaimed = facts.standing in (Standing.UNREACHED, Standing.STANDALONE)
+    if facts.history is History.ADDED and is_unclaimed:
+        return Standing.IN_USE  # It is not a leftover, and a later change may deploy it.
+    if facts.is_only_input and facts.standing is Standing.STANDALONE:
+        return Standing.IN_USE
     return facts.standing
 
 
@@ -176,16 +191,19 @@ def _find_maximum(standing: Standing, facts: Facts) -> Severity | None:
         return row.resources
     if facts.fault is Fault.INVALID_OBJECT:
         return row.invalid_object
-    # A script may complete a standalone target, but it does not repair a file. And a run that
-    # checked nothing must not pass.
-    must_render = facts.fault is Fault.BROKEN_INPUT or facts.is_only_input
-    if standing is Standing.STANDALONE and must_render:
-        return _ERROR
-    return row.environment_failure if facts.is_environment else row.failure
+    if standing is Standing.IN_USE and facts.is_only_input:
+        return _ERROR  # A run that checked nothing must not pass.
+    if facts.is_environment:
+        return row.environment_failure
+    if facts.fault is Fault.BROKEN_INPUT:
+        return row.broken_input
+    if facts.fault is Fault.MISSING_FILE:
+        return row.missing_file
+    return row.other_failure
 
 
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:
-    if fault in (Fault.BROKEN_INPUT, Fault.RENDER) or doubt.kind is DoubtKind.ASSUMED_VERSION:
+    if fault in RENDER_FAULTS or doubt.kind is DoubtKind.ASSUMED_VERSION:
         return True
     if doubt.kind is DoubtKind.UNREADABLE_VALUES:
         return fault is Fault.INVALID_OBJECT or doubt.may_set_amounts
@@ -194,13 +212,15 @@ def _can_explain(doubt: Doubt, fault: Fault) -> bool:
 
 
 def _is_dispelled(doubt: Doubt, facts: Facts) -> bool:
-    """Return whether the base revision shows that a doubt does not explain the problem."""
+    """Return whether a doubt is too weak to excuse a problem that a change introduces."""
     if facts.history is History.UNCHANGED or doubt.kind in _BEYOND_GIT:
         return False
+    if doubt.kind is DoubtKind.PLACEHOLDER:
+        return not doubt.is_in_complaint
     if facts.history is History.ADDED:
         is_rejection = facts.fault in (Fault.RESOURCES, Fault.INVALID_OBJECT)
         return is_rejection and doubt.kind is DoubtKind.GUESSED_VALUES
-    if doubt.kind in _HIDDEN_VALUES:
+    if doubt.kind is DoubtKind.UNREADABLE_VALUES:
         return not (doubt.is_in_complaint or facts.is_new(doubt))
     return True
 

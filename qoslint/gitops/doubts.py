@@ -7,7 +7,7 @@ from qoslint.core.serialization import compute_digest
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.values import build_release_values
 from qoslint.render.records import ChartSpec
-from qoslint.render.secrets import UNKNOWN_VALUE, iter_placeholders
+from qoslint.render.secrets import iter_placeholders, name_placeholder
 
 UNKNOWN_INPUT = Doubt(
     DoubtKind.UNKNOWN_INPUT,
@@ -49,12 +49,12 @@ def list_placeholder_doubts(spec: ChartSpec) -> Doubts:
     try:
         values = build_release_values(spec.layers, spec.parameters, spec.directory)
     except RenderError:  # A placeholder may be what breaks the syntax.
-        return (_PLACEHOLDER,)
-    digests = set()
-    for key, name in iter_placeholders(values):
-        # Encrypted values all have the same name, so their keys tell them apart.
-        digests.add(compute_digest(key if name == UNKNOWN_VALUE else name))
-    return tuple(_PLACEHOLDER._replace(digest=digest) for digest in sorted(digests))
+        return (_PLACEHOLDER._replace(is_in_complaint=True),)
+    doubts = []
+    for name in sorted({name_placeholder(*found) for found in iter_placeholders(values)}):
+        reason = f"it may depend on a value that qoslint cannot read, such as {name}"
+        doubts.append(_PLACEHOLDER._replace(reason=reason, digest=compute_digest(name)))
+    return tuple(doubts)
 
 
 def build_unreadable_doubt(source: str, ciphertext: str = "") -> Doubt:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 
+from qoslint.cluster.assembly.spec import build_kind_filter
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.doubts import ASSUMED_VERSION, Doubt, DoubtKind, Doubts
 from qoslint.core.findings import FieldRef, Severity
@@ -51,7 +53,10 @@ class ErrorFacts:
         fault = Fault.INVALID_OBJECT if rule.page.code in _INVALID_OBJECT_RULES else Fault.RESOURCES
         facts = Facts(fault, doubts=violation.doubts)
         if document is not None:
-            facts = facts._replace(standing=self._find_standing(document))
+            is_only_input = self._inputs <= {_identify_input(*name_target(document))}
+            facts = facts._replace(
+                standing=self._find_standing(document), is_only_input=is_only_input
+            )
             if RuleTrait.ADMISSION in rule.page.traits:
                 facts = facts.add_doubts(*self._iter_doubts(document, violation.ref, fault))
         return violation.with_facts(facts)
@@ -100,6 +105,19 @@ class ErrorFacts:
         return {(target.name, target.route): target for target in targets if target.definition}
 
     @cached_property
+    def _inputs(self) -> set[TargetName]:
+        """The targets that render, and the directories with plain manifests that affect pods."""
+        config = self._state.config
+        relevant = build_kind_filter(config.plugins.kinds, config.clusters).relevant
+        inputs = set()
+        for part in self._state.discovery.plan.parts:
+            if part.target is None and part.summary.has_any_kind(relevant):
+                inputs.add(_identify_input("", part.route))
+            elif part.target and part.target.reason is None:
+                inputs.add(_identify_input(part.target.name, part.route))
+        return inputs
+
+    @cached_property
     def _files(self) -> set[str]:
         configured = {document.source.path for document in self._state.config.extra_documents}
         return set(self._state.discovery.files) - configured
@@ -120,6 +138,11 @@ def find_subject_document(
         if (failure.source.id, failure.number) == key:
             return failure
     return state.documents.get(key)
+
+
+def _identify_input(name: str, route: Route) -> TargetName:
+    """Return the identity of a target. The plain manifests of a directory count as one."""
+    return (name, route) if name else ("", Route(posixpath.dirname(route.file)))
 
 
 def _has_template_parameter(document: Document, ref: FieldRef) -> bool:

@@ -16,7 +16,7 @@ from qoslint.source.exclusion import format_exclude_pattern
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
-_UNKNOWN_USE = (Standing.ENTRY_POINT, Standing.UNREACHED, Standing.STANDALONE)
+_UNKNOWN_USE = (Standing.ENTRY_POINT, Standing.UNREACHED, Standing.IN_USE, Standing.STANDALONE)
 _MAX_PATTERNS = 10
 
 

@@ -46,8 +46,8 @@ class HelmCause(NamedTuple):
     is_invalid_output: bool = False
     """Whether the templates ran, but Helm cannot parse their output."""
     is_schema_error: bool = False
-    concerns_placeholder: bool = False
-    """Whether the failing action, or a condition around it, reads a placeholder."""
+    placeholders: tuple[str, ...] = ()
+    """The names of the placeholders that the failing action, or a condition around it, reads."""
     concerns_unset_value: bool = False
     invalid_keys: tuple[tuple[str, ...], ...] = ()
     """The keys that the chart's own schema rejects, whatever is set beside them."""
@@ -101,7 +101,7 @@ class RenderError(Exception):
 
 
 class BrokenFileError(RenderError):
-    """A syntax error or a missing file, which no values or options avoid."""
+    """A mistake in a file, such as a syntax error, which no values or options avoid."""
 
     def __init__(self, message: str, file: str, line: int = 0) -> None:
         """Store the error, as `RenderError` does."""

@@ -66,6 +66,17 @@ def iter_placeholders(values: object) -> Iterator[tuple[tuple[str, ...], str]]:
                 yield from ((tuple(map(str, path)), name) for name in _PLACEHOLDER.findall(text))
 
 
+def name_placeholder(key: tuple[str, ...], placeholder: str) -> str:
+    """Name a result of `iter_placeholders` for a message. Encrypted values are named by key."""
+    return f"the value `{'.'.join(key)}`" if placeholder == UNKNOWN_VALUE else placeholder
+
+
+def list_placeholder_names(message: str) -> tuple[str, ...]:
+    """Name each placeholder that a renderer's message quotes."""
+    found = dict.fromkeys(_PLACEHOLDER.findall(message))
+    return tuple("an encrypted value" if name == UNKNOWN_VALUE else name for name in found)
+
+
 def read_data_entries(data: object) -> dict[str, str]:
     """Return the decoded text entries of a ConfigMap or Secret. Encrypted ones stay as written."""
     entries = as_string_map(get_field(data, "data"))

@@ -16,7 +16,7 @@ from qoslint.core.findings import FieldPart, Location
 from qoslint.core.gaps import Cause, GapKey
 from qoslint.core.parallel import has_worker_processes, map_in_processes
 from qoslint.core.span import FILE_START, FieldPath, FileLine, Position, Span
-from qoslint.core.verdicts import Facts, Fault, decide
+from qoslint.core.verdicts import RENDER_FAULTS, Facts, Fault, decide
 from qoslint.source import loader
 from qoslint.source.loader import AliasBudget, AliasLimitError, LoadResult, YamlError
 from qoslint.source.paths import PathSet
@@ -274,7 +274,7 @@ class InvalidDocument:
     @property
     def is_broken(self) -> bool:
         """Whether the input is at fault, and does not merely need something that qoslint lacks."""
-        is_mistake = self.facts.fault in (Fault.BROKEN_INPUT, Fault.RENDER)
+        is_mistake = self.facts.fault in RENDER_FAULTS
         return is_mistake and self.reason not in (SkipReason.TEMPLATE, Cause.NO_RENDERER)
 
     @property

@@ -11,6 +11,7 @@ from qoslint.core.doubts import Doubt, DoubtKind, select_doubts
 from qoslint.core.findings import OBJECT, FieldPart, Location, Remark
 from qoslint.core.gaps import Cause
 from qoslint.core.span import FileLine, format_field_path, get_at_path, get_line_span
+from qoslint.core.text import join_truncated
 from qoslint.core.verdicts import Facts, Fault
 from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.gitops.argocd.options import RESTRICTION_HELP
@@ -29,6 +30,7 @@ from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.render.helm.values import merge_layers
 from qoslint.render.parsing import INVALID_OUTPUT_HELP, KindFilter
 from qoslint.render.records import ChartSpec, Overlay
+from qoslint.render.secrets import list_placeholder_names
 from qoslint.render.target import (
     MissingPath,
     MissingValue,
@@ -146,7 +148,7 @@ class RenderContext(NamedTuple):
 
     def report_rejected_key(self, target: RenderTarget, key: str) -> InvalidDocument:
         """Represent a placeholder that the chart's schema rejects as an invalid document."""
-        cause = HelmCause("", is_schema_error=True, concerns_placeholder=True)
+        cause = HelmCause("", is_schema_error=True, placeholders=(f"the value `{key}`",))
         [invalid] = self._iter_failures(
             target, [RenderError(key, *target.declared_at, cause=cause)]
         )
@@ -180,9 +182,7 @@ class RenderContext(NamedTuple):
                 message += ". Only the quantities and PriorityClass names in its values are checked"
         else:
             reason = Cause.NEEDS_PROGRAM if target.needs_program else target.failure_kind
-            facts = Facts(
-                Fault.BROKEN_INPUT if target.is_mistake else Fault.UNAVAILABLE, doubts=target.doubts
-            )
+            facts = Facts(_find_fault(target), doubts=target.doubts)
         files = tuple(dict.fromkeys((*target.files, location.file)))
         invalid = self._build_invalid_document(target, message, location, reason, files)
         if reason is Cause.OTHER_REVISION:  # The target is rendered, but from other files.
@@ -333,6 +333,12 @@ class RenderContext(NamedTuple):
         )
 
 
+def _find_fault(target: UnresolvedTarget) -> Fault:
+    if not target.is_mistake:
+        return Fault.UNAVAILABLE
+    return Fault.MISSING_FILE if target.missing_paths else Fault.BROKEN_INPUT
+
+
 def _choose_advice(error: RenderError, key_advice: str) -> str:
     """Return the most specific advice about an error, or "" for the general advice of the rule."""
     if error.advice:
@@ -366,8 +372,11 @@ def _iter_doubts(target: RenderTarget, error: RenderError) -> Iterator[Doubt]:
                 yield doubt._replace(is_in_complaint=cause.concerns_unset_value)
         elif doubt.kind is not DoubtKind.PLACEHOLDER:
             yield doubt
-        elif cause.concerns_placeholder or not cause.is_schema_error:  # A schema names its keys.
-            yield doubt._replace(is_in_complaint=cause.concerns_placeholder)
+        elif names := cause.placeholders or list_placeholder_names(error.message):
+            reason = f"it may depend on {join_truncated(names)}, which qoslint cannot read"
+            yield doubt._replace(reason=reason, is_in_complaint=True)
+        elif not cause.is_schema_error:  # A schema names its keys.
+            yield doubt
 
 
 def _has_final_invalid_value(target: RenderTarget, cause: HelmCause) -> bool:

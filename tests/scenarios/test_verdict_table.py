@@ -40,19 +40,19 @@ def overlay(directory):
 OTHER = {"live/kustomization.yaml": BUILD, "live/pod.yaml": POD.replace("web", "live")}
 GITOPS = {**OTHER, "root.yaml": application("live", name="live")}
 ROWS = {
-    "deployed": ("web", {"a.yaml": application("web")}, "error error error error"),
+    "deployed": ("web", {"a.yaml": application("web")}, "error error error error error"),
     "configured": (
         "examples/web",
         {".qoslint.yaml": "clusters: [{name: a, paths: [examples]}]"},
-        "error error error error",
+        "error error error error error",
     ),
-    "ignored": ("live/web", GITOPS, "warning warning listed listed"),
-    "sample": ("examples/web", OTHER, "warning warning listed listed"),
-    "unreached": ("web", GITOPS, "error warning listed listed"),
-    "unreached environment": ("overlays/prod", GITOPS, "error warning warning warning"),
-    "standalone": ("web", OTHER, "error error listed error"),
-    "standalone environment": ("overlays/prod", OTHER, "error error error error"),
-    "only target": ("web", {}, "error error error error"),
+    "ignored": ("live/web", GITOPS, "warning warning listed listed listed"),
+    "sample": ("examples/web", OTHER, "warning warning listed listed listed"),
+    "unreached": ("web", GITOPS, "error warning listed listed listed"),
+    "unreached environment": ("overlays/prod", GITOPS, "error warning warning warning warning"),
+    "standalone": ("web", OTHER, "error warning listed error warning"),
+    "standalone environment": ("overlays/prod", OTHER, "error error error error error"),
+    "only target": ("web", {}, "error error error error error"),
 }
 """The directory of a target, the other files, and a full run's verdict on each of `FAULTS`."""
 FAULTS = {
@@ -60,6 +60,7 @@ FAULTS = {
     "invalid object": ("pod.yaml", INVALID),
     "render failure": ("kustomization.yaml", FAILING_BUILD),
     "syntax error": ("pod.yaml", POD + "- ["),
+    "missing file": ("kustomization.yaml", "resources: [pod.yaml, absent]"),
 }
 
 SCHEMA = {
@@ -140,6 +141,7 @@ NEEDS_HOST = '{{ if not .Values.host }}{{ fail "who am I?" }}{{ end }}' + POD
 LOOKUP = '{{ if not (lookup "v1" "Secret" "a" "b") }}{{ fail "none" }}{{ end }}' + POD
 KUSTOMIZATION = "web/kustomization.yaml"
 RENAMED_RELEASE = release(f"{HOST}, mode: a")["apps/web.yaml"].replace("name: web", "name: site")
+NO_RELEASE = {**release(), "apps/web.yaml": POD}
 SIZED = {
     "clusters/prod/sync.yaml": FLUX.replace(
         "postBuild: {", "postBuild: {substitute: {SIZE: 1Gi}, "
@@ -151,7 +153,9 @@ SCENARIOS = {
     "placeholder, schema": (release(HOST), release(f"{HOST}, prot: 1"), "error error"),
     "placeholder, template": (release(HOST), release(f"{HOST}, mode: a"), "warning error"),
     "placeholder, rejection": (release(HOST), {TEMPLATE: ABOVE_LIMIT}, "error error"),
-    "placeholder is added": (release(), release(f"{HOST}, mode: a"), "warning warning"),
+    "placeholder is added": (release(), release(f"{HOST}, mode: a"), "warning error"),
+    "placeholder in a new release": (NO_RELEASE, release(f"{HOST}, mode: a"), "warning error"),
+    "placeholder fails a new release": (NO_RELEASE, release("mode: '${MODE}'"), "warning warning"),
     "placeholder fails a condition": (
         release(HOST),
         release("mode: '${DOMAIN}'"),
@@ -235,6 +239,8 @@ SCENARIOS = {
         "error error",
     ),
     "added and unreached": (GITOPS, {"web/pod.yaml": POD + "    - {name: typo}"}, "warning error"),
+    "added and standalone": (OTHER, {"web/pod.yaml": POD + "    - {name: typo}"}, "warning error"),
+    "added with a missing file": (OTHER, {KUSTOMIZATION: "resources: [absent]"}, "warning error"),
     "added sample": (GITOPS, {"examples/pod.yaml": ABOVE_LIMIT}, "warning warning"),
 }
 for row, (directory, others, verdicts) in ROWS.items():
@@ -276,6 +282,27 @@ def test_verdict(history, name):
 def test_sample_is_an_error_if_a_path_enters_it(history, path):
     history.commit({**overlay("examples/web"), "examples/web/pod.yaml": ABOVE_LIMIT})
     assert find_verdict(history, path)[0] == "error"
+
+
+@pytest.mark.parametrize("fault", ["invalid object", "missing file"])
+@pytest.mark.parametrize("project", ["", "deploy/"])
+def test_standalone_target_is_strict_under_a_path_below_the_root(history, fault, project):
+    file, text = FAULTS[fault]
+    files = {**OTHER, **overlay("manifests/web"), f"manifests/web/{file}": text}
+    files[".qoslint.yaml"] = "{}"
+    history.commit({project + name: content for name, content in files.items()})
+
+    assert find_verdict(history, f"./{project}")[0] == "warning"
+    assert find_verdict(history, f"{project}manifests")[0] == "error"
+
+
+def test_lowered_failure_names_its_placeholder(history):
+    history.git("remote", "add", "origin", URL)
+    history.commit(release(f"{HOST}, mode: '${{MODE}}'"))
+
+    [finding] = json.loads(history.run("check", "-o", "json", "--select=QOS901").stdout)["findings"]
+
+    assert "because it may depend on ${MODE}, which" in finding["help"]
 
 
 @pytest.mark.parametrize(("directory", "verdict"), [("archive", "listed"), ("apps", "error")])

@@ -28,7 +28,7 @@ from qoslint.discovery.inference.standing import Standings
 from qoslint.gitops.doubts import IGNORED_FILE
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.remote.references import is_fetchable
-from qoslint.render.errors import BrokenFileError, RenderError
+from qoslint.render.errors import RenderError
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.render.records import ChartSpec, Overlay, list_values_files
@@ -53,7 +53,7 @@ _GENERATOR_INPUT = Doubt(
 _PATCHED_DEPLOYER = Doubt(
     DoubtKind.UNKNOWN_INPUT, "a kustomization that may patch it does not build", "repair that build"
 )
-_UNCLAIMED = (Standing.UNREACHED, Standing.STANDALONE)
+_UNCLAIMED = (Standing.UNREACHED, Standing.IN_USE, Standing.STANDALONE)
 _MODIFYING_FIELDS = (*PATCH_FIELDS, "components", "replacements", "transformers")
 
 
@@ -187,7 +187,9 @@ def _may_be_entry_point(target: RenderTarget, fault: Fault, checkout: Checkout) 
     if target.deployer or is_sample or fault is Fault.UNAVAILABLE:
         return False
     # A chart that only stops for want of values is not installed with the ones that it was given.
-    is_complete = fault is Fault.BROKEN_INPUT or isinstance(target.spec, Overlay)
+    is_complete = fault in (Fault.BROKEN_INPUT, Fault.MISSING_FILE) or isinstance(
+        target.spec, Overlay
+    )
     return is_complete and bool(find_deployers(target, checkout))
 
 
@@ -250,8 +252,8 @@ def report_missing_files(
         failures.append(failure)
     gaps, waived = [], dict(result.waived)
     for path, entry in result.output.stubbed_files:
-        error = BrokenFileError(f"generator input {path} does not exist", *entry)
-        error.missing_file = path
+        message = f"generator input {path} does not exist"
+        error = RenderError(message, *entry, fault=Fault.MISSING_FILE, missing_file=path)
         if explain_unavailable(context.tree, [path]):
             failures.append(context.report_omitted(target, error))
             continue

@@ -39,7 +39,7 @@ class Standings:
             return Standing.DEPLOYED
         standing = self._find_for_route(target.route)
         # Without an entry point, nothing tells the deployers in use from the others.
-        if standing is Standing.STANDALONE and target.deployer:
+        if standing in (Standing.IN_USE, Standing.STANDALONE) and target.deployer:
             return Standing.DEPLOYED
         return standing
 
@@ -48,7 +48,16 @@ class Standings:
             return Standing.DEPLOYED
         if self.graph.is_ignored(route) or self._is_in_sample(route.file):
             return Standing.IGNORED
-        return Standing.UNREACHED if self.graph.evidence else Standing.STANDALONE
+        if self.graph.evidence:
+            return Standing.UNREACHED
+        if self.graph.variants.find(route) or self._is_under_inner_path(route.file):
+            return Standing.IN_USE
+        return Standing.STANDALONE
+
+    def _is_under_inner_path(self, file: str) -> bool:
+        """Return whether a PATH below the project's root, such as `manifests/`, has the file."""
+        path = find_enclosing(file, self.named)
+        return bool(path and self.graph.variants.is_inside_project(path))
 
     def _is_in_sample(self, file: str) -> bool:
         """Look for a sample or retired directory below the innermost PATH that has the file."""

@@ -147,6 +147,10 @@ class VariantIndex:
         """Return the path of a file relative to the project's directory."""
         return file.removeprefix(self._prefix)
 
+    def is_inside_project(self, directory: str) -> bool:
+        """Return whether a directory is below the project's directory, and not that one itself."""
+        return self._prefix == "./" or directory.startswith(self._prefix)
+
     def _find_in_path(self, file: str) -> str:
         names = file.split("/")
         directories = names[:-1]

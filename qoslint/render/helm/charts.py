@@ -17,6 +17,7 @@ from typing import NamedTuple
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath
+from qoslint.core.verdicts import Fault
 from qoslint.remote.references import build_chart_source, parse_repository_alias
 from qoslint.remote.semver import is_version_in_range
 from qoslint.render.errors import BrokenFileError, RenderError
@@ -425,7 +426,7 @@ def _read_metadata(files: Mapping[str, bytes], display_path: str) -> Mapping[str
 
 def _parse_metadata_file(content: bytes | None, display_path: str) -> Mapping[str, object]:
     if content is None:
-        raise BrokenFileError("Chart.yaml is missing", display_path)
+        raise RenderError("Chart.yaml is missing", display_path, fault=Fault.MISSING_FILE)
     try:
         value = load_yaml_cached(content.decode("utf-8-sig"))
     except YamlError as error:

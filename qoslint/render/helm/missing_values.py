@@ -27,7 +27,7 @@ from qoslint.render.helm.templates.data_flow import trace_steps
 from qoslint.render.helm.templates.steps import ANY, Key, Step, walk_steps
 from qoslint.render.helm.values import HelmValues, coalesce_values
 from qoslint.render.records import HelmParameter
-from qoslint.render.secrets import iter_placeholders
+from qoslint.render.secrets import iter_placeholders, name_placeholder
 from qoslint.source.document import parse_valid_documents
 
 _EMPTY_IMAGE = re.compile(r' image: (?:\S*:|"")?$', re.MULTILINE)
@@ -155,27 +155,30 @@ def build_schema_placeholders(keys: Iterable[Key]) -> tuple[HelmParameter, ...]:
     return tuple(_build_placeholder(_format_name(path)) for path in paths)
 
 
-def list_placeholder_keys(prepared: PreparedChart) -> set[Key]:
-    """Return the keys whose values are secret or not in Git."""
+def index_placeholders(prepared: PreparedChart) -> dict[Key, str]:
+    """Return the keys whose values are secret or not in Git, each with its name for a message."""
     if not prepared.chart.has_placeholders:
-        return set()
+        return {}
     # Coalescing copies the global values into each subchart.
     own = {name for _, name in iter_placeholders(prepared.values)}
     merged = coalesce_values(prepared.tree, prepared.values)
-    return {key for key, name in iter_placeholders(merged) if name in own}
+    found = iter_placeholders(merged)
+    return {key: name_placeholder(key, name) for key, name in found if name in own}
 
 
 def trace_cause(prepared: PreparedChart, cause: HelmCause, position: FileLine) -> HelmCause:
     """Record whether a template fails because of a placeholder, or of a value that is unset."""
-    placeholders = list_placeholder_keys(prepared)
+    placeholders = index_placeholders(prepared)
     if not placeholders and prepared.chart.unread_after is None:
         return cause
     uses = _UnsetValues(prepared)
     deciding = find_deciding_keys(uses.top_level, position, cause.text)
-    is_read = any(_is_at_or_under(pattern, key) for pattern in deciding for key in placeholders)
+    names = set()
+    for key, name in placeholders.items():
+        if any(_is_at_or_under(pattern, key) for pattern in deciding):
+            names.add(name)
     return cause._replace(
-        concerns_placeholder=is_read or (bool(placeholders) and "${" in cause.text),
-        concerns_unset_value=bool(uses.resolve(deciding)),
+        placeholders=tuple(sorted(names)), concerns_unset_value=bool(uses.resolve(deciding))
     )
 
 

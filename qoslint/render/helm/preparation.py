@@ -167,7 +167,7 @@ def _build_dependency_error(tree: ChartTree, index: int, missing: ChartDependenc
     ):
         message = f"dependency {missing.name} was not found at {missing.repository}"
         error = _build_chart_error(tree, message, ("dependencies", index))
-        error.fault = Fault.BROKEN_INPUT
+        error.fault = Fault.MISSING_FILE
         return error
     version = f" {missing.version}" if missing.version else ""
     source = f" from {redact_url(missing.repository)}" if missing.repository else ""

@@ -23,8 +23,8 @@ from qoslint.render.helm.charts import ChartTree, load_chart, walk_charts
 from qoslint.render.helm.missing_values import (
     build_schema_placeholders,
     find_missing_values,
+    index_placeholders,
     iter_incomplete_fields,
-    list_placeholder_keys,
     trace_cause,
 )
 from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_needed, prepare_chart
@@ -97,7 +97,7 @@ def _parse_schema_error(prepared: PreparedChart, text: str) -> RenderError:
     layers = prepared.chart.layers
     file = layers[-1].file if layers else prepared.tree.locate_file("values.yaml")[0]
     complaints = parse_schema_error(text, prepared.tree)
-    unknown = UnknownValues(list_placeholder_keys(prepared), prepared.chart.may_get_more_values)
+    unknown = UnknownValues(index_placeholders(prepared), prepared.chart.may_get_more_values)
     excused = unknown.excuse(complaints)
     if not excused:
         text = " ".join(unknown.iter_unexcused_lines(complaints))

@@ -99,10 +99,11 @@ _MISSING_FILE = re.compile(
 )
 _BROKEN_FILE = re.compile(
     r"parse error at|(?:cannot|unable to) parse|(?<![\w.])yaml: |invalid YAML|MalformedYAML"
-    r"|unknown field|already registered id|no such file|does not exist",
+    r"|unknown field|already registered id",
     re.IGNORECASE,
 )
-"""Matches the message of a syntax error, a duplicate object or a missing local file."""
+"""Matches the message of a syntax error or a duplicate object."""
+_ABSENT_PATH = re.compile(r"no such file|does not exist", re.IGNORECASE)
 _QUOTED_LITERAL = re.compile(r"(?:literal|env) source.*?: (?:invalid|line) .*", re.DOTALL)
 _QUOTED_VALUE = re.compile(r": node contents:.*|(?<= is out of bounds) for value .*", re.DOTALL)
 _QUOTED_OBJECT = re.compile(r"map\[string\]interface \{\}\{.*\}", re.DOTALL)
@@ -158,10 +159,16 @@ def _parse_build_error(
         " ".join(message.split())[:_MAX_MESSAGE_LENGTH],
         *position,
         cacheable=cacheable,
-        fault=Fault.BROKEN_INPUT if _BROKEN_FILE.search(own_words) else Fault.RENDER,
+        fault=_classify_error(own_words),
         doubts=(LOAD_RESTRICTION,) if "is not in or below" in own_words else (),
         missing_file=missing[1] if missing else "",
     )
+
+
+def _classify_error(message: str) -> Fault:
+    if _BROKEN_FILE.search(message):
+        return Fault.BROKEN_INPUT
+    return Fault.MISSING_FILE if _ABSENT_PATH.search(message) else Fault.RENDER
 
 
 def _unwrap_error(stderr: str, checkout: Path, directory: str) -> tuple[str, str]:

@@ -81,7 +81,7 @@ class Omission(NamedTuple):
             self.line,
             remote=self.remote,
             cacheable=True,
-            fault=Fault.BROKEN_INPUT,
+            fault=Fault.MISSING_FILE,
             missing_file=self.missing_file,
         )
 
@@ -323,10 +323,7 @@ class _InputCollector:
     def _visit_reference(self, directory: str, reference: PathReference, locate: _Locator) -> None:
         path = join_path(directory, reference.value)
         if _is_outside_root(path):
-            self._add_error(
-                f"{reference.role} {reference.value} is outside the repository",
-                locate(reference.field),
-            )
+            self._add_outside_path(f"{reference.role} {reference.value}", locate(reference.field))
             return
         if not _is_valid_path(path):
             self._add_error(
@@ -397,10 +394,7 @@ class _InputCollector:
         path = join_path(directory, chart.directory)
         source = build_chart_source(chart.repository, chart.name, chart.version)
         if _is_outside_root(path):
-            self._add_error(
-                f"chart {chart.name} is outside the repository",
-                locate(chart.field),
-            )
+            self._add_outside_path(f"chart {chart.name}", locate(chart.field))
         elif self._read(posixpath.join(path, "Chart.yaml")) is not None:
             self.charts[path] = None
         elif source and self._read(f"{source.path}/Chart.yaml") is not None:
@@ -447,6 +441,10 @@ class _InputCollector:
 
     def _add_error(self, message: str, position: tuple[str, int]) -> None:
         self.errors.append(BrokenFileError(message, *position))
+
+    def _add_outside_path(self, subject: str, position: tuple[str, int]) -> None:
+        message = f"{subject} is outside the repository"
+        self.errors.append(RenderError(message, *position, fault=Fault.MISSING_FILE))
 
 
 @lru_cache(maxsize=4096)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import builtins
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from typing import NamedTuple
@@ -78,6 +78,8 @@ class DeclaredObject:
     """PriorityClasses that the values name but the cluster does not define."""
     workloads: Collection[Workload] = ()
     kind: WorkloadKind | None = None
+    unused_defaults: tuple[AuthoredQuantity, ...] = ()
+    """In a chart's defaults, each request above its limit that no pod gets, and that limit."""
 
     @property
     def is_unread_values(self) -> bool:
@@ -98,7 +100,8 @@ class DeclaredObject:
 
     def report_requests_above_limits(self) -> Iterator[Problem]:
         """Yield a problem for each request in Helm values that exceeds the limit beside it."""
-        for request, limit in find_requests_above_limits((*self.bytes, *self.cores)):
+        quantities = (*self.bytes, *self.cores, *self.unused_defaults)
+        for request, limit in find_requests_above_limits(quantities):
             block = f" in {format_field_path(limit.path[:-2])}" if limit.path[:-2] else ""
             limit_ref = self.ref(*limit.path, part=FieldPart.VALUE)
             yield Problem(
@@ -227,6 +230,34 @@ def iter_declared_values(
                 yield _build_declared_values(obj, quantities, unknown), spec.name
         if not any(known[spec.name].contains(document.source.route) for spec in declared):
             yield _build_declared_values(obj, quantities), ""
+
+
+def iter_declared_defaults(
+    documents: Iterable[Document], rendered: Iterable[DeclaredObject]
+) -> Iterator[DeclaredObject]:
+    """Yield the defaults of local charts that set a request above its limit.
+
+    A pair of amounts that a `rendered` object has is left out, because admission reports that pair.
+    The remaining pairs are those of disabled components, and those that every release overrides.
+    """
+    reported: set[Hashable] = set()
+    for declared in rendered:
+        pairs = find_requests_above_limits((*declared.bytes, *declared.cores))
+        reported.update(map(_identify_amounts, pairs))
+    for document in documents:
+        quantities = islice(_find_quantities(document.data, ()), _MAX_VALUES_ENTRIES)
+        unused: list[AuthoredQuantity] = []
+        for pair in find_requests_above_limits(quantities):
+            if _identify_amounts(pair) not in reported:
+                unused += pair
+        if unused:
+            obj = _build_values_object(document)
+            yield DeclaredObject(obj, is_values=True, unused_defaults=tuple(unused))
+
+
+def _identify_amounts(pair: tuple[AuthoredQuantity, AuthoredQuantity]) -> Hashable:
+    request, limit = pair
+    return request.resource, str(request.value), str(limit.value)
 
 
 def _build_values_object(document: Document) -> KubeObject:

@@ -31,11 +31,13 @@ from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true
 from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
+from qoslint.core.grouping import group_by
+from qoslint.core.span import FileLine
 from qoslint.core.verdicts import History
 from qoslint.diff.coverage import pair_alike
 from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
-from qoslint.discovery.targets import TargetStatus
+from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.gitops.flux.references import FILE_SOURCE_KINDS, FluxSourceRef
 from qoslint.gitops.flux.variable_uses import iter_variable_uses
 from qoslint.gitops.objects import (
@@ -116,6 +118,14 @@ class BrokenReference(NamedTuple):
 
     after: Reference
     before: Reference
+
+
+class UndefinedVariable(NamedTuple):
+    """A Flux variable with neither a value nor a default, at a line that uses it."""
+
+    target: TargetStatus
+    name: str
+    location: Location
 
 
 @dataclass(frozen=True)
@@ -335,7 +345,7 @@ class ReferenceReader:
                 for cluster in sorted(self.router.find_names(source.route)):
                     yield Reference(
                         VARIABLE,
-                        f"variable {name}",
+                        name_variable(name),
                         label,
                         cluster,
                         provider,
@@ -367,6 +377,11 @@ class ReferenceReader:
                     yield Reference(
                         PATH, path, rendered.target, cluster, None, ref, location=location
                     )
+
+
+def name_variable(name: str) -> str:
+    """Return the `Reference.name` of a Flux variable."""
+    return f"variable {name}"
 
 
 def _locate_file(obj: KubeObject) -> str:
@@ -413,6 +428,24 @@ def find_broken_references(
             continue
         if before.name != after.name or before.provider.target not in failed:
             yield BrokenReference(after, before)
+
+
+def find_new_undefined_variables(
+    base: Plan, head: Plan
+) -> Iterator[tuple[TargetStatus, str, FileLine]]:
+    """Yield each undefined variable that its Kustomization did not have at the base."""
+    old_targets = group_by(base.targets, lambda target: target.name)
+    for target in head.targets:
+        namesakes = old_targets.get(target.name, ()) if target.undefined_variables else ()
+        same_route = [old for old in namesakes if old.route == target.route]
+        known: set[str] = set()
+        for old in same_route or namesakes:
+            known.update(name for name, _ in old.undefined_variables)
+        # A target that is not loaded at the base is not affected by the change.
+        if not any(old.is_skipped for old in same_route):
+            for name, use in target.undefined_variables:
+                if name not in known:
+                    yield target, name, use
 
 
 def _has_new_unknown_output(

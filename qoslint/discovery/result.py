@@ -313,6 +313,7 @@ def _describe_result(result: RenderResult) -> TargetStatus:
         digest=result.digest,
         blocked_by=result.blocked_by,
         patches=result.output.patches,
+        undefined_variables=result.output.undefined_variables,
     )
     if not result.failures:
         return status

@@ -83,6 +83,8 @@ class TargetStatus(NamedTuple):
     """See `UnresolvedTarget.revision`."""
     patches: tuple[PatchResult, ...] = ()
     """The effect of each Kustomize patch. Empty for a skipped target."""
+    undefined_variables: tuple[tuple[str, FileLine], ...] = ()
+    """See `RenderOutput.undefined_variables`. Empty for a skipped target."""
 
     @property
     def values_layers(self) -> tuple[ValuesLayer, ...]:

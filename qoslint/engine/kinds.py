@@ -195,7 +195,7 @@ CHECK_KINDS = (
     ),
     CheckKind(
         "check_broken_reference",
-        "BrokenReference | PatchUse",
+        "BrokenReference | PatchUse | UndefinedVariable",
         subjects.collect_broken_references,
         has_distinct_causes=True,
         requires=Input.CHANGE,

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from qoslint.analysis.declared_objects import (
     DeclaredObject,
     build_declared_object,
+    iter_declared_defaults,
     iter_declared_values,
     iter_too_new_objects,
     iter_unserved_objects,
@@ -41,7 +42,7 @@ if TYPE_CHECKING:
     from qoslint.diff.coverage import CoverageLoss
     from qoslint.diff.impact import ChangeSet
     from qoslint.diff.records import LostSettings, WorkloadChange
-    from qoslint.diff.references import BrokenReference
+    from qoslint.diff.references import BrokenReference, UndefinedVariable
     from qoslint.diff.upgrades import Upgrade
 
 
@@ -86,6 +87,7 @@ class ChangeInput(NamedTuple):
     orphaned_patches: Iterable[PatchUse] = ()
     """Those that selected an object before the change, and now select none."""
     lost_settings: Iterable[LostSettings] = ()
+    undefined_variables: Iterable[UndefinedVariable] = ()
 
 
 @dataclass(frozen=True)
@@ -103,6 +105,8 @@ class CheckInput:
     is_whole_project: bool
     values: Sequence[Document]
     """The Helm values that are not rendered."""
+    chart_defaults: Sequence[Document]
+    """The values.yaml files of the selected charts in the repository."""
     invalid: Iterable[tuple[InvalidDocument, Sequence[str]]]
     """Each invalid document, with the names of its clusters if they are known."""
     unread_values: Iterable[UnreadValue]
@@ -156,7 +160,11 @@ def collect_objects(run: CheckInput) -> Iterator[CheckSubject]:
 
 def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield the quantities of each workload, scope object, release and set of Helm values."""
-    yield from _collect_cluster_objects(run.clusters)
+    objects = list(_collect_cluster_objects(run.clusters))
+    yield from objects
+    for declared in iter_declared_defaults(run.chart_defaults, (item.value for item in objects)):
+        affected = AffectedObject(_label_object(declared.object), "")
+        yield CheckSubject(declared, (affected,), may_be_unused=True)
     clusters = (item.cluster for item in run.whole_clusters)
     for declared, cluster in iter_declared_values(run.values, run.config.clusters, clusters):
         affected = AffectedObject(_label_object(declared.object), cluster)
@@ -322,6 +330,10 @@ def collect_broken_references(run: CheckInput) -> Iterator[CheckSubject]:
         affected = AffectedObject(after.user, after.cluster, after.evaluated)
         yield CheckSubject(broken, (affected,), after.location)
     yield from _collect_patches(run, run.change.orphaned_patches)
+    for variable in run.change.undefined_variables:
+        clusters = sorted(run.router.find_names(variable.target.route))
+        objects = tuple(AffectedObject(variable.target.name, name) for name in clusters)
+        yield CheckSubject(variable, objects, variable.location)
 
 
 def collect_upgrades(run: CheckInput) -> Iterator[CheckSubject]:

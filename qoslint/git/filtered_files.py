@@ -1,8 +1,8 @@
 """The real content of git-crypt and LFS files, of which Git stores only ciphertext or a pointer.
 
 A filter is a program that the repository names, so none is run. But the work tree already has the
-filter's output. That stands for a blob if the change does not touch the file, all compared
-revisions name the filter, and the file has no unstaged edit.
+filter's output. That stands for the blob in the index if the file has no unstaged edit. After a
+staged edit, only the head is therefore readable.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
 
@@ -31,14 +31,17 @@ _INDEX_ENTRY = re.compile(
 
 
 def restore_filtered_files(git: Git, trees: Sequence[RevisionTree]) -> None:
-    """Give the compared revisions the real content of the filtered files that they share."""
+    """Give the compared revisions the real content of each filtered file that the work tree has.
+
+    The newest revision is the last of `trees`.
+    """
     work_tree = WorkTree(git.root)
     read_index = cache(lambda: _read_index_status(git))
-    for blob in list(_iter_shared_filtered_blobs(trees)):
+    for blob, owners in _index_filtered_blobs(trees).items():
         if work_tree.resolve(blob.path) != blob.path:
             continue  # A link has replaced the file.
         with suppress(UnreadableFileError, OSError):
-            stored, content = trees[0].read(blob.path), work_tree.read(blob.path)
+            stored, content = owners[0].read(blob.path), work_tree.read(blob.path)
             kind, is_unedited = identify_stand_in(stored), False
             if kind is SkipReason.LFS:
                 is_unedited = f"oid sha256:{hashlib.sha256(content).hexdigest()}".encode() in stored
@@ -48,22 +51,26 @@ def restore_filtered_files(git: Git, trees: Sequence[RevisionTree]) -> None:
                 current = blob.id, status.st_size, status.st_mtime_ns
                 is_unedited = read_index().get(blob.path) == current
             if is_unedited:
-                for tree in trees:
+                for tree in owners:
                     tree.replace_blob(blob.path, content)
 
 
-def _iter_shared_filtered_blobs(trees: Sequence[RevisionTree]) -> Iterator[Blob]:
-    base = trees[0]
-    attributes = (path for path in base.blobs if path.endswith(ATTRIBUTES_FILE))
-    if not any(b"filter=" in base.read(path) for path in attributes):
-        return
-    targets = find_target_directories(base.blobs)
-    for path, blob in base.blobs.items():
-        if is_harmless_file(path, targets) or any(tree.blobs.get(path) != blob for tree in trees):
+def _index_filtered_blobs(trees: Sequence[RevisionTree]) -> dict[Blob, list[RevisionTree]]:
+    """Return the filtered files of the newest revision, each with the revisions that have it."""
+    newest = trees[-1]
+    attributes = (path for path in newest.blobs if path.endswith(ATTRIBUTES_FILE))
+    if not any(b"filter=" in newest.read(path) for path in attributes):
+        return {}
+    targets = find_target_directories(newest.blobs)
+    filtered = {}
+    for path, blob in newest.blobs.items():
+        if is_harmless_file(path, targets):
             continue
-        filters = (find_filter(tree, path) for tree in trees)
-        if all(name.startswith(("lfs", "git-crypt")) for name in filters):
-            yield blob
+        owners = [tree for tree in trees if tree.blobs.get(path) == blob]
+        # Only the filter marks decrypted content as secret, so each revision must name it.
+        if all(find_filter(tree, path).startswith(("lfs", "git-crypt")) for tree in owners):
+            filtered[blob] = owners
+    return filtered
 
 
 def _read_index_status(git: Git) -> dict[str, tuple[str, int, int]]:

@@ -178,6 +178,7 @@ def _build_check_input(
         ],
         is_whole_project=state.request.has_all_paths and not state.selection.cluster,
         values=state.selected.values,
+        chart_defaults=list(filter(selector.has_document, state.chart_defaults)),
         invalid=invalid,
         patches=state.patches,
         unread_values=unread_values,

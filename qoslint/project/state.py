@@ -17,6 +17,7 @@ from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_gaps, select_notices
 from qoslint.core.gaps import Cause, Gap
+from qoslint.discovery.plan.skipped_values import read_chart_defaults
 from qoslint.discovery.result import Discovery, PatchAudit
 from qoslint.project.gaps.grouping import group_gaps
 from qoslint.project.gaps.inputs import (
@@ -118,8 +119,14 @@ class ProjectState:
         if config.file and config.file.document:  # It can have inline node profiles.
             documents.append(config.file.document)
         documents += (*discovery.documents, *discovery.values, *discovery.invalid)
+        documents += self.chart_defaults
         documents += (target.document for target in discovery.plan.targets)
         return {(item.source.id, item.number): item for item in documents}
+
+    @cached_property
+    def chart_defaults(self) -> list[Document]:
+        """The documents in the values.yaml files of the loaded charts that the repository owns."""
+        return list(read_chart_defaults(self.loader.tree, self.discovery.plan.targets))
 
     @cached_property
     def counts(self) -> Coverage:

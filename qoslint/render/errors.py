@@ -20,6 +20,11 @@ LOAD_RESTRICTION = Doubt(
     "a script may build it with `--load-restrictor LoadRestrictionsNone`",
     "state its build command under `commands`",
 )
+EMPTY_KUSTOMIZATION = Doubt(
+    DoubtKind.GUESSED_OPTIONS,
+    "Flux builds an empty kustomization, and a bootstrap outside Git may name this one",
+    "commit the Application that deploys it, or state its build command under `commands`",
+)
 
 
 class RendererUnavailableError(Exception):

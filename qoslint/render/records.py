@@ -127,6 +127,11 @@ class HelmRenderer(NamedTuple):
     version: str
     command: tuple[str, ...]
 
+    @property
+    def merges_documents(self) -> bool:
+        """Whether it merges the documents of a values file. Helm 3 reads only the first."""
+        return not self.version.startswith("3.")
+
 
 class HelmCommand(NamedTuple):
     """The script that Kustomize runs as `helm`, with the renderer and default version behind it."""
@@ -164,6 +169,8 @@ class Overlay(NamedTuple):
     """Missing files to treat as empty."""
     needs_origins: bool = True
     """Whether the objects may be located. Tracking their files makes each patch much slower."""
+    drops_unknown_fields: bool = False
+    """Whether a GitOps controller removes the kustomization's unknown fields before building it."""
 
 
 class PatchSetting(NamedTuple):
@@ -299,5 +306,7 @@ class UnreadKey(NamedTuple):
     """Whether the defaults of a third party's chart list the key, so that it should be read."""
     template: str = ""
     """The file in the repository that should read the key, if there is one."""
+    is_in_other_branch: bool = False
+    """Whether a template reads the key, but under a condition that the release does not meet."""
     is_null: bool = False
     """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""

@@ -358,6 +358,8 @@ class RenderOutput(NamedTuple):
     patches: tuple[PatchResult, ...] = ()
     rejected_keys: tuple[str, ...] = ()
     """The Helm values whose placeholder the schema rejects, and that are assumed to be valid."""
+    undefined_variables: tuple[tuple[str, FileLine], ...] = ()
+    """The Flux variables with neither a value nor a default, each with a line that uses it."""
 
 
 class RenderResult(NamedTuple):

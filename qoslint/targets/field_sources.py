@@ -27,6 +27,7 @@ from qoslint.core.findings import Location
 from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, get_at_path, get_line_span
 from qoslint.render.helm.sourcemap.value_keys import parse_parameter_path
+from qoslint.render.helm.values import split_layers
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.render.parsing import get_kind, get_resource_id
@@ -245,7 +246,8 @@ class FieldSources:
         if not (location.remote_file or _is_chart_file(chart, location.file)):
             current = self._find_existing(query, location)
             current = current or self._find_in_parent_chart(chart, location)
-        depths = [_count_steps(_get_nested(item.text, item.path), key) for item in chart.layers]
+        own = split_layers(chart.layers)
+        depths = [_count_steps(_get_nested(item.text, item.path), key) for item in own]
         if current and len(key) not in depths:
             return [current]  # The key belongs to the parent chart, not to this chart.
         layers = self._list_layers(chart)
@@ -263,7 +265,7 @@ class FieldSources:
 
     def _is_set_in_file(self, chart: ChartSpec, key: FieldPath) -> bool:
         """Return whether a values file sets the key, or an unshared file sets its block."""
-        for layer in reversed(chart.layers):
+        for layer in reversed(split_layers(chart.layers)):
             is_own = self._layer_readers[layer] == 1 and self._is_values_file(layer)
             path = (*layer.path, *(key[:-2] if is_own and key[2:] else key))
             if _get_nested(layer.text, path) is not None:
@@ -315,7 +317,7 @@ class FieldSources:
         is_own = not chart.skip_default_values and not is_under_any(self._vendored, defaults)
         if is_own and (text := self._files.read_text(defaults)):
             layers.insert(0, ValuesLayer(defaults, text))
-        return [layer for layer in layers if not is_mounted(layer.file)]
+        return [layer for layer in split_layers(layers) if not is_mounted(layer.file)]
 
     @cached_property
     def _layer_readers(self) -> Counter[ValuesLayer]:

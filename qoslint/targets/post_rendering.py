@@ -6,6 +6,7 @@ import json
 import posixpath
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from qoslint.core.doubts import DoubtKind
@@ -13,12 +14,13 @@ from qoslint.core.findings import Location, SourceTextLookup
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.serialization import compute_digest
-from qoslint.core.span import get_at_path, get_line_span
+from qoslint.core.span import FileLine, get_at_path, get_line_span
 from qoslint.core.text import join_truncated
 from qoslint.gitops.applying import apply_as_deployer
 from qoslint.gitops.flux.substitution import (
     SubstitutionError,
     is_substitution_disabled,
+    list_undefined_variables,
     substitute_variables,
 )
 from qoslint.render.errors import RenderError, RendererUnavailableError
@@ -52,6 +54,7 @@ from qoslint.source.stream import split_documents
 from qoslint.targets.context import RenderContext
 
 _VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
+_MAX_UNDEFINED_VARIABLES = 200
 
 
 def parse_output(
@@ -143,15 +146,39 @@ def _locate_expression(
     error: SubstitutionError, target: RenderTarget, output: RenderOutput, context: RenderContext
 ) -> RenderError:
     """Point at the input that contains the invalid expression, or else at the Kustomization."""
-    if error.excerpt:
-        unescaped = re.compile(rf"(?<!\$){re.escape(error.excerpt)}")
-        for file in output.inputs:
-            text = context.checkout.read_text(file) or ""
-            if (match := unescaped.search(text)) and not _is_exempt(text):
-                message = f"{error}. Write `$${{` if it is not a Flux variable"
-                return RenderError(message, file, text.count("\n", 0, match.start()) + 1)
-    file, line = target.declared_at
-    return RenderError(str(error), file, line)
+    if error.excerpt and (use := _find_expression(re.escape(error.excerpt), output, context)):
+        return RenderError(f"{error}. Write `$${{` if it is not a Flux variable", *use)
+    return RenderError(str(error), *target.declared_at)
+
+
+def _find_expression(pattern: str, output: RenderOutput, context: RenderContext) -> FileLine | None:
+    """Return the first line of the inputs in which Flux substitutes an expression."""
+    unescaped = re.compile(rf"^(?![ \t]*#).*?(?<!\$){pattern}", re.MULTILINE)
+    for file in output.inputs:
+        text = context.checkout.read_text(file) or ""
+        if (match := unescaped.search(text)) and not _is_exempt(text):
+            return FileLine(file, text.count("\n", 0, match.start()) + 1)
+    return None
+
+
+def _find_undefined_variables(
+    target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> tuple[tuple[str, FileLine], ...]:
+    """Return the variables that Flux lacks, provided that all its variables are in Git."""
+    variables = target.substitution.variables
+    if variables is None or not target.substitution.is_complete:
+        return ()
+    names: set[str] = set()
+    for rendered in output.texts:
+        for document in documents.split_build_output(rendered.text):
+            if "${" in document.text and not _is_exempt(document.text):
+                with suppress(SubstitutionError):  # The substitution itself reports it.
+                    names.update(list_undefined_variables(document.text, variables))
+    undefined = []
+    for name in sorted(names)[:_MAX_UNDEFINED_VARIABLES]:
+        use = _find_expression(rf"\$\{{#?{name}\b(?!:?=|:[-?+])", output, context)
+        undefined.append((name, use or target.declared_at))
+    return tuple(undefined)
 
 
 def _is_in_chart_collection(target: RenderTarget, context: RenderContext) -> bool:
@@ -235,9 +262,10 @@ def post_render_and_parse(
         return context.fail(target, error)
     except RendererUnavailableError as error:
         return context.fail_at_declaration(target, error)
-    result = parse_output(
-        target, output._replace(texts=tuple(texts), patches=tuple(patches)), context
-    )
+    output = output._replace(texts=tuple(texts), patches=tuple(patches))
+    # This is recorded before caching, which removes the objects that do not affect pods.
+    undefined = _find_undefined_variables(target, output, context)
+    result = parse_output(target, output._replace(undefined_variables=undefined), context)
     return result._replace(source_map=source_map)
 
 

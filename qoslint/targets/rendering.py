@@ -12,7 +12,12 @@ from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_tex
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
 from qoslint.render.errors import HelmCause, RenderError, RendererUnavailableError
-from qoslint.render.helm.rendering import MissingApiError, MissingValueError, render_charts
+from qoslint.render.helm.rendering import (
+    MissingApiError,
+    MissingValueError,
+    drop_unread_documents,
+    render_charts,
+)
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.kustomize.build import build_overlay, find_kustomization_file
 from qoslint.render.kustomize.inputs import BuildInputs, Omission
@@ -188,6 +193,7 @@ class _PreparedChart(NamedTuple):
     target: RenderTarget
     chart: ChartSpec
     inputs: tuple[str, ...]
+    values_notices: tuple[Notice, ...]
     assumptions: tuple[Notice, ...] = ()
     value_errors: tuple[MissingValueError, ...] = ()
     """The failures that led to placeholders."""
@@ -263,7 +269,9 @@ def render_chart_targets(
             continue
         try:
             chart = target.spec._replace(hidden=context.checkout.find_hidden_files(target.spec))
-            prepared.append(_PreparedChart(target, chart, _copy_chart_inputs(chart, context)))
+            chart, notices = drop_unread_documents(chart, renderer)
+            inputs = _copy_chart_inputs(chart, context)
+            prepared.append(_PreparedChart(target, chart, inputs, notices))
         except CopyLimitError as error:
             yield context.fail_at_declaration(target, error)
     source_map = ChartSourceMap(context.checkout, renderer, {})
@@ -299,7 +307,7 @@ def _parse_chart_output(
 ) -> RenderResult:
     target = prepared.target
     release = RenderedRelease(prepared.chart, rendered)
-    notices: list[Remark] = [*prepared.assumptions, *rendered.assumptions]
+    notices: list[Remark] = [*prepared.values_notices, *prepared.assumptions, *rendered.assumptions]
     for template in rendered.templates:
         notices += report_joined_workloads(template.name, template.text, template.file)
         source_map.outputs[target.get_source_id(template.name)] = TemplateOutput(release, template)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -25,11 +27,14 @@ from qoslint.render.helm.value_use.settings import (
     iter_own_defaults,
     iter_release_settings,
 )
+from qoslint.render.helm.value_use.suggestions import is_container_amount
 from qoslint.render.helm.values import build_release_values, coalesce_values
 from qoslint.render.records import ChartSpec, UnreadKey, ValuesLayer
-from qoslint.render.target import RenderTarget
+from qoslint.render.target import RenderResult, RenderTarget
 from qoslint.targets.checkout import CopyLimitError
 from qoslint.targets.runner import RenderRunner
+
+_AMOUNT_FIELD = re.compile(r"""\b(?:cpu|memory)["']?: *["']?([\w.]+)""")
 
 
 class ValueUse(NamedTuple):
@@ -57,6 +62,8 @@ class _Estimate(NamedTuple):
 
     use: ValueUse
     candidates: Sequence[FieldPath] = ()
+    expected: Sequence[Setting] = ()
+    """The user's amounts that a template reads, but perhaps in a branch that does not run."""
 
 
 class ValueUseFinder:
@@ -104,14 +111,18 @@ class ValueUseFinder:
         """Yield the results by name, except for releases whose required render fails."""
         # Releases of one chart are analyzed together, so that only one chart is held in memory.
         by_chart = group_by(targets, lambda name: targets[name].directory)
-        pending: dict[str, _Estimate] = {}
+        estimates: dict[str, _Estimate] = {}
         for names in by_chart.values():
-            estimates = self._estimate_releases([targets[name] for name in names])
-            for name, estimate in zip(names, estimates, strict=True):
-                if estimate.candidates:
-                    pending[name] = estimate
-                else:
-                    yield name, estimate.use
+            found = self._estimate_releases([targets[name] for name in names])
+            estimates.update(zip(names, found, strict=True))
+
+        expecting = [name for name, estimate in estimates.items() if estimate.expected]
+        outputs = self._runner.render([targets[name] for name in expecting])
+        for name, output in zip(expecting, outputs, strict=True):
+            estimates[name] = _add_absent_amounts(estimates[name], output)
+
+        pending = {name: estimate for name, estimate in estimates.items() if estimate.candidates}
+        yield from ((name, item.use) for name, item in estimates.items() if name not in pending)
 
         releases = self._runner.find_releases([targets[name] for name in pending])
         rendered = {item: name for name, item in zip(pending, releases, strict=True) if item}
@@ -156,25 +167,30 @@ class ValueUseFinder:
 
         hidden = set(search.list_hidden_keys(tree, merged))
         disabled = set(search.list_disabled_keys(tree, merged))
-        candidates, inactive = [], []
+        candidates, inactive, expected = [], [], []
         for key, setting in settings.items():
             if setting.value is None:
                 is_active = not is_under_any_key(key, disabled)
                 if is_active and search.list_removed_defaults(tree, merged, key):
                     candidates.append(key)
                 continue
-            if is_under_any_key(key, hidden) or reads.has_setting(key):
+            if is_under_any_key(key, hidden):
                 continue
             is_disabled = is_under_any_key(key, disabled)
+            is_overridden = get_at_path(merged, key) != setting.value
+            if reads.has_setting(key):
+                if not (is_disabled or is_overridden) and _is_users_amount(setting, chart, tree):
+                    expected.append(setting)
+                continue
             if is_disabled and (outer := _find_unindented_key(setting, settings, tree, reads)):
                 is_disabled = is_under_any_key(outer, disabled)
-            if is_disabled or get_at_path(merged, key) != setting.value:
+            if is_disabled or is_overridden:
                 inactive.append(key)
             else:
                 candidates.append(key)
         if len(candidates) > search.MAX_CANDIDATES:
             return _Estimate(ValueUse(defaults, inactive=inactive, failed=candidates))
-        return _Estimate(ValueUse(defaults, inactive=inactive), candidates)
+        return _Estimate(ValueUse(defaults, inactive=inactive), candidates, expected)
 
     def _confirm(self, estimates: Mapping[RenderedRelease, _Estimate]) -> list[SearchResult | None]:
         if not estimates:
@@ -185,6 +201,36 @@ class ValueUseFinder:
             [*estimates],
             lambda prober: search.confirm_unread(prober, estimates[prober.release].candidates),
         )
+
+
+def _is_users_amount(setting: Setting, chart: ChartSpec, tree: ChartTree) -> bool:
+    """Return whether a user of a chart sets a CPU or memory amount, and all conditions are known.
+
+    The defaults of a chart are also for the branches that other values select.
+    """
+    if chart.unread_after is not None or not is_container_amount(setting.key):
+        return False
+    _, owner = find_scope(tree, setting.key)
+    is_default = isinstance(setting.source, ValuesLayer) and (
+        setting.source.file == owner.locate_file("values.yaml")[0]
+    )
+    return not is_default
+
+
+def _add_absent_amounts(estimate: _Estimate, result: RenderResult) -> _Estimate:
+    """Add the blocks with an expected amount that the output lacks to the candidates.
+
+    An amount that the user sets twice must occur twice, so that one container hides no other.
+    """
+    if result.errors:
+        return estimate
+    present: Counter[str] = Counter()
+    for rendered in result.output.texts:
+        present.update(_AMOUNT_FIELD.findall(rendered.text))
+    absent = Counter(str(item.value) for item in estimate.expected) - present
+    blocks = {find_block(item.key) for item in estimate.expected if str(item.value) in absent}
+    keys = [item.key for item in estimate.expected if find_block(item.key) in blocks]
+    return estimate._replace(candidates=[*estimate.candidates, *keys][: search.MAX_CANDIDATES])
 
 
 def _find_unindented_key(

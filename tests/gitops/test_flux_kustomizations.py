@@ -58,6 +58,7 @@ def test_spec_fields_are_added_to_kustomization(flux, kustomization):
         },
         {"patches": DocumentOrigin("sync.yaml", 0, ("spec", "patches"))},
         load_restrictor_none=True,
+        drops_unknown_fields=True,
     )
 
 

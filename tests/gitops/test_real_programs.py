@@ -1,9 +1,11 @@
 """The workloads that qoslint finds are those that the real `flux` and `helmfile` build."""
 
 import os
+import subprocess
 
 import pytest
 
+from qoslint.gitops.flux.substitution import list_undefined_variables
 from tests.gitops import flux_diff
 from tests.programs import require_variable
 
@@ -67,6 +69,8 @@ KUSTOMIZATIONS = {
     "renamed": ["path: apps/base", "targetNamespace: shop", "namePrefix: a-", "nameSuffix: -z"],
     "patched": ["path: apps/base", "targetNamespace: patched", PATCH],
     "composed": ["path: apps/base", "targetNamespace: composed", "components: [../large]"],
+    "rewritten": ["path: apps/rewritten", "targetNamespace: rewritten"],
+    "empty": ["path: apps/empty"],
     "variables": [
         "path: apps/variables",
         "targetNamespace: variables",
@@ -115,6 +119,12 @@ FLUX = {
     "apps/plain/nested/unlisted.yaml": DEPLOYMENT % ("unlisted", 1, "3Mi"),
     "apps/base/kustomization.yaml": "resources: [web.yaml]",
     "apps/base/web.yaml": DEPLOYMENT % ("web", 2, "4Mi"),
+    "apps/rewritten/kustomization.yaml": f"""
+        Resources: [../base]
+        replica: [{{name: web, count: 9}}]
+        {PATCH.replace("kind: Deployment", "kind: Deployment, apiVersion: apps/v1")}
+    """,
+    "apps/empty/kustomization.yaml": "kind: Kustomization\nresource: [../base]",
     "apps/large/kustomization.yaml": "kind: Component\nreplicas: [{name: web, count: 9}]",
     "apps/variables/web.yaml": DEPLOYMENT % ("${NAME}", "${COUNT:=3}", "${SIZE}"),
 }
@@ -151,7 +161,31 @@ def test_flux(repository):
     repository.write(CHART | FLUX)
     results = flux_diff.compare_with_flux(repository.root, "clusters/prod", use_probes=True)
     assert [item for item in results if item[0] != "same"] == []
-    assert len(results) == 12
+    assert len(results) == 13
+
+
+@pytest.mark.parametrize("text", ["${A}", "${B}", "$${B}", "${B:=x}", "${B:-${C}}", "${A:-${C}}"])
+def test_undefined_variables_fail_a_strict_flux_build(repository, text):
+    """Flux 2.9 is strict by default. Earlier versions have an option for that."""
+    fields = SOURCE, "path: apps", "postBuild: {substitute: {A: a}}"
+    config_map = (
+        f"{{apiVersion: v1, kind: ConfigMap, metadata: {{name: a}}, data: {{a: 'x{text}'}}}}"
+    )
+    repository.write(
+        {"apps/a.yaml": config_map, "sync.yaml": KUSTOMIZATION % ("a", "\n  ".join(fields))}
+    )
+    command = "flux build kustomization a --dry-run --strict-substitute --path apps"
+
+    built = subprocess.run(
+        [*command.split(), "--kustomization-file", "sync.yaml"],
+        cwd=repository.root,
+        capture_output=True,
+        text=True,
+    )
+
+    undefined = list_undefined_variables(text, {"A": "a"})
+    assert ("variable not set" in built.stderr) == bool(undefined), built.stderr
+    assert bool(built.returncode) == bool(undefined)
 
 
 @pytest.mark.parametrize(("environment", "count"), [("east", 3), ("west", 4)])

@@ -19,6 +19,7 @@ spec:
 ABOVE_LIMIT = POD.replace("1Gi", "3Gi")
 INVALID = POD.replace("image: app, ", "")
 BUILD = "resources: [pod.yaml]\n"
+EMPTY = "kind: Kustomization\n"
 FAILING_BUILD = BUILD + "replicas: [{name: absent, count: 1}]\n"
 
 
@@ -216,6 +217,13 @@ SCENARIOS = {
         overlay("web"),
         {KUSTOMIZATION: "resources: [../a.yaml]", "a.yaml": POD},
         "warning error",
+    ),
+    "empty kustomization": (OTHER, {"clusters/prod/kustomization.yaml": EMPTY}, "warning warning"),
+    "empty kustomization, Argo CD": (DEPLOYED, {KUSTOMIZATION: EMPTY}, "error error"),
+    "empty base": (
+        overlay("web"),
+        {KUSTOMIZATION: "resources: [pod.yaml, base]", "web/base/kustomization.yaml": EMPTY},
+        "error error",
     ),
     "lookup": (release(), {TEMPLATE: LOOKUP}, "warning warning"),
     "other revision, failure": (PINNED, {KUSTOMIZATION: FAILING_BUILD}, "warning error"),

@@ -1,4 +1,4 @@
-"""QOS217: a values file that no release reads sets a request above its limit."""
+"""QOS217: Helm values that no pod gets set a request above its limit."""
 
 from __future__ import annotations
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, Problem
-from qoslint.diff.references import PATH, VARIABLE, BrokenReference
+from qoslint.core.findings import OBJECT, FieldRef, ObjectId, Problem, Severity
+from qoslint.diff.references import PATH, VARIABLE, BrokenReference, UndefinedVariable
 from qoslint.discovery.result import PatchUse
 from qoslint.source.remote import strip_mounts
 
@@ -13,8 +13,13 @@ _MOVED_OBJECT = "If it is in another repository, add that repository's URL to `c
 _MOVED_PATH = "If it is in another repository, refer to it there."
 
 
-def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Problem]:
+def check_broken_reference(
+    broken: BrokenReference | PatchUse | UndefinedVariable,
+) -> Iterator[Problem]:
     """Report the reference. The users of one missing object share a finding."""
+    if isinstance(broken, UndefinedVariable):
+        yield _report_undefined_variable(broken)
+        return
     if isinstance(broken, PatchUse):
         target = broken.patch.target
         settings = broken.describe_settings()
@@ -48,6 +53,20 @@ def check_broken_reference(broken: BrokenReference | PatchUse) -> Iterator[Probl
         strip_mounts(message),
         help=f"{strip_mounts(remedy)} {_MOVED_PATH if is_path else _MOVED_OBJECT}",
         group_key=after.name,
+    )
+
+
+def _report_undefined_variable(variable: UndefinedVariable) -> Problem:
+    """Only warn, because the version of Flux is not known."""
+    name = variable.name
+    return Problem(
+        FieldRef(ObjectId(variable.target.document.source.id, 0, ()), ("variables", name)),
+        f"{OBJECT} does not set the variable {name}. Flux 2.9 then applies nothing, and earlier "
+        "versions write an empty string.",
+        severity=Severity.WARNING,
+        help=f"Correct the name, set it under `postBuild`, or write `$${{{name}}}` if it is not "
+        "meant for Flux.",
+        group_key=name,
     )
 
 

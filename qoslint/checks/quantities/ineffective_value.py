@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
@@ -12,8 +11,8 @@ from qoslint.plugin import OBJECT, Problem
 from qoslint.render.helm.value_use.suggestions import is_volume_size
 from qoslint.render.records import UnreadKey
 
-_MAX_OPEN_KEYS = 20
-_UNREAD_HEADING = "These Helm values have no effect, because no template reads them."
+_MAX_KEYS = 3
+_UNREAD_HEADING = "These Helm values have no effect, because the chart does not use them."
 _NULL_HELP = (
     "Set an amount, or move the null to values that are passed to the release, such as a file "
     "for `-f`. Not every version of Helm applies a null from a parent chart's values.yaml."
@@ -40,6 +39,8 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     elif unread.suggestions:
         ending = f"; did you mean {_join_keys(unread.suggestions)}?"
         entry += ending
+    elif unread.is_in_other_branch:
+        ending, advice = ", because the chart uses it only with other values.", _suggest_fix(unread)
     else:
         ending, advice = ", because no template reads it.", _suggest_fix(unread)
     if is_volume_size(unread.key):
@@ -59,26 +60,22 @@ def _suggest_fix(unread: UnreadKey) -> str:
         reader = f"its template {unread.template} does" if unread.template else "its templates do"
         sentences.append(f"The chart documents it, but {reader} not read it.")
         sentences.append("Upgrade the chart or patch its output.")
+    elif unread.is_in_other_branch:
+        sentences.append("The templates read it under a condition that this release does not meet.")
     elif unread.has_own_templates:
         place = unread.template or f"the template of the {owner} that needs it"
         sentences.append(f"Use the value in {place}.")
-    if open_keys := _fold_siblings(unread.open_keys):
-        keys = _join_keys(open_keys[:_MAX_OPEN_KEYS])
-        if omitted := open_keys[_MAX_OPEN_KEYS:]:
-            keys += f" or one of {len(omitted)} more keys"
+    if unread.open_keys:
+        keys = _join_keys(unread.open_keys)
         sentences.append(f"If {keys} is for the same {owner}, move it there.")
     if not sentences:
         sentences.append("No other key was found for it, so patch the chart's output to apply it.")
     return " ".join([*sentences, "Remove it only if you do not need it."])
 
 
-def _fold_siblings(keys: Sequence[FieldPath]) -> list[FieldPath]:
-    """Write `jobs.NAME.resources` for keys like `jobs.backup.resources`, if there are too many."""
-    patterns = {key: (*key[:-2], "NAME", key[-1]) for key in keys if key[:-2]}
-    counts = Counter(patterns.values())
-    folded = {key: pattern for key, pattern in patterns.items() if counts[pattern] > _MAX_OPEN_KEYS}
-    return list(dict.fromkeys(folded.get(key, key) for key in keys))
-
-
-def _join_keys(keys: Iterable[FieldPath]) -> str:
-    return join_with_or(f"`{format_field_path(key)}`" for key in keys)
+def _join_keys(keys: Sequence[FieldPath]) -> str:
+    """Name the likeliest keys, which come first, and mention that there are others."""
+    names = [f"`{format_field_path(key)}`" for key in keys[:_MAX_KEYS]]
+    if len(keys) > _MAX_KEYS:
+        names.append("another key of that kind")
+    return join_with_or(names)

@@ -25,10 +25,10 @@ def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
             )
 
 
-def _measure_similarity(obj: KubeObject, target: AutoscalerTarget) -> tuple[bool, float, bool]:
+def _measure_similarity(obj: KubeObject, target: AutoscalerTarget) -> tuple[bool, bool, float]:
     names = target.name, target.autoscaler.name  # An autoscaler is often named after its workload.
     score = sum(SequenceMatcher(None, obj.name[:253], name[:253]).ratio() for name in names)
-    return obj.name == target.name, score, obj.kind == target.kind
+    return obj.name == target.name, obj.kind == target.kind, score
 
 
 def _describe_difference(obj: KubeObject, target: AutoscalerTarget) -> tuple[str, str]:

@@ -8,7 +8,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.main_container import find_main_container
-from qoslint.cluster.mutation.mutations import MutatorOverride
+from qoslint.cluster.mutation.mutations import MutationEffect, MutatorOverride
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.k8s.api.pod import CPU, MEMORY, Resources
 
@@ -25,6 +25,7 @@ def report_assumptions(
     for cluster in clusters:
         for evaluated in cluster.workloads:
             messages.update(describe_assumptions(evaluated))
+            messages.update(_describe_validations(evaluated))
             if _may_get_other_defaults(evaluated, cluster.cluster):
                 unbounded.append(evaluated)
     if about_context:
@@ -41,10 +42,20 @@ def describe_assumptions(evaluated: EvaluatedWorkload) -> Iterator[str]:
     if effective is None or effective.is_rejected_early:
         return
     for policy in effective.injection.assumed:
-        setting = MutatorOverride.UNKNOWN.format_setting(policy.config_key)
-        yield f"{policy.name} is assumed not to change resources; if it does, set {setting}."
+        if policy.effect is MutationEffect.ASSUMED_NONE:
+            setting = MutatorOverride.UNKNOWN.format_setting(policy.config_key)
+            yield f"{policy.name} is assumed not to change resources; if it does, set {setting}."
     for gap in evaluated.workload.assumed_gaps:
         yield f"The operator's defaults are assumed: {gap.reason}."
+
+
+def _describe_validations(evaluated: EvaluatedWorkload) -> Iterator[str]:
+    """Name the validating policies. No finding rests on them, because they can only reject more."""
+    if evaluated.effective is None:
+        return
+    for policy in evaluated.effective.injection.assumed:
+        if policy.effect is MutationEffect.VALIDATES:
+            yield f"{policy.name} checks resources or priority. It is assumed to accept all pods."
 
 
 def _may_get_other_defaults(evaluated: EvaluatedWorkload, cluster: Cluster) -> bool:

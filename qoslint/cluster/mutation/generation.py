@@ -18,6 +18,7 @@ from qoslint.cluster.mutation.kyverno import (
 from qoslint.cluster.mutation.matching import (
     AdmissionRequest,
     Match,
+    Matcher,
     enumerate_mappings,
     get_strings,
 )
@@ -32,6 +33,7 @@ GENERATOR_KINDS = (*KYVERNO_KINDS, GENERATING_POLICY_KIND, PROFILE_KIND)
 """The API group and kind of the objects that can generate LimitRanges and quotas."""
 _KINDS = ("LimitRange", "ResourceQuota")
 _TRIGGER_NAME = re.compile(r"\{\{ *request\.(object\.metadata\.)?name *\}\}")
+_TRIGGER_NAMESPACE = re.compile(r"\{\{ *request\.(object\.metadata\.)?namespace *\}\}")
 _MAX_RULES = 100
 
 
@@ -119,6 +121,10 @@ def _evaluate_rule(
     if target and not has_placeholder(target):
         return generator._replace(unknown_namespaces={target} & namespaces.keys())
     triggers = {name for fields in iter_descriptions(rule) for name in get_strings(fields, "kinds")}
+    match_rule = build_rule_matcher(policy, rule, context)
+    if _TRIGGER_NAMESPACE.fullmatch(target):
+        matching = _list_trigger_namespaces(triggers, match_rule, namespaces)
+        return generator._replace(unknown_namespaces=matching)
     if not triggers <= {"Namespace", "v1/Namespace"} or not _TRIGGER_NAME.fullmatch(target):
         return generator
     source, path = policy, (*generator.path, "data")
@@ -133,7 +139,6 @@ def _evaluate_rule(
     for_existing = generate.get(
         "generateExisting", get_at_path(policy.data, ("spec", "generateExisting"))
     )
-    match_rule = build_rule_matcher(policy, rule, context)
     objects, unknown = [], set()
     for namespace, namespace_object in namespaces.items():
         match = match_rule(AdmissionRequest("", "", namespace, namespace_object).for_namespace())
@@ -145,6 +150,19 @@ def _evaluate_rule(
         elif match:
             unknown.add(namespace)
     return generator._replace(objects=tuple(objects), unknown_namespaces=unknown)
+
+
+def _list_trigger_namespaces(
+    triggers: Collection[str], match_rule: Matcher, namespaces: Mapping[str, KubeObject | None]
+) -> set[str]:
+    """Return the namespaces in which a rule may match an object of one of the `triggers` kinds."""
+    matching = set()
+    for namespace, namespace_object in namespaces.items():
+        for trigger in triggers:
+            request = AdmissionRequest("", trigger.rpartition("/")[2], namespace, namespace_object)
+            if match_rule(request):
+                matching.add(namespace)
+    return matching
 
 
 def _build_object(

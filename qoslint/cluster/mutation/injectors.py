@@ -6,8 +6,9 @@ The built-in profiles are `qoslint/data/injectors/*.yaml`. The config and plugin
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -131,6 +132,13 @@ class Injector:
     inherited_annotations: tuple[str, ...]
     ignores_invalid: bool
     empty_unsets: bool
+    own_config: Mapping[str, Sequence[str]]
+    """The keys that only the injector reads, by the name of their ConfigMap, with wildcards."""
+
+    def is_own_config(self, config_map: str, key: str) -> bool:
+        """Return whether a key of a ConfigMap configures the injector, and so creates no pods."""
+        entries = self.own_config.items()
+        return any(key in keys and fnmatchcase(config_map, name) for name, keys in entries)
 
     @property
     def size_sources(self) -> frozenset[SizeSource]:
@@ -182,6 +190,7 @@ def parse_injector(profile: Mapping[str, Json]) -> Injector:
         inherited_annotations=tuple(profile.get("inherits", ())),
         ignores_invalid=profile.get("unreadable") == "ignored",
         empty_unsets=profile.get("empty") == "unset",
+        own_config=profile.get("ownConfigMaps", {}),
     )
 
 

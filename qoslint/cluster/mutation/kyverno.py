@@ -1,4 +1,4 @@
-"""The `match`, `exclude` and `mutate` blocks of Kyverno's ClusterPolicy and Policy."""
+"""The `match`, `exclude`, `mutate` and `validate` blocks of Kyverno's ClusterPolicy and Policy."""
 
 from __future__ import annotations
 
@@ -25,9 +25,12 @@ from qoslint.cluster.mutation.mutations import (
     PolicyContext,
     UnsupportedMutationError,
     compile_writes,
+    describe_validation,
+    reads_pod_settings,
 )
+from qoslint.cluster.mutation.preconditions import match_preconditions
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
-from qoslint.core.span import get_at_path
+from qoslint.core.span import get_at_path, omit_fields
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 
@@ -48,7 +51,6 @@ FILTERED_NAMESPACES = ("kube-system", "kube-public", "kube-node-lease", "kyverno
 """The namespaces that Kyverno skips, unless its `resourceFilters` were changed."""
 
 _ANCHOR = re.compile(r"([+<=^X]?)\((.+)\)")
-_OPERATION = re.compile(r"\{\{request\.operation(\|\|'\w*')?\}\}")
 _FOREACH_LIST = re.compile(
     r"request\.object\.spec\.(?:jobTemplate\.spec\.)?(?:template\.spec\.)?\[?([\w,]+)\]?(?:\[\*?\])?"
     r"(?:\|\|`?\[\]`?)?"
@@ -62,9 +64,12 @@ def iter_rules(obj: KubeObject) -> Iterator[tuple[int, Fields]]:
 
 
 def read_kyverno_policy(obj: KubeObject, context: PolicyContext) -> Iterator[MutatingPolicy]:
-    """Yield the mutate rules, with their effect on the resources and priority of new pods."""
+    """Yield the mutate rules with their effect on new pods, and the rules that validate pods."""
     autogen_kinds = _find_autogen_kinds(obj)
     for index, rule in iter_rules(obj):
+        if reads_pod_settings(omit_fields(rule.get("validate"), [("message",)])):
+            ref = obj.field_ref(("spec", "rules", index, "validate"))
+            yield describe_validation(obj, ref, build_rule_matcher(obj, rule, context))
         mutate = as_mapping(rule.get("mutate"))
         if not mutate:
             continue
@@ -127,7 +132,6 @@ def build_rule_matcher(obj: KubeObject, rule: Fields, context: PolicyContext) ->
         spec.get("applyRules") == "One"
         or spec.get("admission") is False
         or get_at_path(spec, ("webhookConfiguration", "matchConditions"))
-        or not _is_true_on_create(rule.get("preconditions"))
     )
 
     def is_excepted(request: AdmissionRequest) -> bool:
@@ -145,24 +149,13 @@ def build_rule_matcher(obj: KubeObject, rule: Fields, context: PolicyContext) ->
         return included and min(
             included,
             _match_block(rule.get("exclude"), request).negate(),
+            match_preconditions(rule.get("preconditions"), request),
             Match.unsure_if(is_conditional or request.namespace in FILTERED_NAMESPACES),
             Match.unsure_if(obj.kind == "Policy" and obj.namespace is None),
             Match.unsure_if(is_excepted(request)),
         )
 
     return match
-
-
-def _is_true_on_create(preconditions: object) -> bool:
-    """Return whether the preconditions only test the operation, and accept CREATE."""
-    fields = as_mapping(preconditions)
-    conditions = (*as_list(preconditions), *as_list(fields.get("any")), *as_list(fields.get("all")))
-    return all(
-        _OPERATION.fullmatch(as_str(condition.get("key")).replace(" ", ""))
-        and ("Not" in as_str(condition.get("operator")))
-        != ("CREATE" in get_strings(condition, "value"))
-        for condition in map(as_mapping, conditions)
-    )
 
 
 def _match_block(block: object, request: AdmissionRequest) -> Match:

@@ -131,11 +131,14 @@ def match_selector(selector: object, labels: Mapping[str, str] | None) -> Match:
     if requirements is None or labels is None or any(find_placeholders(selector)):
         return Match.MAYBE
     known = tuple(
-        item
-        for item in requirements
-        if item.key in labels or not item.key.endswith(_CONTROLLER_LABELS)
+        item for item in requirements if item.key in labels or not is_controller_label(item.key)
     )
     return min(Match.of(matches_labels(known, labels)), Match.unsure_if(known != requirements))
+
+
+def is_controller_label(key: str) -> bool:
+    """Return whether a built-in controller may add a label to pods, such as `job-name`."""
+    return key.endswith(_CONTROLLER_LABELS)
 
 
 def match_names(patterns: list[str], name: str | None) -> Match:

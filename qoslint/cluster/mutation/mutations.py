@@ -34,6 +34,7 @@ RELEVANT_FIELDS = frozenset({*POD_ATTRIBUTES, "resources", "overhead"})
 _IRRELEVANT_FIELDS = frozenset(
     {"metadata", "nodeSelector", "volumes", "volumeClaimTemplates", "ephemeralContainers"}
 )
+_POD_SETTING = re.compile(r"\bresources\b|\bpriorityClassName\b|\bspec\.priority\b")
 _MAX_WRITES = 1000
 _MAX_ASSIGNMENTS = 30
 
@@ -48,10 +49,17 @@ class MutationEffect(StrEnum):
     NONE = "none"
     ASSUMED_NONE = "assumed none"
     """Nothing shows that it changes them."""
+    VALIDATES = "validates"
+    """It changes nothing, but reads them to accept or reject the pod. It is not evaluated."""
     CONTAINERS = "containers"
     """It only adds containers."""
     RESOURCES = "resources"
     """It may change any of them."""
+
+    @property
+    def is_assumed(self) -> bool:
+        """Whether a matching pod is checked as it is, under a stated assumption."""
+        return self in (MutationEffect.ASSUMED_NONE, MutationEffect.VALIDATES)
 
 
 class MutatorOverride(StrEnum):
@@ -87,7 +95,7 @@ class FieldWrite(NamedTuple):
 
 
 class MutatingPolicy(NamedTuple):
-    """A policy rule or webhook that may change pods."""
+    """A policy rule or webhook that may change pods, or that validates their resources."""
 
     name: str
     description: str
@@ -105,6 +113,17 @@ class MutatingPolicy(NamedTuple):
     """The controllers whose pod templates it treats as pods."""
     config_key: str = ""
     """Its name under `mutators` in the configuration."""
+
+
+def reads_pod_settings(validation: object) -> bool:
+    """Return whether the patterns or expressions of a validation name resources or priority."""
+    return _POD_SETTING.search(str(validation)) is not None
+
+
+def describe_validation(obj: KubeObject, ref: FieldRef, match: Matcher) -> MutatingPolicy:
+    """Return the policy for a validation that reads resources or priority."""
+    name = f"{obj.kind} {obj.name}"
+    return MutatingPolicy(name, "it validates pods", ref, match, effect=MutationEffect.VALIDATES)
 
 
 def compile_writes(policy: MutatingPolicy, writes: Iterable[FieldWrite]) -> list[MutatingPolicy]:

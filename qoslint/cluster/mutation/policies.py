@@ -43,9 +43,11 @@ from qoslint.cluster.mutation.mutations import (
     MutatorOverride,
     PolicyContext,
     compile_writes,
+    describe_validation,
+    reads_pod_settings,
 )
 from qoslint.cluster.mutation.webhook_configurations import read_webhooks
-from qoslint.core.fields import Fields, as_mapping, as_str
+from qoslint.core.fields import Fields, as_list, as_mapping, as_str, get_field
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.assignments import PercentOfLimit, ResourceAssignment
 from qoslint.k8s.api.pod import CPU, MEMORY
@@ -54,7 +56,10 @@ MAX_POLICIES = 100
 """The limit on separate policies, because each is matched against every pod."""
 
 _ADMISSION_GROUP = "admissionregistration.k8s.io"
-_BINDING_KIND = (_ADMISSION_GROUP, "MutatingAdmissionPolicyBinding")
+_BINDING_KINDS = {
+    "MutatingAdmissionPolicy": (_ADMISSION_GROUP, "MutatingAdmissionPolicyBinding"),
+    "ValidatingAdmissionPolicy": (_ADMISSION_GROUP, "ValidatingAdmissionPolicyBinding"),
+}
 _ASSIGN_KIND = ("mutations.gatekeeper.sh", "Assign")
 _GATEKEEPER_CONFIG_KIND = ("config.gatekeeper.sh", "Config")
 _OVERRIDE_KIND = ("operator.autoscaling.openshift.io", "ClusterResourceOverride")
@@ -98,8 +103,8 @@ def limit_policies(policies: list[MutatingPolicy]) -> tuple[MutatingPolicy, ...]
 
     Those without evidence of an effect do not count, so no number of them makes a pod unknown.
     """
-    assumed = [item for item in policies if item.effect is MutationEffect.ASSUMED_NONE]
-    effective = [item for item in policies if item.effect is not MutationEffect.ASSUMED_NONE]
+    assumed = [item for item in policies if item.effect.is_assumed]
+    effective = [item for item in policies if not item.effect.is_assumed]
     overflow = effective[MAX_POLICIES:]
     if len(overflow) > 2:
         first = overflow[0]
@@ -110,12 +115,14 @@ def limit_policies(policies: list[MutatingPolicy]) -> tuple[MutatingPolicy, ...]
 
 
 def _read_admission_policy(obj: KubeObject, context: PolicyContext) -> Iterator[MutatingPolicy]:
-    """Read a CEL policy. Kubernetes' kind needs a binding; Kyverno's kinds have none."""
-    constraints = as_mapping(get_at_path(obj.data, ("spec", "matchConstraints")))
+    """Read a CEL policy. Kubernetes' kinds need a binding; Kyverno's kinds have none."""
+    spec = as_mapping(obj.data.get("spec"))
+    constraints = as_mapping(spec.get("matchConstraints"))
     is_kyverno = obj.group != _ADMISSION_GROUP
+    candidates = () if is_kyverno else context.by_kind[_BINDING_KINDS[obj.kind]]
     bindings = [
         as_mapping(get_at_path(binding.data, ("spec", "matchResources")))
-        for binding in context.by_kind[_BINDING_KIND]
+        for binding in candidates
         if get_at_path(binding.data, ("spec", "policyName")) == obj.name
     ]
     if is_kyverno or not (bindings or context.complete):
@@ -127,19 +134,32 @@ def _read_admission_policy(obj: KubeObject, context: PolicyContext) -> Iterator[
         own = match_resources(constraints, constraints.get("resourceRules"), request)
         bound = [match_resources(item, item.get("resourceRules"), request) for item in bindings]
         # Kyverno rewrites the conditions for controllers.
-        spec = {} if is_kyverno else as_mapping(obj.data.get("spec"))
-        return min(own, max(bound), match_conditions(spec, request))
+        return min(own, max(bound), match_conditions({} if is_kyverno else spec, request))
 
-    if bindings and constraints.get("resourceRules"):
+    if not (bindings and constraints.get("resourceRules")):
+        return
+    ref = obj.field_ref(("spec",))
+    if "Mutating" in obj.kind:
         yield MutatingPolicy(
             f"{obj.kind} {obj.name}",
             "its CEL expressions may set containers, resources or priority",
-            obj.field_ref(("spec",)),
+            ref,
             match,
             uses_namespace_labels(constraints, *bindings),
-            detect_cel_effect(as_mapping(obj.data.get("spec"))),
+            detect_cel_effect(spec),
             autogen_kinds=AUTOGEN_KINDS if is_kyverno else frozenset(),
         )
+        return
+    entries = (*as_list(spec.get("variables")), *as_list(spec.get("validations")))
+    if reads_pod_settings([get_field(entry, "expression") for entry in entries]):
+        yield describe_validation(obj, ref, match)
+
+
+def _read_constraint_template(obj: KubeObject, _: PolicyContext) -> Iterator[MutatingPolicy]:
+    """Read Gatekeeper's validation code. Its constraints have their own kinds, and are not read."""
+    code = get_at_path(obj.data, ("spec", "targets"))
+    if reads_pod_settings(code) and "containers" in str(code):
+        yield describe_validation(obj, obj.field_ref(("spec",)), lambda _: Match.MAYBE)
 
 
 def _read_assign(obj: KubeObject, context: PolicyContext) -> Iterator[MutatingPolicy]:
@@ -286,6 +306,10 @@ _READERS: Mapping[
     (_ADMISSION_GROUP, "MutatingAdmissionPolicy"): _read_admission_policy,
     ("policies.kyverno.io", "MutatingPolicy"): _read_admission_policy,
     ("policies.kyverno.io", "NamespacedMutatingPolicy"): _read_admission_policy,
+    (_ADMISSION_GROUP, "ValidatingAdmissionPolicy"): _read_admission_policy,
+    ("policies.kyverno.io", "ValidatingPolicy"): _read_admission_policy,
+    ("policies.kyverno.io", "NamespacedValidatingPolicy"): _read_admission_policy,
+    ("templates.gatekeeper.sh", "ConstraintTemplate"): _read_constraint_template,
     **dict.fromkeys(KYVERNO_KINDS, read_kyverno_policy),
     _ASSIGN_KIND: _read_assign,
     _OVERRIDE_KIND: _read_resource_override,
@@ -297,7 +321,7 @@ _READERS: Mapping[
 POLICY_KINDS = frozenset(
     {
         *_READERS,
-        _BINDING_KIND,
+        *_BINDING_KINDS.values(),
         _GATEKEEPER_CONFIG_KIND,
         EXCEPTION_KIND,
         GENERATING_POLICY_KIND,

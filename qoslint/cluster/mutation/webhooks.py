@@ -359,7 +359,7 @@ class Webhooks:
         """The names of the mutators for which a missing Namespace is assumed unlabeled."""
         names = [item.product for item in self.injectors if _depends_on_namespace(item)]
         for policy in self.policies:
-            if policy.uses_namespace_labels and policy.effect is not MutationEffect.ASSUMED_NONE:
+            if policy.uses_namespace_labels and not policy.effect.is_assumed:
                 names.append(policy.name)
         return tuple(dict.fromkeys(names))
 
@@ -436,7 +436,7 @@ def _plan_policy(policy: MutatingPolicy, requests: Sequence[AdmissionRequest]) -
     on_pod, on_template = _match_policy(policy, requests)
     if not (on_pod or on_template):
         return NO_INJECTION
-    if policy.effect is MutationEffect.ASSUMED_NONE:
+    if policy.effect.is_assumed:
         return InjectionPlan(assumed=(policy,))
     trigger = InjectionTrigger(cause=policy.ref)
     is_assumed = policy.uses_namespace_labels and requests[-1].namespace_object is None

@@ -11,6 +11,9 @@ sources:
   - https://github.com/istio/istio/blob/86c9f01f/manifests/charts/istio-control/istio-discovery/files/injection-template.yaml
   - https://github.com/istio/istio/blob/86c9f01f/manifests/charts/istio-control/istio-discovery/templates/mutatingwebhook.yaml
   - https://github.com/istio/istio/blob/86c9f01f/manifests/charts/istio-control/istio-discovery/values.yaml
+ownConfigMaps: # A revision adds its name to both.
+  istio-sidecar-injector*: [config, values]
+  values*: [merged-values, original-values]
 selection:
   - {inject: false, hostNetwork: true}
   - {inject: false, namespaces: [kube-system, kube-public, kube-node-lease, local-path-storage]}

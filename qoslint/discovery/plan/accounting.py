@@ -258,12 +258,10 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
 
 
 def format_shadowing_advice(text: str) -> str:
-    """Return how to keep a setting that a repeated key or a `---` hides, or "" without one."""
+    """Return how to keep a setting that a repeated key hides, or "" without one."""
     if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text) or not has_ignored_content(text):
         return ""
     for document in parse_valid_documents("values", text):
-        if document.number and has_setting(document.text):
-            return f"Merge the document at line {document.line} into the first"
         for path, entries in find_overridden_keys(document).items():
             # An amount is a setting only under `requests` or `limits`.
             parent = path[-2] if len(path) > 1 else ""

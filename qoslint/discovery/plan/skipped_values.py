@@ -1,7 +1,12 @@
-"""Values files that no target reads, such as the files of a script or a templated helmfile."""
+"""Values files that are checked as they are written.
+
+These are the files that no target reads, such as those of a script or a templated helmfile, and the
+defaults of the repository's charts, which also size the components that are switched off.
+"""
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -11,16 +16,20 @@ from qoslint.core.span import LineIndex
 from qoslint.discovery.inference.other_tools import is_other_format
 from qoslint.discovery.plan.accounting import is_yaml_template
 from qoslint.discovery.result import RenderBatch
+from qoslint.discovery.targets import TargetStatus
 from qoslint.render.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Source, parse_documents
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import AliasBudget, YamlError
+from qoslint.source.path_roles import is_vendored
 from qoslint.source.recorder import RecordingTree
+from qoslint.source.remote import is_mounted
 from qoslint.source.templates import load_template
 from qoslint.source.worktree import SkipReason, WorkTree
 
 _SKIPPED_REASONS = (UnreadReason.VALUES, UnreadReason.NO_KIND)
 _RESOURCE_LIST = re.compile(r"""(?:requests|limits)["']?:""")
+_LIMITS = re.compile(r"""^[^#\n]*\blimits["']?:""", re.MULTILINE)
 _LITERAL_BLOCK = re.compile(
     r"""^(?P<indent>\ *+)
     (?:[\w.-]{0,99}[rR]esources|requests|limits|[\w.-]++:\ *+\{\ *+(?:requests|limits)):.*+\n?
@@ -65,6 +74,25 @@ def read_skipped_values(tree: WorkTree, files: Iterable[str]) -> Iterator[Docume
     for file in files:
         source = Source(file, file, read_text(tree, file) or "", is_template=is_yaml_template(file))
         yield from _parse_values(source, alias_budget)
+
+
+def read_chart_defaults(tree: WorkTree, targets: Iterable[TargetStatus]) -> Iterator[Document]:
+    """Yield the values.yaml of each chart in the repository that a loaded target has rendered."""
+    inputs: set[str] = set()
+    for target in targets:
+        if target.reason is None and not target.is_skipped:
+            inputs.update(target.inputs)
+    files = []
+    for file in inputs:
+        directory, name = posixpath.split(file)
+        is_defaults = name == "values.yaml" and posixpath.join(directory, "Chart.yaml") in inputs
+        if is_defaults and not (is_mounted(file) or is_vendored(file)):
+            files.append(file)
+    return read_skipped_values(tree, [file for file in sorted(files) if _has_limits(tree, file)])
+
+
+def _has_limits(tree: WorkTree, file: str) -> bool:
+    return _LIMITS.search(read_text(tree, file) or "") is not None
 
 
 def _parse_values(source: Source, alias_budget: AliasBudget) -> Iterator[Document]:

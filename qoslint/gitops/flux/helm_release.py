@@ -63,7 +63,7 @@ from qoslint.gitops.repository import (
     name_remote_chart,
 )
 from qoslint.remote.references import RemoteChart, build_flux_source
-from qoslint.render.helm.values import merge_maps
+from qoslint.render.helm.values import keep_first_document, merge_maps
 from qoslint.render.parsing import has_setting
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values, read_data_entries
@@ -486,7 +486,7 @@ def _iter_values_files(
             path = artifacts.resolve_source_path(chart_ref.source, file, obj, context, *field_path)
         content = context.repository.read(path)
         if content is not None:
-            yield ValuesLayer(path, content)
+            yield keep_first_document(ValuesLayer(path, content))
         elif not chart_ref.ignore_missing_files:
             doubts = find_source_doubts(chart_ref.source, chart_ref.owner, context)
             doubts += context.repository.find_path_doubts(path)

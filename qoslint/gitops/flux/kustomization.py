@@ -17,6 +17,8 @@ from qoslint.core.fields import (
     iter_mappings,
 )
 from qoslint.core.findings import Notice
+from qoslint.core.span import format_field_path
+from qoslint.core.text import join_truncated
 from qoslint.gitops.doubts import UNKNOWN_INPUT, find_variable_doubts
 from qoslint.gitops.flux import artifacts
 from qoslint.gitops.flux.ignore import IgnoreRules, find_ignore_rules
@@ -35,8 +37,10 @@ from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError
 from qoslint.gitops.repository import ReferencedPath, find_patch_origins
 from qoslint.render.kustomize.inputs import collect_build_inputs
 from qoslint.render.kustomize.kustomization import PATCH_FIELDS
+from qoslint.render.kustomize.unknown_fields import drop_unknown_fields, find_unknown_fields
 from qoslint.render.records import Overlay
 from qoslint.render.target import RenderTarget, Substitution
+from qoslint.source.locations import find_field_line
 from qoslint.source.paths import iter_parents
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -118,7 +122,7 @@ def iter_kustomization_paths(obj: GitOpsObject, context: FluxContext) -> Iterato
 def resolve_kustomization(
     obj: GitOpsObject, context: FluxContext
 ) -> Iterator[RenderTarget | Notice]:
-    """Yield the target of a Kustomization, after a notice about unavailable variables.
+    """Yield the target of a Kustomization, after notices about its variables and fields.
 
     Raises:
         UnresolvedTargetError: The directory is not available, the source ignores an input, or a
@@ -159,7 +163,10 @@ def resolve_kustomization(
         reason = f"the files that {source.title} includes are missing"
         obj = obj.add_doubts(UNKNOWN_INPUT._replace(reason=reason))
     origins = find_patch_origins(obj, ("spec",), context.repository)
-    overlay = Overlay(directory, additions, origins, load_restrictor_none=True)
+    yield from _report_unknown_fields(directory, context)
+    overlay = Overlay(
+        directory, additions, origins, load_restrictor_none=True, drops_unknown_fields=True
+    )
     obj = obj.add_doubts(*find_revision_doubts(source, context))
     yield obj.build_target(overlay, "spec", "path")._replace(
         namespace=get_str(spec, "targetNamespace") or None,
@@ -169,6 +176,14 @@ def resolve_kustomization(
         if is_mounted(directory)
         else None,
     )
+
+
+def _report_unknown_fields(directory: str, context: FluxContext) -> Iterator[Notice]:
+    _, document = context.kustomizations.load(directory)
+    if document and (paths := find_unknown_fields(document.data)):
+        names = join_truncated(f"`{format_field_path(path)}`" for path in paths)
+        message = f"Flux drops {names}, which Kustomize does not know."
+        yield Notice(message, document.source.path, find_field_line(document, paths[0]))
 
 
 def _build_additions(
@@ -199,7 +214,7 @@ def _is_empty_kustomization(directory: str, context: FluxContext) -> bool:
     _, document = context.kustomizations.load(directory)
     if document is None:
         return False
-    fields = as_mapping(document.data)
+    fields = as_mapping(drop_unknown_fields(document.data))
     return all(value is None for key, value in fields.items() if key not in ("apiVersion", "kind"))
 
 

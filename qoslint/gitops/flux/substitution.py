@@ -55,18 +55,21 @@ def substitute_variables(
     Raises:
         SubstitutionError: An expression is invalid or exceeds a limit.
     """
-    expander = _Expander(content, variables, all_known, use_defaults)
-    parts = []
-    index = 0
-    while (match := _ESCAPE_OR_EXPRESSION.search(content, index)) is not None:
-        parts.append(content[index : match.start()])
-        if match[0] == "$$":
-            parts.append("$")
-            index = match.end()
-            continue
-        value, index = expander.expand(match.end(), 0)
-        parts.append(content[match.start() : index] if value is None else value)
-    return "".join([*parts, content[index:]])
+    return _Expander(content, variables, all_known, use_defaults).expand_text()
+
+
+def list_undefined_variables(content: str, variables: Mapping[str, str | None]) -> list[str]:
+    """Return the variables in the text of one object that have neither a value nor a default.
+
+    Since Flux 2.9, any of them fails the Kustomization (fluxcd/pkg envsubst `evalFunc`, with the
+    feature gate StrictPostBuildSubstitutions).
+
+    Raises:
+        SubstitutionError: An expression is invalid or exceeds a limit.
+    """
+    expander = _Expander(content, variables, all_known=True, use_defaults=False)
+    expander.expand_text()
+    return [name for name in expander.required if name not in variables]
 
 
 class _Expansion(NamedTuple):
@@ -86,6 +89,22 @@ class _Expander:
         self._variables = variables
         self._all_known = all_known
         self._use_defaults = use_defaults
+        self.required: list[str] = []
+        """The variables that the evaluated expressions read without a default."""
+
+    def expand_text(self) -> str:
+        """Return the whole text, with each expression whose value is known replaced."""
+        parts = []
+        index = 0
+        while (match := _ESCAPE_OR_EXPRESSION.search(self._text, index)) is not None:
+            parts.append(self._text[index : match.start()])
+            if match[0] == "$$":
+                parts.append("$")
+                index = match.end()
+                continue
+            value, index = self.expand(match.end(), 0)
+            parts.append(self._text[match.start() : index] if value is None else value)
+        return "".join([*parts, self._text[index:]])
 
     def expand(self, index: int, depth: int) -> _Expansion:
         """Evaluate the expression whose `${` ends at `index`."""
@@ -93,6 +112,7 @@ class _Expander:
             raise SubstitutionError("variables are nested more than 50 levels deep")
         if self._peek(index) == "#":
             name, index = self._read_name(index + 1)
+            self.required.append(name)
             value = self._look_up(name)
             length = None if value is None else str(len(value.encode()))
             return _Expansion(length, self._expect_closing_brace(index))
@@ -102,6 +122,7 @@ class _Expander:
         if char == "=" or (char == ":" and self._peek(index + 1) in ("=", "-", "?", "+")):
             value = self._variables.get(name, "") if self._use_defaults else value
             return self._expand_default(value, index + (1 if char == "=" else 2), depth)
+        self.required.append(name)
         if char == ":":
             return self._expand_substring(value, index + 1, depth)
         if char in (",", "^") and char:

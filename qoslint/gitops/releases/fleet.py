@@ -23,6 +23,7 @@ from qoslint.gitops.releases.release import (
 )
 from qoslint.gitops.repository import LocalRepository
 from qoslint.remote.references import RemoteChart
+from qoslint.render.helm.values import keep_first_document
 from qoslint.render.records import Overlay, ValuesLayer
 from qoslint.render.secrets import UNKNOWN_VALUE
 from qoslint.render.target import DirectorySpec, UnresolvedTarget
@@ -169,7 +170,8 @@ def _read_layers(
         if get_field(item.data, "helm", "values"):
             items.append(item.build_layer("helm", "values"))
         for name in iter_strings(get_field(item.data, "helm", "valuesFiles")):
-            items.append(read_values_file(item, name, ("helm", "valuesFiles"), repository))
+            layer = read_values_file(item, name, ("helm", "valuesFiles"), repository)
+            items.append(keep_first_document(layer) if isinstance(layer, ValuesLayer) else layer)
     layers = collect_layers(items)
     if _get_option(options, "helm", "disablePreProcess"):
         return layers

@@ -9,12 +9,20 @@ from typing import Unpack
 
 from qoslint.config.overrides import Options
 from qoslint.core.findings import ChangeOverview, Coverage, FieldRef, Location, Notice
+from qoslint.core.span import get_line_span
 from qoslint.diff.compare import compare_clusters
 from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
 from qoslint.diff.overview import iter_rescaled_workloads, list_pod_changes, sum_by_cluster
 from qoslint.diff.records import Comparison, LostSettings, RevisionRef, RevisionSide
-from qoslint.diff.references import BrokenReference, ReferenceReader, find_broken_references
+from qoslint.diff.references import (
+    BrokenReference,
+    ReferenceReader,
+    UndefinedVariable,
+    find_broken_references,
+    find_new_undefined_variables,
+    name_variable,
+)
 from qoslint.diff.upgrades import Upgrade
 from qoslint.discovery.result import PatchUse
 from qoslint.discovery.targets import TargetStatus
@@ -96,10 +104,15 @@ class ComparedRevisions:
         impacts = group_by_cause(changes, locations)
         documents = frozenset(self.head.documents)
         change_set = ChangeSet(base_name, impacts, self.comparison.nodes, locations, documents)
-        references, patches = self._iter_broken_references(), self.orphaned_patches
-        lost = self._iter_lost_settings()
         return ChangeInput(
-            [change_set], changes, self.losses, references, self.upgrades, patches, lost
+            changes=[change_set],
+            workloads=changes,
+            losses=self.losses,
+            references=self._broken_references,
+            upgrades=self.upgrades,
+            orphaned_patches=self.orphaned_patches,
+            lost_settings=self._iter_lost_settings(),
+            undefined_variables=self._iter_undefined_variables(),
         )
 
     @cached_property
@@ -145,6 +158,18 @@ class ComparedRevisions:
         upgraded = {change.after for upgrade in self.upgrades for change in upgrade.changes}
         changes = (item for item in self.comparison.workloads if item.after not in upgraded)
         return list(find_lost_settings(changes, self.base, self.head, self.files))
+
+    def _iter_undefined_variables(self) -> Iterator[UndefinedVariable]:
+        base, head = self.base.discovery.plan, self.head.discovery.plan
+        for target, name, (file, line) in find_new_undefined_variables(base, head):
+            reported = (item.after.name for item in self._broken_references)
+            if self.head.selector.has_target(target) and name_variable(name) not in reported:
+                span = get_line_span(self.head.read_text(file) or "", line)
+                yield UndefinedVariable(target, name, Location(file, span))
+
+    @cached_property
+    def _broken_references(self) -> list[BrokenReference]:
+        return list(self._iter_broken_references())
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         yield from self.broken_references  # Computed only if a rule iterates.

@@ -14,6 +14,7 @@ from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.stray_settings import find_stray_settings
+from qoslint.cluster.mutation.injectors import Injector, load_injectors
 from qoslint.core.gaps import ADD_TO_CONTEXT, Cause, Gap
 from qoslint.core.grouping import group_by
 from qoslint.core.serialization import compute_digest
@@ -119,15 +120,19 @@ def iter_data_setting_gaps(
 ) -> Iterator[Gap]:
     """Yield the settings in the data of ConfigMaps, from which a program may build pods."""
     read_by_injectors: set[KubeObject] = set()
+    injectors = set(load_injectors().values())
     for evaluated in clusters:
         read_by_injectors.update(*evaluated.cluster.webhooks.size_objects.values())
+        injectors.update(evaluated.cluster.webhooks.injectors)
     documents = frozenset(selected.documents)
     for obj in inventory.iter_opaque_config_maps():
         if obj.document in documents and obj not in read_by_injectors:
-            yield from _iter_config_map_gaps(obj, selected.plan.data_references)
+            yield from _iter_config_map_gaps(obj, selected.plan.data_references, injectors)
 
 
-def _iter_config_map_gaps(obj: KubeObject, references: Collection[DataReference]) -> Iterator[Gap]:
+def _iter_config_map_gaps(
+    obj: KubeObject, references: Collection[DataReference], injectors: Collection[Injector]
+) -> Iterator[Gap]:
     is_generated = posixpath.basename(obj.origin_file) in KUSTOMIZATION_FILE_NAMES
     # With the hash, any edit to the ConfigMap would look like a new gap.
     stem = _HASH_SUFFIX.sub("", obj.name) if is_generated else obj.name
@@ -135,6 +140,8 @@ def _iter_config_map_gaps(obj: KubeObject, references: Collection[DataReference]
     for key, is_workload in find_data_settings(obj.data).items():
         readers = DataReference(obj.kind, obj.name, key), DataReference(obj.kind, obj.name)
         if any(reader in references for reader in readers):
+            continue
+        if any(injector.is_own_config(obj.name, key) for injector in injectors):
             continue
         if is_generated and is_workload:
             continue  # `discovery.plan.accounting` decides about the file that was copied.

@@ -24,7 +24,7 @@ from qoslint.render.errors import Blank, HelmCause
 from qoslint.render.helm.preparation import PreparedChart
 from qoslint.render.helm.templates.conditions import find_deciding_keys
 from qoslint.render.helm.templates.data_flow import trace_steps
-from qoslint.render.helm.templates.steps import ANY, Key, Step, walk_steps
+from qoslint.render.helm.templates.steps import ANY, Key, Step, is_at_or_under, walk_steps
 from qoslint.render.helm.values import HelmValues, coalesce_values
 from qoslint.render.records import HelmParameter
 from qoslint.render.secrets import iter_placeholders, name_placeholder
@@ -175,16 +175,11 @@ def trace_cause(prepared: PreparedChart, cause: HelmCause, position: FileLine) -
     deciding = find_deciding_keys(uses.top_level, position, cause.text)
     names = set()
     for key, name in placeholders.items():
-        if any(_is_at_or_under(pattern, key) for pattern in deciding):
+        if any(is_at_or_under(pattern, key) for pattern in deciding):
             names.add(name)
     return cause._replace(
         placeholders=tuple(sorted(names)), concerns_unset_value=bool(uses.resolve(deciding))
     )
-
-
-def _is_at_or_under(pattern: Key, key: Key) -> bool:
-    pairs = zip(pattern, key, strict=False)
-    return len(pattern) >= len(key) and all(name in (ANY, step) for name, step in pairs)
 
 
 def _find_required_keys(uses: _UnsetValues, message: str, position: FileLine) -> set[FieldPath]:

@@ -11,6 +11,7 @@ from itertools import chain
 from pathlib import Path
 
 from qoslint.core.fields import get_field
+from qoslint.core.findings import Notice
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.core.span import FileLine, walk_fields
@@ -31,7 +32,7 @@ from qoslint.render.helm.preparation import PreparedChart, copy_chart, is_copy_n
 from qoslint.render.helm.renderers import HelmRequest, HelmResponse, HelmRunner, build_helm_request
 from qoslint.render.helm.schema_errors import SCHEMA_ERROR_PREFIX, UnknownValues, parse_schema_error
 from qoslint.render.helm.templates.lookups import may_depend_on_lookup
-from qoslint.render.helm.values import coalesce_values, find_defaults_error
+from qoslint.render.helm.values import coalesce_values, find_defaults_error, split_layers
 from qoslint.render.records import (
     ChartSpec,
     HelmParameter,
@@ -263,6 +264,22 @@ _REQUESTS_PER_START = 8
 """Starting another process costs as much as rendering this many small charts."""
 _VALUES_LENGTH_PER_REQUEST = 16_384
 """A release with more values than this, such as an app-of-apps chart, counts as several."""
+
+
+def drop_unread_documents(
+    chart: ChartSpec, renderer: HelmRenderer
+) -> tuple[ChartSpec, tuple[Notice, ...]]:
+    """Return the release with the values that `renderer` reads, and a notice for each cut file."""
+    if renderer.merges_documents:
+        return chart, ()
+    layers, notices = [], []
+    for layer in chart.layers:
+        first, *ignored = split_layers([layer])
+        layers.append(first)
+        if ignored:
+            message = f"Helm {renderer.version} reads only the first document of a values file."
+            notices.append(Notice(message, layer.file, ignored[0].line))
+    return chart._replace(layers=tuple(layers)), tuple(notices)
 
 
 def render_charts(

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping, get_field, map_leaves
@@ -15,6 +16,7 @@ from qoslint.render.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_in_text
+from qoslint.source.stream import DocumentChunk, split_documents
 
 HelmValues: TypeAlias = Mapping[str, object]
 
@@ -51,9 +53,32 @@ def _expand_aliases(value: object) -> object:
 def merge_layers(layers: Sequence[ValuesLayer]) -> dict[str, object]:
     """Merge layers in order. Raise RenderError if one is invalid."""
     merged: dict[str, object] = {}
-    for layer in layers:
+    for layer in split_layers(layers):
         merged = merge_maps(merged, _parse_layer(layer))
     return merged
+
+
+def split_layers(layers: Iterable[ValuesLayer]) -> list[ValuesLayer]:
+    """Return the layers, with one for each document of a values file (`LoadValues` of Helm 4)."""
+    result = []
+    for layer in layers:
+        chunks = _list_documents(layer.text) if layer.is_file else ()
+        if len(chunks) <= 1:
+            result.append(layer)
+            continue
+        for chunk in chunks:
+            result.append(layer._replace(text=chunk.text, line=layer.line + chunk.line - 1))
+    return result
+
+
+def keep_first_document(layer: ValuesLayer) -> ValuesLayer:
+    """Return a layer as Helm 3, Flux and Fleet read it."""
+    return split_layers([layer])[0]
+
+
+@lru_cache(maxsize=256)  # The releases of a chart share their files.
+def _list_documents(text: str) -> tuple[DocumentChunk, ...]:
+    return tuple(split_documents(text)) if "\n---" in text else ()
 
 
 def _parse_layer(layer: ValuesLayer) -> HelmValues:
@@ -119,10 +144,9 @@ def coalesce_values(node: ChartTree, release_values: HelmValues) -> dict[str, ob
 def load_chart_defaults(node: ChartTree) -> HelmValues:
     """Parse a chart's values.yaml. Return {} if it is invalid, since Helm reports that."""
     try:
-        value = load_yaml_cached(node.files.get("values.yaml", b"").decode())
-    except (YamlError, UnicodeDecodeError):
+        return merge_layers([ValuesLayer("", node.files.get("values.yaml", b"").decode())])
+    except (RenderError, UnicodeDecodeError):
         return {}
-    return value if isinstance(value, dict) else {}
 
 
 def find_defaults_error(node: ChartTree) -> RenderError | None:
@@ -130,7 +154,7 @@ def find_defaults_error(node: ChartTree) -> RenderError | None:
     file, archive_path = node.locate_file("values.yaml")
     text = node.files.get("values.yaml", b"").decode(errors="replace")
     try:
-        _parse_layer(ValuesLayer(file, text))
+        merge_layers([ValuesLayer(file, text)])
     except RenderError as error:
         return BrokenFileError(error.message, file) if archive_path else error
     return None

@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.confinement import Confinement
+from qoslint.core.doubts import Doubts
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_list, as_mapping, get_str, iter_strings
 from qoslint.core.grouping import group_by
@@ -32,7 +33,7 @@ from qoslint.core.process import DEFAULT_LIMITS, ProcessLimits, ProcessResult, r
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import get_at_path
 from qoslint.core.verdicts import Fault
-from qoslint.render.errors import LOAD_RESTRICTION, RenderError
+from qoslint.render.errors import EMPTY_KUSTOMIZATION, LOAD_RESTRICTION, RenderError
 from qoslint.render.kustomize import documents as kustomize_documents
 from qoslint.render.kustomize.chart_releases import iter_chart_releases
 from qoslint.render.kustomize.declared_objects import index_declared_objects, match_declared_objects
@@ -155,12 +156,17 @@ def _parse_build_error(
     cacheable = result.status == 1 and "no space left" not in stderr.lower()
     # What follows this phrase was written by the author of a chart under `helmCharts`.
     own_words = stderr.partition("execution error at (")[0]
+    doubts: Doubts = ()
+    if "is not in or below" in own_words:
+        doubts = (LOAD_RESTRICTION,)
+    elif "kustomization.yaml is empty" in own_words and failed_directory == directory:
+        doubts = (EMPTY_KUSTOMIZATION,)  # Flux, too, refuses an empty one that another includes.
     return RenderError(
         " ".join(message.split())[:_MAX_MESSAGE_LENGTH],
         *position,
         cacheable=cacheable,
         fault=_classify_error(own_words),
-        doubts=(LOAD_RESTRICTION,) if "is not in or below" in own_words else (),
+        doubts=doubts,
         missing_file=missing[1] if missing else "",
     )
 

@@ -19,7 +19,7 @@ from typing import IO, NamedTuple, NoReturn
 from qoslint.core.doubts import DoubtKind, Doubts, select_doubts
 from qoslint.core.errors import ResourceError, raise_if_exhausted
 from qoslint.render.errors import RenderError
-from qoslint.render.helm.rendering import render_charts, strip_hooks
+from qoslint.render.helm.rendering import drop_unread_documents, render_charts, strip_hooks
 from qoslint.render.records import ChartSpec, HelmCommand, HelmRenderer, ValuesLayer
 
 DEFAULT_RELEASE = "release-name"
@@ -157,6 +157,7 @@ class ChartInflater:
             skip_crds=not arguments.include_crds,
             skip_tests=arguments.skip_tests,
         )
+        spec, _ = drop_unread_documents(spec, command.renderer)
         (result,) = render_charts(chart, [spec], command.renderer)
         if isinstance(result, RenderError) or result.omitted:
             # Kustomize does not build dependencies.

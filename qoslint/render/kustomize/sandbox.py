@@ -33,6 +33,7 @@ from qoslint.render.kustomize.omissions import build_placeholders, remove_entrie
 from qoslint.render.kustomize.patching.markers import Marker, insert_configs, insert_markers
 from qoslint.render.kustomize.plugin_configs import normalize_configs, normalize_inline_configs
 from qoslint.render.kustomize.spelling import normalize_fields
+from qoslint.render.kustomize.unknown_fields import drop_unknown_fields
 from qoslint.render.records import Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -57,6 +58,7 @@ class BuildSandbox:
         document = inputs.kustomizations.get(overlay.directory)
         default = posixpath.join(overlay.directory, "kustomization.yaml")
         self._kustomization = document.source.path if document is not None else default
+        self._drops_unknown_fields = overlay.drops_unknown_fields
         self._directories: set[Path] = set()
         self._changed: set[str] = set()
         self.inputs = inputs
@@ -169,10 +171,12 @@ class BuildSandbox:
             contents[file] = merge_additions(contents[file], {"resources": [_PLACEHOLDERS_FILE]})
         for file in {marker.file for marker in markers} & contents.keys():
             contents[file] = insert_markers(contents[file], file, markers)
+        top = self._kustomization
         if additions:
-            top = self._kustomization
             additions = insert_markers(as_mapping(normalize_fields(dict(additions))), "", markers)
             contents[top] = merge_additions(contents.get(top, {}), additions)
+        if self._drops_unknown_fields and top in contents:  # A marker copies its patch's target.
+            contents[top] = as_mapping(drop_unknown_fields(contents[top]))
         return contents
 
     def _write_text(self, file: str, text: str) -> None:

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
+from qoslint.cluster.admission.assumptions import report_assumptions
+from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
 from qoslint.cluster.admission.pipeline import admit_workloads
 from qoslint.cluster.assembly.spec import ClusterSpec
 from tests.cluster.mutation.builders import (
@@ -96,6 +100,88 @@ def test_kyverno_changes_templates_before_defaulting(kind, autogen, request_, ad
 )
 def test_kyverno_exclusions_and_preconditions(extra, expected, admit):
     assert describe(admit(kyverno(extra=extra), workload())) == expected
+
+
+def condition(path, operator, value):
+    key = f"{{{{ request.object.metadata.{path} }}}}"
+    return json.dumps({"key": key, "operator": operator, "value": value})
+
+
+IS_WEB = condition("labels.app", "Equals", "web")
+IS_OTHER = condition("labels.app", "Equals", "other")
+HAS_OWNER = condition("ownerReferences[0].kind", "Equals", "Job")
+
+
+@pytest.mark.parametrize(
+    ("preconditions", "expected"),
+    [
+        (f"[{IS_WEB}]", DEFAULTED),
+        (f"[{IS_OTHER}]", UNCHANGED),
+        (f"[{condition('labels.app', 'NotEquals', 'w*')}]", UNCHANGED),
+        (f"[{condition('namespace', 'Equals', 'shop')}]", DEFAULTED),
+        ("[" + condition("deletionTimestamp || ''", "Equals", "") + "]", DEFAULTED),
+        ("[" + condition("annotations.\"a/b\" || 'on'", "Equals", "on") + "]", DEFAULTED),
+        ("[" + condition('annotations.a || `"on"`', "NotEquals", "on") + "]", UNCHANGED),
+        ("[" + condition('annotations.a || "off"', "Equals", "on") + "]", UNCHANGED),
+        ("[" + condition("annotations.a", "NotEquals", "on") + "]", UNKNOWN),
+        ("[" + condition("labels.\"job-name\" || ''", "Equals", "") + "]", UNKNOWN),
+        ("[" + condition("annotations.a || '1Gi'", "Equals", "1024Mi") + "]", UNKNOWN),
+        (f"[{condition('labels.app', 'Equals', '{{ name }}')}]", UNKNOWN),
+        (f"[{condition('labels.app', 'AnyIn', ['web'])}]", UNKNOWN),
+        (f"{{all: [{IS_WEB}, {HAS_OWNER}]}}", UNKNOWN),
+        (f"{{all: [{IS_OTHER}, {HAS_OWNER}]}}", UNCHANGED),
+        (f"{{any: [{IS_OTHER}, {IS_WEB}]}}", DEFAULTED),
+        (f"{{any: [{IS_OTHER}], all: [{IS_WEB}]}}", UNCHANGED),
+    ],
+)
+def test_kyverno_preconditions_on_metadata(preconditions, expected, admit):
+    policy = kyverno(extra=f"preconditions: {preconditions}")
+    assert describe(admit(policy, workload())) == expected
+
+
+@pytest.mark.parametrize(("namespace", "expected"), [("shop", UNKNOWN), ("other", UNCHANGED)])
+def test_unknown_generation_affects_only_the_namespaces_of_its_rule(namespace, expected, admit):
+    rule = {
+        "name": "limits",
+        "match": {"resources": {"kinds": ["Deployment"], "namespaces": [namespace]}},
+        "preconditions": [json.loads(HAS_OWNER)],
+        "generate": {"kind": "LimitRange", "namespace": "{{request.namespace}}"},
+    }
+    policy = manifest("kyverno.io/v1", "ClusterPolicy", f"rules: [{json.dumps(rule)}]")
+    assert describe(admit(policy, workload())) == expected
+
+
+PODS = "resourceRules: [{apiGroups: [''], operations: [CREATE], resources: [pods]}]"
+KYVERNO_VALIDATION = (
+    "rules: [{match: {resources: {kinds: [Pod]}}, "
+    "validate: {message: resources, pattern: {spec: {containers: [{FIELD: '?*'}]}}}}]"
+)
+CEL_VALIDATION = (
+    f"matchConstraints: {{{PODS}}}, "
+    "validations: [{expression: 'has(object.spec.containers[0].FIELD)'}]"
+)
+
+
+@pytest.mark.parametrize(("field", "is_named"), [("resources", True), ("image", False)])
+@pytest.mark.parametrize(
+    ("api_version", "kind", "spec"),
+    [
+        ("admissionregistration.k8s.io/v1", "ValidatingAdmissionPolicy", CEL_VALIDATION),
+        ("policies.kyverno.io/v1", "ValidatingPolicy", CEL_VALIDATION),
+        ("kyverno.io/v1", "ClusterPolicy", KYVERNO_VALIDATION),
+        ("templates.gatekeeper.sh/v1", "ConstraintTemplate", "targets: [rego: containers.FIELD]"),
+    ],
+)
+def test_validating_policy_is_an_assumption(repository, api_version, kind, spec, field, is_named):
+    policy = manifest(api_version, kind, spec.replace("FIELD", field))
+    repository.write_documents("all.yaml", join(policy, workload()))
+
+    clusters, _ = repository.assemble(ClusterSpec(complete=False))
+    evaluated = evaluate_cluster(clusters["default"])
+
+    messages = [notice.message for notice in report_assumptions([evaluated])]
+    assert any(message.startswith(kind) for message in messages) == is_named
+    assert describe(evaluated.workloads[0]) == UNCHANGED
 
 
 @pytest.mark.parametrize(

@@ -143,7 +143,7 @@ def test_the_hook_reads_an_untouched_encrypted_file(encrypted, judge_clone, home
     assert verdict == judge_clone(prepare=[("crypt", "unlock", key)])
 
 
-@pytest.mark.parametrize("edit", ["unstaged", "staged", "attributes"])
+@pytest.mark.parametrize("edit", ["unstaged", "attributes"])
 def test_an_edited_encrypted_file_is_a_gap(encrypted, edit):
     stage(encrypted, RAISED_REQUEST)
     file = encrypted.root / (".gitattributes" if edit == "attributes" else "web/secret.yaml")
@@ -155,6 +155,21 @@ def test_an_edited_encrypted_file_is_a_gap(encrypted, edit):
 
     assert (errors, pods) == ([], [])
     assert gaps
+
+
+@pytest.mark.parametrize(("resources", "errors"), [(REJECTED, ["QOS201"]), (BURSTABLE, [])])
+def test_the_hook_checks_a_staged_edit_of_an_encrypted_file(encrypted, resources, errors):
+    values = f"app: {{image: {PASSWORD}2, resources: {resources}}}"
+    stage(encrypted, {"web/secret.yaml": values})
+
+    verdict = judge(encrypted, "--staged")
+
+    assert (verdict[0], verdict[2]) == (errors, [])
+    for command in ("check", "check --format=markdown", "check --format=sarif", "diff"):
+        result = encrypted.run(*command.split(), "--staged")
+        assert PASSWORD not in result.stdout + result.stderr
+    entries = [file.read_bytes() for file in encrypted.cache.rglob("*") if file.is_file()]
+    assert not any(PASSWORD.encode() in entry for entry in entries)
 
 
 def test_decrypted_content_is_not_cached_shown_or_fixed(encrypted):

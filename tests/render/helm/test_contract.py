@@ -13,7 +13,7 @@ from qoslint.remote.semver import is_version_in_range
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import load_chart
 from qoslint.render.helm.preparation import prepare_chart
-from qoslint.render.helm.rendering import render_charts
+from qoslint.render.helm.rendering import drop_unread_documents, render_charts
 from qoslint.render.helm.sourcemap.locations import trace_charts
 from qoslint.render.helm.sourcemap.probes import RenderedRelease
 from qoslint.render.parsing import get_resource_id
@@ -106,6 +106,27 @@ PROD = ValuesLayer(
 )
 def test_rendered_objects_match_binary(chart, checkout, embedded_helm, binary):
     assert_same_output(checkout, [chart], embedded_helm, binary)
+
+
+@pytest.mark.parametrize("binary", HELM_BINARIES)
+def test_documents_of_a_values_file_are_read_as_the_binary_reads_them(tmp_path, binary):
+    text = "a: {one: 1, two: 1}\n---\n# nothing\n---\na: {two: 2}\nb: 3\n"
+    files = {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/templates/a.yaml": "values: {{ toJson .Values }}",
+        "prod.yaml": text,
+    }
+    write_files(tmp_path, files)
+    command = [*binary.command, "template", "web", "--values", "prod.yaml"]
+    expected = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+
+    spec = ChartSpec("web", "r", "n", "1.36", layers=(ValuesLayer("prod.yaml", text),))
+    spec, notices = drop_unread_documents(spec, binary)
+    [rendered] = render_charts(tmp_path, [spec], binary)
+
+    values = load_yaml(rendered.templates[0].text)
+    assert values == load_yaml(expected.stdout)
+    assert bool(notices) == ("b" not in values["values"])
 
 
 @pytest.mark.parametrize("binary", HELM_BINARIES[-1:])

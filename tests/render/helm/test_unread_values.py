@@ -550,7 +550,8 @@ def build_defaults(*keys):
         (
             " ".join(["store.resources", *(f"jobs.job{number}.resources" for number in range(21))]),
             nest("route:", MISPLACED),
-            "`db.store.resources` or `db.jobs.NAME.resources`",
+            "`db.store.resources`, `db.jobs.job0.resources`, `db.jobs.job1.resources` "
+            "or another key of that kind",
         ),
     ],
 )
@@ -649,3 +650,43 @@ def test_path_of_a_config_map_selects_the_failure_at_its_value(repository):
     repository.write(chart(template=check + POD) | files).commit()
     [finding] = repository.check("apps/map.yaml").findings
     assert (finding.rule, finding.location.file) == ("QOS901", "apps/map.yaml")
+
+
+FALLBACK = POD.replace(
+    ".Values.server.resources", "(.Values.server.resources | default .Values.resources)"
+)
+
+
+@pytest.mark.parametrize("amounts", ["limits: {memory: 2Gi}", "requests: {memory: 900Mi}"])
+def test_fallback_that_the_defaults_hide(repository, check, amounts):
+    repository.write(
+        {**chart(template=FALLBACK), "web/values-prod.yaml": f"resources: {{{amounts}}}"}
+    )
+    assert list_messages(check()) == [MESSAGE]
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"web/values-prod.yaml": MISPLACED + "server: {resources: null}"},
+        {"web/values.yaml": DEFAULTS + MISPLACED},
+        {
+            "web/templates/pod.yaml": POD,
+            "web/templates/replica.yaml": "{{ if .Values.replicas }}" + FALLBACK + "{{ end }}",
+            "web/values-prod.yaml": MISPLACED,
+        },
+    ],
+    ids=["the branch runs", "the chart's own default", "a component without output"],
+)
+def test_fallback_that_is_not_a_mistake(repository, check, files):
+    repository.write({**chart(template=FALLBACK), **files})
+    assert list_messages(check()) == []
+
+
+def test_setting_in_a_later_document(repository, check):
+    repository.write({**chart(), "web/values-prod.yaml": f"a: b\n---\n{MISPLACED}"})
+
+    report = check("--renderer=embedded")
+
+    assert list_messages(report) == [MESSAGE]
+    assert list_lines(repository, report) == ["resources: # here"]

@@ -80,6 +80,11 @@ REMOTE = flux_source("HelmRepository", "https://charts.example")
     ("text", "others", "advice"),
     [
         (workload("db") + workload("web-server") + MONITOR, {}, "set `name: web-server`"),
+        (
+            workload("webs", kind="StatefulSet") + workload("web-frontend") + MONITOR,
+            {},
+            "set `name: web-frontend`",
+        ),
         (workload(namespace="other"), {}, "Move the autoscaler"),
         (workload().replace("  namespace: shop\n", ""), {}, None),
         (workload("api", namespace="other"), {}, None),
@@ -91,7 +96,7 @@ REMOTE = flux_source("HelmRepository", "https://charts.example")
         (MONITOR, {}, None),
         (workload("api"), overlay(workload("db", namespace="data") + "---\n[", "web"), None),
     ],
-    ids=range(11),
+    ids=range(12),
 )
 def test_release_without_the_workload(repository, text, others, advice):
     repository.write({**overlay(text + scaler()), **others}).commit()

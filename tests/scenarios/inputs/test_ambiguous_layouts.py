@@ -22,6 +22,7 @@ slow = pytest.mark.slow
 
 GOOD = {"k8s/web.yaml": pod("web"), ".qoslint.yaml": "{}"}
 BAD = pod("bad", spec="restartPolicy: Sometimes")
+ABOVE_LIMIT = pod("bad", spec="resources: {requests: {cpu: 2}, limits: {cpu: 1}}")
 
 
 @pytest.mark.parametrize("directory", ["test", "src/test/golden", "e2e", "_test"])
@@ -43,21 +44,21 @@ def test_error_in_example_is_a_warning_unless_a_path_enters_it(repository, direc
 @pytest.mark.parametrize(
     "files",
     [
-        {"deploy/test/bad.yaml": BAD, "deploy/prod/web.yaml": pod("web")},
-        {"deploy/demo/bad.yaml": BAD, "deploy/dev/web.yaml": pod("web")},
-        {"deploy/test/bad.yaml": BAD, "deploy/Production/db.yaml": pod("db")},
-        {"deploy/test/bad.yaml": BAD, "deploy/live/db.yaml": pod("db")},
-        {"deploy/test/bad.yaml": BAD, "deploy/bases/db.yaml": pod("db")},
-        {"env/test/bad.yaml": BAD},
-        {"stages/test/bad.yaml": BAD},
-        {"overlays/e2e/bad.yaml": BAD},
-        {"test/bad.yaml": BAD, "k8s/web.yaml": LIMITS},
-        {"demo/bad.yaml": BAD, "k8s/web.yaml": LIMITS},
-        {"test/bad.yaml": BAD, ".qoslint.yaml": "exclude: ['!test/']"},
-        {"k8s/test/bad.yaml": BAD, ".qoslint.yaml": "clusters: [{name: a, paths: [k8s]}]"},
-        {"test/bad.yaml": BAD, "app.yaml": app("a", "test"), ".qoslint.yaml": REMOTES},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/prod/web.yaml": pod("web")},
+        {"deploy/demo/bad.yaml": ABOVE_LIMIT, "deploy/dev/web.yaml": pod("web")},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/Production/db.yaml": pod("db")},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/live/db.yaml": pod("db")},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/bases/db.yaml": pod("db")},
+        {"env/test/bad.yaml": ABOVE_LIMIT},
+        {"stages/test/bad.yaml": ABOVE_LIMIT},
+        {"overlays/e2e/bad.yaml": ABOVE_LIMIT},
+        {"test/bad.yaml": ABOVE_LIMIT, "k8s/web.yaml": LIMITS},
+        {"demo/bad.yaml": ABOVE_LIMIT, "k8s/web.yaml": LIMITS},
+        {"test/bad.yaml": ABOVE_LIMIT, ".qoslint.yaml": "exclude: ['!test/']"},
+        {"k8s/test/bad.yaml": ABOVE_LIMIT, ".qoslint.yaml": "clusters: [{name: a, paths: [k8s]}]"},
+        {"test/bad.yaml": ABOVE_LIMIT, "app.yaml": app("a", "test"), ".qoslint.yaml": REMOTES},
         {
-            "site/bad.yaml": BAD,
+            "site/bad.yaml": ABOVE_LIMIT,
             "argo/test/app.yaml": app("a", "site"),
             "argo/web/app.yaml": app("web", "k8s"),
             ".qoslint.yaml": REMOTES,
@@ -65,7 +66,7 @@ def test_error_in_example_is_a_warning_unless_a_path_enters_it(repository, direc
     ],
 )
 def test_directory_in_use_is_checked(repository, files):
-    assert list_rules(repository.write({**GOOD, **files})) == ["QOS213"]
+    assert list_rules(repository.write({**GOOD, **files})) == ["QOS201"]
 
 
 def test_hook_names_the_edited_fixture(history):

@@ -156,11 +156,6 @@ def test_unused_component_is_listed_with_its_own_cause(repository):
     }
 
 
-@pytest.mark.parametrize(("first", "is_hidden"), [("port: 80", True), ("metadata: {}", False)])
-def test_later_document_is_hidden_only_in_values(first, is_hidden):
-    assert bool(format_shadowing_advice(f"{first}\n---\n{SIZED}")) == is_hidden
-
-
 @pytest.mark.slow
 def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
     files = sources.chart("charts/web") | {
@@ -269,6 +264,7 @@ def config_map(text, name="agent"):
         ({"a.yaml": config_map("rate: {requests: 100}\ncache: {memory: 512}")}, False),
         ({"a.yaml": config_map("record: cluster:requests:cpu:sum")}, False),
         ({"a.yaml": config_map(SIZED, "config-defaults")}, False),
+        ({"a.yaml": config_map(SIZED, "istio-sidecar-injector-canary")}, False),
         ({"examples/a.yaml": config_map(SIZED)}, False),
     ],
 )

@@ -35,9 +35,9 @@ _IDENTITY_FIELDS = ("apiVersion", "kind", "name", "namespace")
 class FieldSearch:
     """A rendered field, and the sentinel that explains it best so far."""
 
-    def __init__(self, query: LocationQuery) -> None:
+    def __init__(self, query: LocationQuery, prober: Prober) -> None:
         """Start without a sentinel."""
-        self.query = query
+        self.query, self._prober = query, prober
         self.value = _follow_path(query.data, query.data, query.path)
         self.sentinel: ValueSentinel | None = None
         self.key: FieldPath | None = None
@@ -78,15 +78,21 @@ class FieldSearch:
             if self.sentinel is None or self._rank(sentinel) < self._rank(self.sentinel):
                 self.sentinel, self.key = sentinel, _strip_inner_steps(sentinel.key, probed)
 
-    def _rank(self, sentinel: ValueSentinel) -> tuple[bool, bool, int, str]:
-        """Prefer keys with the field's value, then keys that are set, then shorter ones."""
-        has_value = self.is_scalar and sentinel.original == self.value
-        return not has_value, sentinel.original is None, len(sentinel.key), sentinel.token
+    def _rank(self, sentinel: ValueSentinel) -> tuple[bool, bool, int, bool, str]:
+        """Prefer keys with the field's value, then keys that are set, then shorter ones.
+
+        A third party's default for a resource is not a line to edit, and its key may be private.
+        That key competes with the unset keys that work too, and the shortest wins.
+        """
+        is_set = sentinel.original is not None
+        is_editable = is_set and (not self.is_resource or self._prober.is_written(sentinel.key))
+        has_value = is_editable and self.is_scalar and sentinel.original == self.value
+        return not has_value, not is_editable, len(sentinel.key), not is_set, sentinel.token
 
 
 def search_keys(prober: Prober, queries: Iterable[LocationQuery]) -> TrialTask[list[FieldSearch]]:
     """Return the finished search for each field."""
-    searches = [FieldSearch(query) for query in queries]
+    searches = [FieldSearch(query, prober) for query in queries]
     fields = [field for field in searches if field.is_traceable]
     merged = prober.merged
 

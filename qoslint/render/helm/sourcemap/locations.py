@@ -125,7 +125,7 @@ def _blame_conditions(
     for condition in islice(iter_conditions(prober), _MAX_CONDITIONS):
         for probe in (yield from prober.probe(condition.sentinels)):
             for field in missing:
-                search, name = FieldSearch(field.query), field.query.document.source.name
+                search, name = FieldSearch(field.query, prober), field.query.document.source.name
                 search.read_probe(probe, parse_objects(probe.templates.get(name, "")))
                 if search.key is not None:
                     line = condition.location or _locate_key(prober, search).location

@@ -17,12 +17,13 @@ from itertools import chain, groupby
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
-from qoslint.core.span import FieldPath
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, load_chart
 from qoslint.render.helm.preparation import copy_chart, is_copy_needed, prepare_chart
 from qoslint.render.helm.rendering import collect_templates
 from qoslint.render.helm.resource_settings import find_block
+from qoslint.render.helm.scopes import iter_own_charts
 from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.omissions import list_omittable
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel
@@ -35,7 +36,7 @@ from qoslint.render.helm.sourcemap.trials import (
     run_trial_tasks,
 )
 from qoslint.render.helm.templates.data_flow import ValueReads, trace_reads
-from qoslint.render.helm.values import coalesce_values
+from qoslint.render.helm.values import coalesce_values, load_chart_defaults
 from qoslint.render.records import ChartSpec, HelmRenderer, RenderedChart
 
 MAX_BISECTION_RENDERS = 15
@@ -90,6 +91,18 @@ class Prober:
     def unset_keys(self) -> Sequence[FieldPath]:
         """The keys that the templates can read, but that have no value."""
         return list(self.reads.iter_unset_keys(self.merged))
+
+    def is_written(self, key: FieldPath) -> bool:
+        """Return whether the release or one of the repository's own charts sets a key."""
+        if get_at_path(self.prepared.values, key) is not None:
+            return True
+        for prefix, chart in iter_own_charts(self.prepared.tree):
+            # A subchart gets the global values of its parents.
+            inner = key[key.index("global") :] if "global" in key else key[len(prefix) :]
+            is_in_scope = key[: len(prefix)] == prefix
+            if is_in_scope and get_at_path(load_chart_defaults(chart), inner) is not None:
+                return True
+        return False
 
     def narrow(self, names: Collection[str]) -> TrialTask[None]:
         """Leave other templates out of later trials, if the named ones render the same alone."""

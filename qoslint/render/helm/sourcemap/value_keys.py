@@ -11,6 +11,7 @@ from qoslint.core.span import FILE_START, FieldPath, Position, Span, get_at_path
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import ChartTree, parse_dependencies
 from qoslint.render.helm.preparation import PreparedChart
+from qoslint.render.helm.values import split_layers
 from qoslint.render.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached, parse_if_text
 from qoslint.source.loader import YamlError
@@ -63,7 +64,8 @@ def locate_key_in_layers(
     layers: Sequence[ValuesLayer], key: FieldPath, part: FieldPart
 ) -> tuple[ValuesLayer, Location]:
     """Return the layer that sets `key` and the location. `layers` must not be empty."""
-    matches = [(layer, _search_layer(layer, key, _Highlight(part))) for layer in reversed(layers)]
+    documents = reversed(split_layers(layers))
+    matches = [(layer, _search_layer(layer, key, _Highlight(part))) for layer in documents]
     layer, best = max(matches, key=lambda pair: pair[1].depth)
     return layer, replace(best.location, exact=best.depth == len(key) and best.location.exact)
 
@@ -73,7 +75,7 @@ def _search_sources(
 ) -> Iterator[_KeyMatch]:
     for parameter in reversed(prepared.chart.parameters):
         yield from _search_parameter(parameter, key)
-    for layer in reversed(prepared.chart.layers):
+    for layer in reversed(split_layers(prepared.chart.layers)):
         yield _search_layer(layer, key, highlight)
     yield from _search_chart_defaults(prepared.tree, key, highlight, 0)
 
@@ -109,8 +111,9 @@ def _search_chart_defaults(
     content = node.files.get("values.yaml")
     file, archive_path = node.locate_file("values.yaml")
     if content is not None and not archive_path:
-        match = _search_layer(ValuesLayer(file, content.decode(errors="replace")), key, highlight)
-        yield match._replace(depth=match.depth + base_depth)
+        for layer in reversed(split_layers([ValuesLayer(file, content.decode(errors="replace"))])):
+            match = _search_layer(layer, key, highlight)
+            yield match._replace(depth=match.depth + base_depth)
     for subchart in node.subcharts:
         if key[:1] == (subchart.name,):
             yield from _search_chart_defaults(subchart, key[1:], highlight, base_depth + 1)

@@ -80,6 +80,12 @@ class Step:
         return self.template == template and line in self.action.lines
 
 
+def is_at_or_under(pattern: Key, key: Key) -> bool:
+    """Return whether a key that a template reads may be `key`, or lie below it."""
+    pairs = zip(pattern, key, strict=False)
+    return len(pattern) >= len(key) and all(name in (ANY, step) for name, step in pairs)
+
+
 def walk_steps(
     steps: Iterable[Step], can_enter: Callable[[Step], bool] = lambda _: True
 ) -> Iterator[Step]:

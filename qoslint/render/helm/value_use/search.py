@@ -1,7 +1,8 @@
 """The search for the settings of one release that have no effect.
 
 1. A setting that a template reads in any branch is left alone, which needs no render. That covers
-   conditions, arithmetic, fallbacks and components that are switched off.
+   conditions, arithmetic and fallbacks. The exception is a user's amount that the output lacks,
+   although a template that reads it has output.
 2. The remaining ones are replaced by sentinels, all in one render. They have no effect if the
    output stays the same. If it changes, the group is divided.
 3. For those without effect, the probe of the resource keys shows which keys do reach the output.
@@ -36,7 +37,7 @@ from qoslint.render.helm.scopes import (
 from qoslint.render.helm.sourcemap import sentinels
 from qoslint.render.helm.sourcemap.probes import Prober
 from qoslint.render.helm.sourcemap.trials import TrialOutput, TrialTask
-from qoslint.render.helm.templates.steps import Step, walk_steps
+from qoslint.render.helm.templates.steps import Step, is_at_or_under, walk_steps
 from qoslint.render.helm.value_use.containers import ContainerIndex
 from qoslint.render.helm.value_use.settings import rank_keys
 from qoslint.render.helm.value_use.suggestions import (
@@ -109,8 +110,24 @@ def confirm_unread(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[Searc
     """Return those of `keys` without effect: nulls that remove nothing, and unread settings."""
     nulls = [key for key in keys if get_at_path(prober.merged, key) is None]
     ignored = yield from _find_ignored_nulls(prober, nulls[:_MAX_NULLS])
-    result = yield from _find_unread(prober, [key for key in keys if key not in nulls])
+    settings = [key for key in keys if key not in nulls]
+    result = yield from _find_unread(prober, _drop_absent_components(prober, settings))
     return result._replace(unread=[*ignored, *result.unread])
+
+
+def _drop_absent_components(prober: Prober, keys: Sequence[FieldPath]) -> list[FieldPath]:
+    """Leave out the keys that only templates without output read, such as that of a replica."""
+    if not any(map(prober.reads.has_setting, keys)):
+        return list(keys)
+    rendered = {template.name for template in prober.release.rendered.templates}
+    steps = walk_steps(step for step in prober.reads.steps if step.template in rendered)
+    named = {pattern for step in steps for pattern in step.keys}
+    kept = []
+    for key in keys:
+        block = tuple(map(str, find_block(key)))
+        if not prober.reads.has_setting(key) or any(is_at_or_under(item, block) for item in named):
+            kept.append(key)
+    return kept
 
 
 def list_removed_defaults(
@@ -256,18 +273,21 @@ class _Suggester:
         scope, chart = find_scope(self._tree, key)
         candidates = [other for other in effective if is_under_any_key(other, [scope, ("global",)])]
         name = block = find_block(key)
+        siblings = [other for other in candidates if other[: len(block)] == block]
+        is_in_other_branch = self._reads.has_setting(key)
         depth = self._reads.count_named_steps(key)
+        if is_in_other_branch:  # What that branch reads does not count.
+            depth = len(block) if siblings else 0
         if depth >= len(block):  # The block is in the right place, but a part of it is not read.
             part = key[: depth + 1]
             name = part if self._counts[part] > 1 else key
-            siblings = [other for other in candidates if other[: len(block)] == block]
             candidates = siblings or candidates
 
         has_own_templates = scope in self._own_charts and has_manifests(chart)
-        own_name = name[len(scope) :]
-        is_documented = not has_own_templates and _has_key(load_chart_defaults(chart), own_name)
+        is_listed = _has_key(load_chart_defaults(chart), name[len(scope) :])
+        is_documented = is_listed and not (has_own_templates or is_in_other_branch)
         template = ""
-        if has_own_templates or is_documented:
+        if is_documented or (has_own_templates and not is_in_other_branch):
             template = _find_intended_template(chart, scope, name, self._steps)
         unread = UnreadKey(
             key,
@@ -275,6 +295,7 @@ class _Suggester:
             has_own_templates=has_own_templates,
             is_documented=is_documented,
             template=template,
+            is_in_other_branch=is_in_other_branch,
         )
         if aliased := self._list_aliased_keys(scope, name):
             return unread._replace(suggestions=tuple(aliased))

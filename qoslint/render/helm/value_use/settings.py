@@ -17,6 +17,7 @@ from qoslint.render.helm.values import (
     build_release_values,
     coalesce_values,
     merge_layers,
+    split_layers,
 )
 from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer
 
@@ -48,8 +49,9 @@ def iter_own_defaults(tree: ChartTree) -> Iterator[ChartDefaults]:
 
 def iter_layer_settings(layer: ValuesLayer, prefix: FieldPath = ()) -> Iterator[Setting]:
     """Yield the settings of one layer. Raise RenderError if it is invalid."""
-    for key, value in _list_settings(layer):
-        yield Setting((*prefix, *key), value, layer, len(prefix))
+    for document in split_layers([layer]):
+        for key, value in _list_settings(document):
+            yield Setting((*prefix, *key), value, document, len(prefix))
 
 
 @lru_cache(maxsize=1024)  # The releases of a chart share its defaults.
@@ -77,9 +79,10 @@ def rank_keys(chart: ChartSpec) -> dict[FieldPath, int]:
 
     Layers count from 1. All parameters together are the last layer.
     """
-    numbers: dict[object, int] = {layer: number for number, layer in enumerate(chart.layers, 1)}
+    layers = split_layers(chart.layers)
+    numbers: dict[object, int] = {layer: number for number, layer in enumerate(layers, 1)}
     return {
-        setting.key[: end + 1]: numbers.get(setting.source, len(chart.layers) + 1)
+        setting.key[: end + 1]: numbers.get(setting.source, len(layers) + 1)
         for setting in iter_release_settings(chart)
         for end in range(len(setting.key))
     }

@@ -123,6 +123,11 @@ def is_volume_size(key: FieldPath) -> bool:
     return _find_resource(key) == "storage"
 
 
+def is_container_amount(key: FieldPath) -> bool:
+    """Return whether a setting is a request or a limit for CPU or memory."""
+    return _find_resource(key) in ("cpu", "memory") and bool(_find_section(key))
+
+
 def _find_section(key: FieldPath) -> str:
     # The last word decides: `limits.memory_request` is a request.
     words = [word.removesuffix("s") for word in reversed(split_words(key[-2:]))]

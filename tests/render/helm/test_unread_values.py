@@ -683,6 +683,16 @@ def test_fallback_that_is_not_a_mistake(repository, check, files):
     assert list_messages(check()) == []
 
 
+def test_only_amount_is_for_a_component_without_output(repository, check):
+    replica = "{{ if .Values.replicas }}" + POD.replace("server.res", "replica.res") + "{{ end }}"
+    files = wrapper(nest("db:", nest("replica:", MISPLACED)), POD, DEFAULTS + "replica: {}")
+    repository.write({**files, "web/charts/db/templates/replica.yaml": replica})
+
+    [message] = list_messages(check())
+
+    assert message.startswith("`db.replica.resources` has no effect")
+
+
 def test_setting_in_a_later_document(repository, check):
     repository.write({**chart(), "web/values-prod.yaml": f"a: b\n---\n{MISPLACED}"})
 

@@ -43,6 +43,7 @@ from qoslint.render.helm.value_use.settings import rank_keys
 from qoslint.render.helm.value_use.suggestions import (
     get_component,
     is_certain_match,
+    is_container_amount,
     is_meant_for,
     is_related,
     list_destinations,
@@ -116,8 +117,13 @@ def confirm_unread(prober: Prober, keys: Sequence[FieldPath]) -> TrialTask[Searc
 
 
 def _drop_absent_components(prober: Prober, keys: Sequence[FieldPath]) -> list[FieldPath]:
-    """Leave out the keys that only templates without output read, such as that of a replica."""
-    if not any(map(prober.reads.has_setting, keys)):
+    """Leave out the keys that only templates without output read, such as that of a replica.
+
+    They stay if the user sets no other amount, and so has probably sized the wrong component.
+    """
+    amounts = (key for key, _ in iter_settings(prober.merged) if is_container_amount(key))
+    has_other_amount = any(key not in keys and prober.is_written(key) for key in amounts)
+    if not has_other_amount or not any(map(prober.reads.has_setting, keys)):
         return list(keys)
     rendered = {template.name for template in prober.release.rendered.templates}
     steps = walk_steps(step for step in prober.reads.steps if step.template in rendered)

@@ -13,14 +13,12 @@ from qoslint.source.encoding import identify_stand_in, read_text
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import SkipReason, UnreadableFileError, WorkTree
 
-# The check of a change reads the work tree only if the file is not edited.
+# The check of a change reads the work tree only if the file has no unstaged edit.
 _ADVICE = {
     SkipReason.GIT_CRYPT: Advice(
-        "needs a file that git-crypt has locked", "Run `git-crypt unlock`, and check the work tree."
+        "needs a file that git-crypt has locked", "Run `git-crypt unlock`, and stage any edits."
     ),
-    SkipReason.LFS: Advice(
-        "needs a file from Git LFS", "Run `git lfs pull`, and check the work tree."
-    ),
+    SkipReason.LFS: Advice("needs a file from Git LFS", "Run `git lfs pull`, and stage any edits."),
 }
 _SUBMODULE_ADVICE = Advice("needs a submodule", "Run `git submodule update --init`.")
 _SUBMODULE_PATH = re.compile(r'^[ \t]*path[ \t]*=[ \t]*"?([^"\r\n]+)', re.MULTILINE)

@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.core.gaps import Cause
-from qoslint.discovery.plan.accounting import format_shadowing_advice, may_be_values
+from qoslint.discovery.plan.accounting import may_be_values
 from qoslint.render.parsing import has_setting
 from tests.project import sources
 

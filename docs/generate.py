@@ -271,10 +271,12 @@ def _copy_repository_address() -> Iterator[tuple[Path, str]]:
     mention = re.compile(
         r"(github\.com/|uses: |--repo )[\w-]+/qoslint\b|^( +)[\w-]+/qoslint(?=:)", re.MULTILINE
     )
+    image = re.compile(r"(?<=ghcr\.io/)[\w-]+/qoslint\b")  # Its name must be in lower case.
     for pattern in ("*.md", "docs/guides/*.md", "docs/workflows/**/*.yml", ".github/zizmor.yml"):
         for path in sorted(ROOT.glob(pattern)):
             text, count = mention.subn(rf"\g<1>\g<2>{name}", path.read_text("utf-8"))
-            if count:
+            text, image_count = image.subn(name.lower(), text)
+            if count or image_count:
                 yield path, text
 
 

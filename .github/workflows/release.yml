@@ -58,9 +58,37 @@ jobs:
       - uses: actions/attest@1e69f48acb82d1966a394da916b4c1698aa569d6 # v4.2.2
         with:
           subject-path: dist/*
+  image:
+    name: Build and try the container image
+    needs: build
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions:
+      contents: read # to check it out
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: dist
+          path: dist/
+      - run: docker build --tag qoslint .
+      - name: Check the example without a network, in a checkout that another user owns
+        run: |
+          qoslint() { docker run --rm --network=none --volume "$PWD:/src:ro" qoslint "$@"; }
+          qoslint check --since HEAD examples/shop
+          qoslint check --fail-on never examples/shop | tee report.txt
+          grep --quiet QOS711 report.txt # only a rendered chart has this finding
+          docker save --output image.tar qoslint
+      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: image
+          path: image.tar
+          if-no-files-found: error
   publish:
     name: Publish
-    needs: [build, attest]
+    needs: [build, attest, image]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     environment: pypi # protected: a maintainer approves
@@ -72,6 +100,27 @@ jobs:
           name: dist
           path: dist/
       - uses: pypa/gh-action-pypi-publish@ba38be9e461d3875417946c167d0b5f3d385a247 # v1.14.1
+  publish-image:
+    name: Publish the container image
+    needs: publish
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      packages: write # to push the image
+    steps:
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: image
+      - name: Push the image that was tried
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          docker load --input image.tar
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          for tag in "${GITHUB_REF_NAME#v}" latest; do
+            docker tag qoslint "ghcr.io/${GITHUB_REPOSITORY,,}:$tag"
+            docker push "ghcr.io/${GITHUB_REPOSITORY,,}:$tag"
+          done
   release:
     name: Release on GitHub
     needs: publish

@@ -87,7 +87,8 @@ def test_release_publishes_only_after_the_tests():
     jobs = load_yaml((ROOT / ".github/workflows/release.yml").read_text("utf-8"))["jobs"]
     assert jobs["test"]["uses"] == "./.github/workflows/ci.yml"
     assert jobs["build"]["needs"] == "test"
-    assert "build" in jobs["publish"]["needs"]
+    assert {"build", "image"} <= set(jobs["publish"]["needs"])
+    assert jobs["publish-image"]["needs"] == "publish"
 
 
 def test_each_action_uses_one_version():

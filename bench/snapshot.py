@@ -19,7 +19,7 @@ from run import write_files
 
 from qoslint.source.document import load_yaml
 from tests.control_plane.servers import APIServer, History, run_control_plane, run_prometheus
-from tests.usage.snapshot.manifests import build_object, live_pod
+from tests.usage.snapshot.builders import build_object, live_pod
 
 GAUGES = (
     ("container_memory_total_active_file_bytes", {}, [2**20] * 40),

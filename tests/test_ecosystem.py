@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import Repository
-from tests.scenarios.inputs.test_deployment_graph import pod
+from tests.scenarios.inputs.builders import pod
 
 SCRIPT = Path(__file__).parent.parent / "bench" / "ecosystem.py"
 

@@ -11,7 +11,8 @@ from unittest import mock
 import pytest
 
 from qoslint.cli.main import run_command
-from tests.cli.ranking_helpers import CONFIG, FOUR_PODS, USAGE
+from tests.cli.builders import FOUR_PODS, RANKING_CONFIG, USAGE
+from tests.programs import require_variable
 
 MAX_MEMORY_BYTES = 1 << 30
 
@@ -78,10 +79,34 @@ def run_in_process(*arguments, cwd, input="", env=None, stderr=subprocess.PIPE):
 
 @pytest.fixture
 def run_rank(qoslint, tmp_path):
-    def run(*arguments, text=FOUR_PODS, config=CONFIG, usage=USAGE):
+    def run(*arguments, text=FOUR_PODS, config=RANKING_CONFIG, usage=USAGE):
         (tmp_path / ".qoslint.yaml").write_text(config, "utf-8")
         (tmp_path / "all.yaml").write_text(text, "utf-8")
         (tmp_path / "usage.txt").write_text(usage, "utf-8")
         return qoslint("rank", ".", *arguments)
 
     return run
+
+
+@pytest.fixture
+def gate(qoslint, repository):
+    """Return a function that applies a change (None deletes) and gives the status and output."""
+
+    def run(change, *options):
+        for name, text in change.items():
+            if text is None:
+                (repository.root / name).unlink()
+            else:
+                repository.write({name: text})
+        result = qoslint(
+            "check", "--since", "HEAD", "--config-from", "HEAD", "-o", "concise", *options
+        )
+        return result.returncode, result.stdout + result.stderr
+
+    return run
+
+
+@pytest.fixture
+def real_tools(monkeypatch):
+    directory = require_variable("QOSLINT_TEST_DEPLOYERS")
+    monkeypatch.setenv("PATH", directory, prepend=os.pathsep)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.render.cache_helpers import OVERLAY
+from tests.render.builders import OVERLAY
 
 pytestmark = pytest.mark.slow
 

@@ -9,11 +9,11 @@ import subprocess
 
 import pytest
 
-from tests.cli.test_remedies import APPLICATION as PINNED_APPLICATION
-from tests.cli.test_remedies import LIMIT_RANGE, PROW_JOB
+from tests.cli.builders import APPLICATION as PINNED_APPLICATION
+from tests.cli.builders import LIMIT_RANGE, PROW_JOB
 from tests.cluster.mutation.builders import manifest, workload
-from tests.output.formats.test_summary import APPLICATION
-from tests.remote.download.manifests import chart_files, pod
+from tests.output.formats.builders import APPLICATION
+from tests.remote.download.builders import chart_files, pod
 
 REJECTED = "{requests: {cpu: %d}, limits: {cpu: 1}}"
 GUARANTEED = "{limits: {cpu: 1, memory: 1Gi}}"

@@ -15,9 +15,18 @@ from qoslint.output.formats.registry import render_report
 from qoslint.render.errors import RendererUnavailableError
 from qoslint.reports.html.page import render_html
 from qoslint.targets.renderers import Renderers
-from tests.cli.test_other_tools import CHART, POD, RELEASE, VALUES
-from tests.cli.test_remedies import CONFIGURABLE, EXCLUDABLE, LIMIT_RANGE, OVERLAY, WEB
-from tests.scenarios.test_verdict_table import ABOVE_LIMIT, UNEVALUATED, URL, application, release
+from tests.cli.builders import (
+    CHART,
+    CONFIGURABLE,
+    EXCLUDABLE,
+    LIMIT_RANGE,
+    OVERLAY,
+    POD,
+    RELEASE,
+    VALUES,
+    WEB,
+)
+from tests.scenarios.builders import ABOVE_LIMIT, UNEVALUATED, URL, application, release
 
 pytestmark = pytest.mark.slow
 

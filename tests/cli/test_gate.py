@@ -5,40 +5,20 @@ from pathlib import Path
 
 import pytest
 
+from tests.cli.builders import BAD, CONFIG, GOOD, LARGE, LIMITS, REMOTE, STRICT
+
 EXAMPLE = Path(__file__).parents[2] / "examples/gitops"
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata: {name: extra, namespace: shop}
-spec:
-  containers: [{name: c, image: x, resources: {requests: {memory: %s}, limits: {memory: %s}}}]
-"""
-GOOD, BAD, LARGE = POD % ("1Gi", "1Gi"), POD % ("2Gi", "1Gi"), POD % ("6Gi", "6Gi")
 NODE = "name: worker\ncapacity: {cpu: '4', memory: %s}\n"
 KUBELET = """\
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 kubeReserved: {memory: %s}
 """
-LIMITS = """\
-apiVersion: v1
-kind: LimitRange
-metadata: {name: limits, namespace: shop}
-spec: {limits: [{type: Container, max: {memory: %s}}]}
-"""
 PRIORITY = """\
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata: {name: nope}
 value: 10000
-"""
-REMOTE = """\
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {name: %s}
-spec:
-  source: {repoURL: https://charts.example, chart: cache, targetRevision: 1.0.0}
-  destination: {name: in-cluster, namespace: shop}
 """
 UNMODELED = """\
 apiVersion: example.com/v1
@@ -58,27 +38,7 @@ spec:
       containers: [{name: c, image: x}]
 """
 """It may preempt any pod, so the rules read the whole cluster after a change of a priority."""
-CONFIG = ".qoslint.yaml"
 CLUSTER = "clusters: [{name: prod, paths: [apps]%s}]\n"
-STRICT = ("--fail-on", "warning", "--require-complete")
-
-
-@pytest.fixture
-def gate(qoslint, repository):
-    """Return a function that applies a change (None deletes) and gives the status and output."""
-
-    def run(change, *options):
-        for name, text in change.items():
-            if text is None:
-                (repository.root / name).unlink()
-            else:
-                repository.write({name: text})
-        result = qoslint(
-            "check", "--since", "HEAD", "--config-from", "HEAD", "-o", "concise", *options
-        )
-        return result.returncode, result.stdout + result.stderr
-
-    return run
 
 
 @pytest.mark.slow

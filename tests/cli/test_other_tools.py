@@ -1,32 +1,11 @@
 """Fleet, k3s, helmfile, and the commands in the configuration."""
 
 import json
-import os
 
 import pytest
 
-from tests.programs import require_variable
+from tests.cli.builders import CHART, POD, RELEASE, VALUES
 
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata:
-  name: %s
-spec:
-  containers:
-    - name: app
-      image: x
-      resources:
-        requests:
-          memory: %s
-        limits:
-          memory: 1Gi
-"""
-CHART = {
-    "charts/web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
-    "charts/web/templates/pod.yaml": POD % ("{{ .Release.Name }}", "{{ .Values.app.memory }}"),
-}
-VALUES = "app:\n  memory: %s\n"
 FLEET = "defaultNamespace: shop\nhelm:\n  chart: charts/web\n  releaseName: web\n"
 HELM_CHART = """\
 apiVersion: helm.cattle.io/v1
@@ -34,7 +13,6 @@ kind: %s
 metadata: {name: web, namespace: kube-system}
 spec: %s
 """
-RELEASE = "releases:\n- name: web\n  chart: ./charts/web\n  %s\n"
 
 
 def configure(*run, **fields):
@@ -65,12 +43,6 @@ def check(repository, qoslint):
         return result.returncode, result.stdout + result.stderr
 
     return run
-
-
-@pytest.fixture
-def real_tools(monkeypatch):
-    directory = require_variable("QOSLINT_TEST_DEPLOYERS")
-    monkeypatch.setenv("PATH", directory, prepend=os.pathsep)
 
 
 @pytest.mark.slow

@@ -8,9 +8,7 @@ import pytest
 
 from qoslint.core.gaps import Cause
 from qoslint.render.kustomize import build
-from tests.cli.test_gate import gate
 
-__all__ = ["gate"]
 pytestmark = pytest.mark.slow
 
 URL = "https://example.com/acme/deploy"

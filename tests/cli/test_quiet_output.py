@@ -11,7 +11,7 @@ import pytest
 from qoslint.core.escaping import escape_markdown
 from tests.cli.conftest import run_in_process
 from tests.cluster.mutation.builders import manifest, workload
-from tests.remote.download.manifests import chart_files, pod
+from tests.remote.download.builders import chart_files, pod
 
 REJECTED = "{requests: {cpu: 2}, limits: {cpu: 1}}"
 SYSTEM_CLASS = "priorityClassName: system-node-critical"

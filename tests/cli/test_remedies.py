@@ -7,28 +7,25 @@ import shlex
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.cli.test_other_tools import CHART, POD, RELEASE, VALUES, real_tools  # noqa: F401
+from tests.cli.builders import (
+    APPLICATION,
+    CHART,
+    CONFIGURABLE,
+    EXCLUDABLE,
+    LIMIT_RANGE,
+    OVERLAY,
+    POD,
+    PROW_JOB,
+    RELEASE,
+    SIZED_CHART,
+    VALUES,
+    WEB,
+)
 from tests.cluster.mutation.builders import manifest, workload
-from tests.remote.download.manifests import pod
+from tests.remote.download.builders import pod
 
 pytestmark = pytest.mark.slow
 
-WEB = POD % ("web", "1Gi")
-CUSTOM = "apiVersion: %s\nkind: %s\nmetadata: {name: a}\nspec: {resources: {limits: {cpu: 1}}}\n"
-APPLICATION = """\
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {name: web}
-spec:
-  destination: {name: in-cluster}
-  source: {repoURL: "https://example.com/deploy", path: ok, targetRevision: refs/tags/v1}
-"""
-LIMIT_RANGE = """\
-apiVersion: v1
-kind: LimitRange
-metadata: {name: defaults, namespace: shop}
-spec: {limits: [{type: Container, default: {memory: 1Gi}}]}
-"""
 PRESET = """\
 apiVersion: v1
 kind: Pod
@@ -45,16 +42,6 @@ spec:
       {{- end }}
 """
 UNSIZED_RELEASE = (RELEASE % "values: [../size.yaml]").replace("charts/web", "../charts/web")
-SUBSCRIPTION = CUSTOM % ("operators.coreos.com/v1alpha1", "Subscription")
-TERRAFORM = 'resource "kubernetes_deployment" "a" {}'
-TASK = """\
-apiVersion: tekton.dev/v1
-kind: Task
-metadata: {name: a}
-spec: {steps: [{name: a, image: a, computeResources: {limits: {memory: $(params.size)}}}]}
-"""
-PROW_JOB = "presubmits:\n  org/repo:\n  - spec: {containers: [{resources: {limits: {cpu: 1}}}]}"
-OVERLAY = {"app/kustomization.yaml": "resources: [web.yaml]", "app/web.yaml": WEB}
 
 
 @pytest.fixture
@@ -78,43 +65,6 @@ def assert_complete(qoslint, *options):
     assert "Not checked" not in result.stdout
 
 
-SIZED_CHART = {**CHART, "charts/web/values.yaml": VALUES % "1Gi"}
-EXCLUDABLE = {
-    "is unclear": {
-        **SIZED_CHART,
-        **{name.replace("web", "api", 1): text for name, text in SIZED_CHART.items()},
-        "charts/values-prod.yaml": VALUES % "1Gi",
-    },
-    "a template": {"my [app].j2": WEB + "{% endif %}"},
-    "does not parse": {"examples/web.yaml": WEB + "- ["},
-    "SOPS": {
-        "web.yaml": WEB.replace("Pod", "ENC[AES256_GCM,data:a]")
-        + "sops:\n  mac: ENC[AES256_GCM,data:a]\n"
-    },
-    "not listed": {**OVERLAY, "app/old.yaml": POD % ("old", "1Gi")},
-    "kustomization that is not built": {
-        "c/kustomization.yaml": "kind: Component\npatches: [{path: patch.yaml}]",
-        "c/patch.yaml": POD % ("web", "512Mi"),
-    },
-    "template of a chart": {**CHART, "charts/web/Chart.yaml": "name: web\ntype: library"},
-    "no chart or kustomization uses": {"agent.yaml": "resources:\n  limits: {cpu: 1}"},
-    "only as data": {
-        "app/kustomization.yaml": "configMapGenerator: [{name: a, files: [web.yaml]}]",
-        "app/web.yaml": WEB,
-    },
-    "in no cluster": {"web.yaml": WEB, ".qoslint.yaml": "clusters: [{name: a, paths: [ok]}]"},
-    "installs pods that are not in Git": {"a.yaml": SUBSCRIPTION},
-    "LimitRange, quota": {**OVERLAY, "app/limits.yaml": LIMIT_RANGE},
-    "on its own": {**OVERLAY, **CHART, "charts/web/templates/pod.yaml": '{{ fail "a" }}'},
-    "JSON patch": {"p.yaml": "- {op: add, path: /a, value: {limits: {cpu: 1}}}"},
-    "no kind": {"a.yaml": WEB + "---\nresources: {limits: {cpu: 1}}"},
-    "without `---`": {"a.yaml": WEB + POD % ("api", "1Gi")},
-    "Talos": {"talos/a.yaml": "cluster:\n  apiServer:\n    resources: {requests: {cpu: 1}}"},
-    "Terraform": {"a.tf": TERRAFORM, "infra/b.tf": TERRAFORM, "infra/c.tf": TERRAFORM},
-    "each run sets": {"a.yaml": TASK},
-}
-
-
 @pytest.mark.parametrize("cause", EXCLUDABLE)
 def test_printed_option(read_remedy, qoslint, cause):
     assert_complete(qoslint, *shlex.split(read_remedy(EXCLUDABLE[cause], cause)))
@@ -129,41 +79,6 @@ def test_printed_pipe_checks_the_pods(read_remedy, qoslint_process, cause):
     result = qoslint_process(*arguments, "--require-complete", input=WEB)
     assert result.returncode == 0
     assert "1 pod: 1 " in result.stdout
-
-
-CONFIGURABLE = {
-    "revision": {
-        "app.yaml": APPLICATION,
-        "other.yaml": APPLICATION.replace("web", "api").replace("tags/v1", "heads/next"),
-    },
-    "custom resource with unknown pods": {
-        "a.yaml": CUSTOM % ("example.com/v1", "Cache"),
-        "b.yaml": CUSTOM % ("example.com/v1", "Queue"),
-        "c.yaml": CUSTOM % ("example.org/v1", "Index"),
-    },
-    "installs pods that are not in Git": {
-        "a/kustomization.yaml": "resources: [a.yaml]",
-        "a/a.yaml": SUBSCRIPTION,
-    },
-    "each run sets": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": TASK},
-    "QoS class unknown": {
-        "ns.yaml": "apiVersion: v1\nkind: Namespace\n"
-        "metadata: {name: shop, labels: {istio-injection: enabled}}",
-        "web.yaml": workload("limits: {cpu: 1, memory: 1Gi}"),
-    },
-    "reaches no known pod": {
-        "a.yaml": "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: a}\n"
-        "spec: {resources: &size {limits: {cpu: 1}}, exporter: {resources: *size}}"
-    },
-    "text of a field": {
-        "a.yaml": "apiVersion: argoproj.io/v1alpha1\nkind: Workflow\nmetadata: {name: a}\n"
-        'spec: {templates: [{name: t, resource: {manifest: "limits:\\n  cpu: 1"}}]}'
-    },
-    "unknown program": {
-        "a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
-        "data: {pod.yaml: 'priorityClassName: high', job.yaml: 'priorityClassName: low'}"
-    },
-}
 
 
 @pytest.mark.parametrize("cause", CONFIGURABLE)

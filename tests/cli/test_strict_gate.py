@@ -4,9 +4,8 @@ import subprocess
 
 import pytest
 
-from tests.cli.test_gate import BAD, CONFIG, GOOD, LIMITS, REMOTE, STRICT, gate
+from tests.cli.builders import BAD, CONFIG, GOOD, LIMITS, REMOTE, STRICT
 
-__all__ = ["gate"]
 pytestmark = pytest.mark.slow
 
 RULES = "rules: {strict: [QOS2, QOS801]}\n"

@@ -16,8 +16,8 @@ from qoslint.source.annotated_yaml import iter_block_lines
 from qoslint.source.document import load_yaml
 from qoslint.source.recorder import Recorder, RecordingTree
 from qoslint.source.worktree import WorkTree
-from tests.cli.test_other_tools import CHART, POD, VALUES
-from tests.scenarios.diff_helpers import make_limit_range
+from tests.cli.builders import CHART, POD, VALUES
+from tests.scenarios.builders import make_limit_range
 
 HELM_RELEASE = 'resource "helm_release" "web" {\n  chart = "${path.module}/%s"\n  %s\n}\n'
 TERRAFORM = HELM_RELEASE % ("../charts/web", "%s")

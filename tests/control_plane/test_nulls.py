@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.scenarios.inputs.deployer_helpers import (
+from tests.scenarios.inputs.builders import (
     CHART,
     POD,
     dump,

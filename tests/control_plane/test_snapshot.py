@@ -12,9 +12,9 @@ from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
 from tests.control_plane.servers import History, run_prometheus
 from tests.programs import require_program
-from tests.remote.download.manifests import chart_spec, flux_source, release
+from tests.remote.download.builders import chart_spec, flux_source, release
 from tests.remote.download.servers import WebServer, pack
-from tests.usage.snapshot.manifests import (
+from tests.usage.snapshot.builders import (
     build_object,
     days_ago,
     deployment,

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from tests.cli.conftest import run_in_process
-from tests.project import sources
+from tests.project import builders
 
 LIMITS = """
     apiVersion: v1
@@ -156,9 +156,9 @@ def test_edit_behind_a_link_is_judged_by_the_link(clone, run_check, link, destin
 
 
 def test_directory_without_a_manifest_exists_in_the_index(clone, run_check):
-    clone.git("remote", "add", "origin", sources.URL)
-    clone.commit({"web.yaml": sources.application("web", "web"), "web/pod.yaml": make_pod()})
-    clone.write({"jobs.yaml": sources.application("jobs", "jobs"), "jobs/.gitkeep": ""})
+    clone.git("remote", "add", "origin", builders.URL)
+    clone.commit({"web.yaml": builders.application("web", "web"), "web/pod.yaml": make_pod()})
+    clone.write({"jobs.yaml": builders.application("jobs", "jobs"), "jobs/.gitkeep": ""})
     clone.git("add", "--all")
     assert run_check("--staged")[0] == 0
     clone.git("commit", "--quiet", "--message=Add jobs")

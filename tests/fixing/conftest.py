@@ -1,7 +1,7 @@
 import pytest
 
 from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
-from tests.usage.snapshot.manifests import snapshot
+from tests.usage.snapshot.builders import snapshot
 
 
 @pytest.fixture

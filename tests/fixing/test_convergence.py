@@ -17,8 +17,8 @@ from qoslint.core.measurements import UsageResource
 from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.collection import format_snapshot
 from qoslint.usage.snapshot.usage import ContainerUsage, History, OomKill, WorkloadUsage
-from tests.fixing.test_guards import autoscaler, env
-from tests.usage.snapshot.manifests import days_ago, deployment, live_pod, memory
+from tests.fixing.builders import autoscaler, env
+from tests.usage.snapshot.builders import days_ago, deployment, live_pod, memory
 
 MI = 2**20
 WEEK = 7 * 86400

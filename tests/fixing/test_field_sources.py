@@ -11,15 +11,15 @@ from qoslint.project.helm_values import build_field_sources
 from qoslint.render.parsing import get_resource_id
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.edit.fields import SourceFiles
-from tests.fixing.test_right_sizing import PROD, REMOTES, URL, chart, overlays
-from tests.remote.download.manifests import (
+from tests.fixing.builders import PROD, REMOTES, URL, chart, overlays
+from tests.remote.download.builders import (
     application,
     argo_object,
     chart_spec,
     flux_source,
     release,
 )
-from tests.usage.snapshot.manifests import build_object, deployment, memory
+from tests.usage.snapshot.builders import build_object, deployment, memory
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,8 @@ from typing import NamedTuple
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.usage.snapshot.manifests import (
+from tests.fixing.builders import autoscaler, env
+from tests.usage.snapshot.builders import (
     HISTORY,
     KILL,
     PEAK,
@@ -23,23 +24,6 @@ TMPFS = (
     "          volumeMounts: [{name: tmp, mountPath: /tmp}]\n"
     "      volumes: [{name: tmp, emptyDir: {medium: Memory, sizeLimit: %s}}]\n"
 )
-
-
-def env(value, name="JAVA_TOOL_OPTIONS"):
-    return f"          env: [{{name: {name}, value: '{value}'}}]\n"
-
-
-def autoscaler(resource, container=None, **target):
-    source = {"name": resource, "target": target or {"averageUtilization": 70}}
-    metric = {"type": "Resource", "resource": source}
-    if container:
-        metric = {
-            "type": "ContainerResource",
-            "containerResource": {**source, "container": container},
-        }
-    spec = {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "metrics": [metric]}
-    obj = build_object("HorizontalPodAutoscaler", "web", "shop", "autoscaling/v2", spec=spec)
-    return f"---\n{json.dumps(obj)}\n"
 
 
 def env_from(**data):

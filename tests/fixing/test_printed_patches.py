@@ -9,9 +9,9 @@ from qoslint.core.span import get_at_path
 from qoslint.fixing.resizing import selectors
 from qoslint.project.api import Project
 from qoslint.render.parsing import get_resource_id
-from tests.fixing.test_right_sizing import PROD, REMOTES, URL, application_set, chart, read_snippet
-from tests.remote.download.manifests import application, chart_spec, flux_source, release
-from tests.usage.snapshot.manifests import PEAK, deployment, memory
+from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, read_snippet
+from tests.remote.download.builders import application, chart_spec, flux_source, release
+from tests.usage.snapshot.builders import PEAK, deployment, memory
 
 pytestmark = pytest.mark.slow
 

@@ -7,14 +7,15 @@ import textwrap
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.remote.download.manifests import (
+from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, overlays, read_snippet
+from tests.remote.download.builders import (
     application,
     argo_object,
     chart_spec,
     flux_source,
     release,
 )
-from tests.usage.snapshot.manifests import (
+from tests.usage.snapshot.builders import (
     HISTORY,
     KILL,
     PEAK,
@@ -226,28 +227,6 @@ def test_wide_table_has_names_on_their_own_lines(resize):
     assert f"\nDeployment shop/{name} [app]\n  memory  100Mi/900Mi  464Mi/900Mi" in output
 
 
-def overlays(base, prod_patch=None):
-    files = {
-        "base/web.yaml": deployment("web", base),
-        "base/kustomization.yaml": "resources: [web.yaml]\n",
-    }
-    for name in ("dev", "prod"):
-        files[f"overlays/{name}/kustomization.yaml"] = (
-            f"namespace: {name}\nresources: [../../base]\n"
-        )
-    if prod_patch:
-        entry = "patches:\n  - target: {kind: Deployment}\n    patch: |\n"
-        files[PROD] += entry + textwrap.indent(prod_patch.removeprefix("---\n"), " " * 6)
-    return files
-
-
-def read_snippet(output, place):
-    return textwrap.dedent(output.partition(f"{place}:\n")[2].partition("\n\n")[0]) + "\n"
-
-
-PROD = "overlays/prod/kustomization.yaml"
-
-
 @pytest.mark.slow
 class TestKustomize:
     @pytest.mark.parametrize("base", [100, 700, 2000])
@@ -436,16 +415,6 @@ class TestKustomize:
         assert "base/web.yaml is outside the paths" in output
 
 
-def chart(resources="{{ toJson .Values.app.resources }}", values="app:\n  resources: {} # none\n"):
-    return {
-        "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
-        "web/values.yaml": values,
-        "web/templates/app.yaml": deployment("{{ .Release.Name }}", resources),
-    }
-
-
-URL = "https://git.example/repo"
-REMOTES = {".qoslint.yaml": f"remotes: {{'{URL}': .}}\n"}
 ADDED = "app:\n  resources:\n    requests:\n      memory: 464Mi\n"
 
 
@@ -852,21 +821,6 @@ class TestHelm:
         changed, _ = resize({**files, **chart()}, {"shop/a": PEAK})
         values = textwrap.indent(ADDED, " " * 8)
         assert changed == {"a.yaml": f"{app}    helm:\n      valuesObject:\n{values}"}
-
-
-def application_set(*environments, source="source"):
-    entry = {"repoURL": URL, "targetRevision": "HEAD", "path": "apps/web"}
-    spec = {
-        "destination": {
-            "name": "{{env}}" if environments[1:] else "in-cluster",
-            "namespace": "shop",
-        },
-        source: entry if source == "source" else [entry],
-    }
-    template = {"metadata": {"name": "web-{{env}}"}, "spec": spec}
-    generators = [{"list": {"elements": [{"env": name} for name in environments]}}]
-    spec = {"generators": generators, "template": template}
-    return build_object("ApplicationSet", "web", "argocd", "argoproj.io/v1alpha1", spec=spec)
 
 
 @pytest.mark.slow

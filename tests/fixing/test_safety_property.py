@@ -17,9 +17,9 @@ import pytest
 
 import qoslint as api
 from qoslint.analysis.side_effects import ClusterSizes
-from tests.fixing.test_guards import autoscaler
-from tests.remote.download.manifests import chart_spec, flux_source, release
-from tests.usage.snapshot.manifests import HISTORY, KILL, deployment, limit_range, snapshot
+from tests.fixing.builders import autoscaler
+from tests.remote.download.builders import chart_spec, flux_source, release
+from tests.usage.snapshot.builders import HISTORY, KILL, deployment, limit_range, snapshot
 
 pytestmark = pytest.mark.slow
 

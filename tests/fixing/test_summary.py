@@ -5,8 +5,8 @@ import re
 import pytest
 
 from qoslint.cli.streams import wrap_for_stderr
-from tests.fixing.test_guards import autoscaler, env
-from tests.usage.snapshot.manifests import HISTORY, KILL, PEAK, deployment, memory, snapshot
+from tests.fixing.builders import autoscaler, env
+from tests.usage.snapshot.builders import HISTORY, KILL, PEAK, deployment, memory, snapshot
 
 LINKERD = "labels: {app: a}, annotations: {linkerd.io/inject: enabled}}"
 INIT = f"      initContainers: [{{name: app, image: a, resources: {memory(2000)}}}]\n"

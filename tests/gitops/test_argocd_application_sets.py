@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from functools import partial
-from textwrap import indent
 
 import pytest
 
@@ -14,31 +13,8 @@ from qoslint.render.errors import TemplateError
 from qoslint.render.records import ArgoCluster
 from qoslint.render.target import RenderTarget, UnresolvedTarget
 from tests.cli.conftest import run_in_process
-from tests.project import sources
-
-ORIGIN = "https://github.com/acme/deploy"
-APPS = {f"apps/{name}/deployment.yaml": "" for name in ("api", "web")}
-
-
-def make_application_set(
-    generators: str, path: str = "'{{path}}'", name: str = "x", extra_spec: str = ""
-) -> str:
-    return f"""\
-apiVersion: argoproj.io/v1alpha1
-kind: ApplicationSet
-metadata: {{name: all, namespace: argocd}}
-spec:
-{indent(extra_spec, "  ")}
-  generators:
-{indent(generators, "    ")}
-  template:
-    metadata: {{name: {name}}}
-    spec:
-      destination: {{namespace: shop}}
-      source:
-        repoURL: {ORIGIN}
-        path: {path}
-"""
+from tests.gitops.builders import APPS, ORIGIN, make_application_set
+from tests.project import builders
 
 
 def _get_directories(targets):
@@ -699,7 +675,7 @@ def test_failure_is_uncertain_if_a_function_reads_unknown_metadata(argo):
 def test_exceeded_scan_budget_is_not_cached(repository, cached, monkeypatch):
     monkeypatch.setattr("qoslint.gitops.argocd.resolver.ScanBudget", lambda: ScanBudget(25))
     files = {f"web/{number}.yaml": "" for number in range(10)}
-    files |= {f"{name}.yaml": sources.application(name, "web") for name in "ab"}
+    files |= {f"{name}.yaml": builders.application(name, "web") for name in "ab"}
     assert repository.write(files).commit().check().coverage.unchecked
     assert not repository.write({"a.yaml": ""}).check().coverage.unchecked
 

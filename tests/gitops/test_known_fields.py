@@ -8,7 +8,7 @@ from jsonschema import Draft202012Validator
 from qoslint.core.gaps import Cause, Gap
 from qoslint.core.package_data import find_data_dir
 from qoslint.source.document import load_yaml
-from tests.gitops.test_argocd_application_sets import APPS, make_application_set
+from tests.gitops.builders import APPS, make_application_set
 
 CHART = {"charts/web/Chart.yaml": "name: web"}
 

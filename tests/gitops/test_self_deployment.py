@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from tests.scenarios.inputs.test_deployment_graph import flux, pod
+from tests.scenarios.inputs.builders import flux, pod
 
 RELEASE = """\
 apiVersion: helm.toolkit.fluxcd.io/v2

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 import qoslint
-from tests.cli.commands.test_rule_pack_examples import PASSING_EXAMPLE, make_page
+from tests.cli.commands.builders import PASSING_EXAMPLE, make_page
 
 pytestmark = pytest.mark.slow
 

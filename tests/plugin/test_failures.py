@@ -11,17 +11,8 @@ from qoslint.core.errors import PluginError, UsageError
 from qoslint.engine.registry import select_rules
 from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.project.plugin_loader import load_plugins
+from tests.plugin.builders import PAGE
 
-PAGE = """\
----
-summary: A pod is there.
-severity: warning
-confidence: certain
-in: default
-since: 1.0.0
----
-# Title
-"""
 CHECK = "def check_pod(verdict):\n    yield from ()\n"
 
 INVALID_PLUGINS = {

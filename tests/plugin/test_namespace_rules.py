@@ -8,16 +8,8 @@ from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.request import Request
 from qoslint.project.selection.types import Selection
-from tests.plugin.test_failures import PAGE
-from tests.remote.download.manifests import chart_files
-
-CHECK = """
-    from qoslint.plugin import Problem
-
-    def check_namespace(namespace):
-        for workload in namespace.workloads:
-            yield Problem(workload.ref(), f"One of {len(namespace.workloads)} workloads.")
-    """
+from tests.plugin.builders import CHECK, PAGE
+from tests.remote.download.builders import chart_files
 
 
 @pytest.mark.slow

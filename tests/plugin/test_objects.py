@@ -5,9 +5,7 @@ import re
 import pytest
 
 import qoslint
-from tests.plugin.test_failures import PAGE
-from tests.plugin.test_public_api import GUIDE
-from tests.plugin.test_views import make_deployment
+from tests.plugin.builders import GUIDE, PAGE, make_deployment
 
 CRITICAL = make_deployment(labels="acme.example/tier: critical")
 BUDGET = """

@@ -4,17 +4,15 @@ import dataclasses
 import re
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
 import qoslint
 from qoslint import plugin
 from qoslint.engine.kinds import CHECK_KINDS
+from tests.plugin.builders import GUIDE, ROOT
 
-ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "examples/plugin/acme_qoslint"
-GUIDE = (ROOT / "docs/guides/custom-rules.md").read_text()
 
 
 def test_example_imports_only_the_plugin_api():

@@ -15,18 +15,9 @@ from qoslint.plugin import (
     RejectionReason,
     parse_quantity,
 )
-from tests.builders import format_workload
+from tests.plugin.builders import make_deployment
 
 GI = 2**30
-
-
-def make_deployment(
-    name="web", resources="{requests: {memory: 1Gi}}", replicas=1, spec="", labels=""
-):
-    container = f"{{name: app, image: x, args: [serve], resources: {resources}}}"
-    return format_workload(
-        name, container, namespace="shop", replicas=replicas, labels=labels, spec=spec
-    )
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ import sys
 import pytest
 
 from tests.conftest import Repository
-from tests.project import sources
-from tests.scenarios.operators.helpers import make, make_prometheus_operator
+from tests.project import builders
+from tests.scenarios.operators.builders import make, make_prometheus_operator
 
 pytestmark = pytest.mark.slow
 
@@ -47,49 +47,49 @@ def list_names(count):
 
 
 def generate_plain(count, memory):
-    files = {"platform/limits.yaml": sources.limit_range("1Gi")}
+    files = {"platform/limits.yaml": builders.limit_range("1Gi")}
     for name in list_names(count):
         own = memory if name == "app002" else "256Mi"
-        files[f"apps/{name}/deployment.yaml"] = sources.deployment(name, own)
-        files[f"apps/{name}/autoscaler.yaml"] = sources.autoscaler(name)
-        files[f"apps/{name}/budget.yaml"] = sources.disruption_budget(name)
+        files[f"apps/{name}/deployment.yaml"] = builders.deployment(name, own)
+        files[f"apps/{name}/autoscaler.yaml"] = builders.autoscaler(name)
+        files[f"apps/{name}/budget.yaml"] = builders.disruption_budget(name)
     return files
 
 
 def generate_applications(count, memory):
     files = generate_plain(count, memory)
-    files["root.yaml"] = sources.application("root", "argocd")
-    files["argocd/platform.yaml"] = sources.application("platform", "platform")
+    files["root.yaml"] = builders.application("root", "argocd")
+    files["argocd/platform.yaml"] = builders.application("platform", "platform")
     for name in list_names(count):
-        files[f"argocd/{name}.yaml"] = sources.application(name, f"apps/{name}")
+        files[f"argocd/{name}.yaml"] = builders.application(name, f"apps/{name}")
     return files
 
 
 def generate_inline_values(count, memory):
-    files = generate_applications(0, memory) | sources.chart("charts/web")
+    files = generate_applications(0, memory) | builders.chart("charts/web")
     for name in list_names(count):
-        helm = {"valuesObject": sources.size(memory if name == "app002" else "256Mi")}
-        files[f"argocd/{name}.yaml"] = sources.application(name, "charts/web", helm=helm)
+        helm = {"valuesObject": builders.size(memory if name == "app002" else "256Mi")}
+        files[f"argocd/{name}.yaml"] = builders.application(name, "charts/web", helm=helm)
     return files
 
 
 def generate_releases(count, memory):
-    files = generate_plain(0, memory) | sources.chart("charts/web")
-    files["clusters/prod/source.yaml"] = sources.GIT_REPOSITORY
-    files["clusters/prod/platform.yaml"] = sources.flux_kustomization("platform", "platform")
+    files = generate_plain(0, memory) | builders.chart("charts/web")
+    files["clusters/prod/source.yaml"] = builders.GIT_REPOSITORY
+    files["clusters/prod/platform.yaml"] = builders.flux_kustomization("platform", "platform")
     for name in list_names(count):
         own = memory if name == "app002" else "256Mi"
-        files[f"clusters/prod/{name}.yaml"] = sources.flux_kustomization(name, f"apps/{name}")
+        files[f"clusters/prod/{name}.yaml"] = builders.flux_kustomization(name, f"apps/{name}")
         files[f"apps/{name}/kustomization.yaml"] = "resources: [release.yaml]\n"
-        files[f"apps/{name}/release.yaml"] = sources.helm_release(name, own)
+        files[f"apps/{name}/release.yaml"] = builders.helm_release(name, own)
     return files
 
 
 def generate_app_of_apps(count, memory):
-    files = generate_applications(0, memory) | sources.chart("charts/web") | sources.APP_OF_APPS
-    files["argocd/apps.yaml"] = sources.application("apps", "charts/apps")
+    files = generate_applications(0, memory) | builders.chart("charts/web") | builders.APP_OF_APPS
+    files["argocd/apps.yaml"] = builders.application("apps", "charts/apps")
     memory_by_name = dict.fromkeys(list_names(count), "256Mi") | {"app002": memory}
-    return files | {"charts/apps/values.yaml": sources.list_applications(memory_by_name)}
+    return files | {"charts/apps/values.yaml": builders.list_applications(memory_by_name)}
 
 
 def run_counted(repository, *arguments):
@@ -103,7 +103,9 @@ def run_counted(repository, *arguments):
 def check_edit(repository, before, after):
     """Fill the cache, stage an edit, and return the counts and the report of the hook."""
     repository.write(before).commit()
-    subprocess.run(["git", "remote", "add", "origin", sources.URL], cwd=repository.root, check=True)
+    subprocess.run(
+        ["git", "remote", "add", "origin", builders.URL], cwd=repository.root, check=True
+    )
     command = [sys.executable, "-m", "qoslint", "check"]
     subprocess.run(command, cwd=repository.root, capture_output=True, check=True)
     repository.write(after)
@@ -151,24 +153,24 @@ def test_edit_costs_the_same_among_5_and_200_applications(tmp_path, monkeypatch,
     ],
 )
 def test_edit_to_values_renders_the_environments_that_can_read_them(repository, access, expected):
-    files = sources.chart("web") | {
-        "web/values-dev.yaml": json.dumps(sources.size("256Mi")),
-        "web/values-prod.yaml": json.dumps(sources.size("512Mi")),
+    files = builders.chart("web") | {
+        "web/values-dev.yaml": json.dumps(builders.size("256Mi")),
+        "web/values-prod.yaml": json.dumps(builders.size("512Mi")),
         "web/templates/NOTES.txt": f"{{{{ {access or 1} }}}}",
     }
-    edit = {"web/values-prod.yaml": json.dumps(sources.size("1Gi"))}
+    edit = {"web/values-prod.yaml": json.dumps(builders.size("1Gi"))}
     counts, _ = check_edit(repository, files, edit)
     variants = {name.removeprefix("web").strip(" ()") for name in counts["renders"]}
     assert variants == {f"values-{name}.yaml" for name in expected}
 
 
 def test_yaml_comments_do_not_hide_a_template_in_the_values(repository):
-    files = sources.chart("web") | {
+    files = builders.chart("web") | {
         "web/values-dev.yaml": """# {{/*\nnote: '{{ index $ (print "Fi" "les") }}'\n# */}}""",
-        "web/values-prod.yaml": json.dumps(sources.size("512Mi")),
+        "web/values-prod.yaml": json.dumps(builders.size("512Mi")),
         "web/templates/NOTES.txt": "{{ with .Values.note }}{{ tpl . $ }}{{ end }}",
     }
-    edit = {"web/values-prod.yaml": json.dumps(sources.size("1Gi"))}
+    edit = {"web/values-prod.yaml": json.dumps(builders.size("1Gi"))}
     counts, _ = check_edit(repository, files, edit)
     assert "web (values-dev.yaml)" in counts["renders"]
 
@@ -179,7 +181,7 @@ def test_edit_to_a_file_that_a_nested_dependency_reads_is_checked(repository):
         "web/Chart.yaml": f"apiVersion: v2\nname: web\nversion: 1.0.0\n{dependency}",
         "web/sub/Chart.yaml": "apiVersion: v2\nname: sub\nversion: 1.0.0\n",
         "web/sub/templates/all.yaml": '{{ .Files.Get "text.yaml" | replace "KIND" "kind" }}',
-        "web/sub/text.yaml": sources.deployment("web").replace("kind", "KIND"),
+        "web/sub/text.yaml": builders.deployment("web").replace("kind", "KIND"),
     }
     edit = {"web/sub/text.yaml": files["web/sub/text.yaml"].replace("256Mi", "512Mi")}
     _, report = check_edit(repository, files, edit)
@@ -189,10 +191,10 @@ def test_edit_to_a_file_that_a_nested_dependency_reads_is_checked(repository):
 def test_edit_in_one_environment_selects_no_other(repository):
     files = {}
     for name in ("dev", "staging", "prod"):
-        files[f"root-{name}.yaml"] = sources.application(f"root-{name}", f"web/{name}")
-        files[f"web/{name}/web.yaml"] = sources.deployment("web")
-        files[f"web/{name}/limits.yaml"] = sources.limit_range("1Gi")
-    _, report = check_edit(repository, files, {"web/dev/limits.yaml": sources.limit_range("2Gi")})
+        files[f"root-{name}.yaml"] = builders.application(f"root-{name}", f"web/{name}")
+        files[f"web/{name}/web.yaml"] = builders.deployment("web")
+        files[f"web/{name}/limits.yaml"] = builders.limit_range("1Gi")
+    _, report = check_edit(repository, files, {"web/dev/limits.yaml": builders.limit_range("2Gi")})
     assert [pod["cluster"] for pod in report["pods"]] == ["dev"]
 
 
@@ -200,9 +202,9 @@ def test_edit_in_one_environment_selects_no_other(repository):
 def test_neighbors_under_a_quota_are_loaded_at_both_revisions(repository, is_added):
     quota = {"hard": {"requests.memory": "100Gi"}}
     files = {
-        "quota.yaml": sources.manifest("v1", "ResourceQuota", "q", "shop", spec=quota),
-        "old.yaml": sources.deployment("old", "100m"),
-        "web.yaml": sources.deployment("web"),
+        "quota.yaml": builders.manifest("v1", "ResourceQuota", "q", "shop", spec=quota),
+        "old.yaml": builders.deployment("old", "100m"),
+        "web.yaml": builders.deployment("web"),
     }
     without = files | {"web.yaml": ""}
     repository.write(without if is_added else files).commit()
@@ -215,14 +217,16 @@ def test_neighbors_under_a_quota_are_loaded_at_both_revisions(repository, is_add
 @pytest.mark.parametrize("extra", [{}, {"kustomization.yaml": "resources: [web.yaml, env.yaml]"}])
 def test_edit_to_a_config_map_selects_only_the_workload_that_reads_it(repository, extra):
     def format_heap(size):
-        return sources.manifest("v1", "ConfigMap", "env", "shop", data={"JAVA_OPTS": f"-Xmx{size}"})
+        return builders.manifest(
+            "v1", "ConfigMap", "env", "shop", data={"JAVA_OPTS": f"-Xmx{size}"}
+        )
 
-    web = json.loads(sources.deployment("web"))
+    web = json.loads(builders.deployment("web"))
     web["spec"]["template"]["spec"]["containers"][0]["envFrom"] = [
         {"configMapRef": {"name": "env"}}
     ]
     files = {"web.yaml": json.dumps(web), "env.yaml": format_heap("64m"), **extra}
-    files["other/other.yaml"] = sources.deployment("other")
+    files["other/other.yaml"] = builders.deployment("other")
     _, report = check_edit(repository, files, {"env.yaml": format_heap("1g")})
     assert [pod["name"] for pod in report["pods"]] == ["web"]
     assert [finding["rule"] for finding in report["findings"]] == ["QOS504"]
@@ -230,18 +234,18 @@ def test_edit_to_a_config_map_selects_only_the_workload_that_reads_it(repository
 
 def test_policy_that_generates_no_quota_selects_no_neighbors(repository):
     spec = {"rules": [{"name": "signed", "verifyImages": [{"imageReferences": ["*"]}]}]}
-    files = {name: sources.deployment(name[0]) for name in ("a.yaml", "b.yaml")}
-    files["policy.yaml"] = sources.manifest("kyverno.io/v1", "ClusterPolicy", "p", "", spec=spec)
-    _, report = check_edit(repository, files, {"a.yaml": sources.deployment("a", "1Gi")})
+    files = {name: builders.deployment(name[0]) for name in ("a.yaml", "b.yaml")}
+    files["policy.yaml"] = builders.manifest("kyverno.io/v1", "ClusterPolicy", "p", "", spec=spec)
+    _, report = check_edit(repository, files, {"a.yaml": builders.deployment("a", "1Gi")})
     assert [pod["name"] for pod in report["pods"]] == ["a"]
 
 
 def generate_environments():
     files = {}
     for name in ("dev", "prod"):
-        files[f"root-{name}.yaml"] = sources.application(f"root-{name}", f"web/{name}")
-        files[f"web/{name}/web.yaml"] = sources.deployment("web")
-        files[f"web/{name}/other.yaml"] = sources.deployment("other")
+        files[f"root-{name}.yaml"] = builders.application(f"root-{name}", f"web/{name}")
+        files[f"web/{name}/web.yaml"] = builders.deployment("web")
+        files[f"web/{name}/other.yaml"] = builders.deployment("other")
     return files
 
 
@@ -257,11 +261,11 @@ def generate_environments():
 def test_only_a_new_rank_selects_the_cluster_of_a_preempting_job(
     repository, cluster, edit, expected
 ):
-    web = json.loads(sources.deployment("web"))
+    web = json.loads(builders.deployment("web"))
     web["spec"]["template"]["spec"] |= edit
-    template = json.loads(sources.deployment("job"))["spec"]["template"]
+    template = json.loads(builders.deployment("job"))["spec"]["template"]
     template["spec"] |= {"priorityClassName": "system-node-critical", "restartPolicy": "Never"}
-    job = sources.manifest("batch/v1", "Job", "job", "shop", spec={"template": template})
+    job = builders.manifest("batch/v1", "Job", "job", "shop", spec={"template": template})
     files = generate_environments() | {f"web/{cluster}/job.yaml": job}
     _, report = check_edit(repository, files, {"web/dev/web.yaml": json.dumps(web)})
     assert sorted(pod["name"] for pod in report["pods"] if pod["name"] != "job") == expected
@@ -274,7 +278,7 @@ def test_undeployed_webhook_selects_no_cluster(repository):
         "operations": ["CREATE"],
         "resources": ["pods"],
     }
-    webhook = sources.manifest(
+    webhook = builders.manifest(
         "admissionregistration.k8s.io/v1",
         "MutatingWebhookConfiguration",
         "injector",
@@ -317,7 +321,7 @@ def test_edit_of_an_operator_loads_only_the_resources_that_it_configures(reposit
     files = generate_releases(3, "256Mi") | build_operator()
     files["metrics/prometheus.yaml"] = make("Prometheus", "{resources: EQUAL}", name="metrics")
     for name in ("operator", "metrics"):
-        files[f"clusters/prod/{name}.yaml"] = sources.flux_kustomization(name, name)
+        files[f"clusters/prod/{name}.yaml"] = builders.flux_kustomization(name, name)
     counts, report = check_edit(repository, files, build_operator(flag))
     assert {pod["name"] for pod in report["pods"]} == {"operator", "metrics"}
     assert counts["status"] == status

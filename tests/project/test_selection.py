@@ -7,9 +7,9 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from tests.project import sources
-from tests.remote.download.manifests import chart_files
-from tests.scenarios.inputs.test_deployment_graph import (
+from tests.project import builders
+from tests.remote.download.builders import chart_files
+from tests.scenarios.inputs.builders import (
     LIMITS,
     RELEASE_FROM_GIT,
     URL,
@@ -18,7 +18,7 @@ from tests.scenarios.inputs.test_deployment_graph import (
     flux,
     pod,
 )
-from tests.scenarios.operators.helpers import make, make_prometheus_operator
+from tests.scenarios.operators.builders import make, make_prometheus_operator
 
 pytestmark = pytest.mark.slow
 
@@ -172,7 +172,7 @@ def test_operator_settings_are_loaded_for_its_pods(repository, check, path, is_l
     assert ("skipped operator" not in check(path, "--debug").stderr) is is_loaded
 
 
-PRIORITY_CLASS = sources.manifest("scheduling.k8s.io/v1", "PriorityClass", "batch", "", value=5)
+PRIORITY_CLASS = builders.manifest("scheduling.k8s.io/v1", "PriorityClass", "batch", "", value=5)
 TEMPLATE = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}], %s}}"
 
 
@@ -352,7 +352,7 @@ def test_change_without_workloads_says_so(repository, check):
 
 
 SUPPRESSION = "# qoslint: ignore[QOS103]\n"
-VALUES = sources.list_applications({"web": "1Gi"})
+VALUES = builders.list_applications({"web": "1Gi"})
 
 
 @pytest.mark.parametrize(
@@ -367,7 +367,7 @@ VALUES = sources.list_applications({"web": "1Gi"})
 )
 def test_equal_values_select_a_release_if_a_finding_may_differ(repository, check, old, new, names):
     files = {"root.yaml": app("root", "charts/apps"), "charts/apps/values.yaml": old}
-    repository.write(THIS_REPOSITORY | sources.APP_OF_APPS | sources.chart("charts/web") | files)
+    repository.write(THIS_REPOSITORY | builders.APP_OF_APPS | builders.chart("charts/web") | files)
     repository.commit().write({"charts/apps/values.yaml": new})
     pods = json.loads(check("--since=HEAD", "-o", "json").stdout)["pods"]
     assert [item["name"] for item in pods] == names
@@ -388,8 +388,8 @@ def test_named_context_is_loaded_from_another_variant(repository, check):
 
 
 def test_path_selects_what_a_cached_hub_deploys_to_the_cluster(repository, check):
-    edge = sources.application("web", "web").replace("in-cluster", "edge")
-    files = {"root.yaml": sources.application("root", "apps"), ".qoslint.yaml": "{}"}
+    edge = builders.application("web", "web").replace("in-cluster", "edge")
+    files = {"root.yaml": builders.application("root", "apps"), ".qoslint.yaml": "{}"}
     repository.write(files | overlay("apps", edge) | overlay("web", pod("web"))).commit()
     check()
     pods = json.loads(check("apps/kustomization.yaml", "--cluster=edge", "-o", "json").stdout)[

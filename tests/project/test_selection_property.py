@@ -15,9 +15,9 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from tests.plugin.builders import CHECK, PAGE
 from tests.plugin.conftest import Installation
-from tests.plugin.test_namespace_rules import CHECK, PAGE
-from tests.usage.snapshot.manifests import PEAK, snapshot
+from tests.usage.snapshot.builders import PEAK, snapshot
 
 pytestmark = pytest.mark.slow
 

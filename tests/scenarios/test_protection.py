@@ -8,7 +8,7 @@ from qoslint import load
 from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
 from qoslint.reports.html.document import build_explorer_document
 from qoslint.usage.measurements import NO_MEASUREMENTS
-from tests.usage.snapshot.manifests import (
+from tests.usage.snapshot.builders import (
     PEAK,
     autoscaler,
     build_object,

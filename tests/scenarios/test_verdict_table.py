@@ -5,33 +5,24 @@ import textwrap
 
 import pytest
 
+from tests.scenarios.builders import (
+    ABOVE_LIMIT,
+    CHART,
+    FLUX,
+    POD,
+    TEMPLATE,
+    UNEVALUATED,
+    URL,
+    application,
+    release,
+)
+
 pytestmark = pytest.mark.slow
 
-URL = "https://git.example/fleet.git"
-POD = """
-apiVersion: v1
-kind: Pod
-metadata: {name: web, namespace: shop}
-spec:
-  containers:
-    - {name: app, image: app, resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}}}
-"""
-ABOVE_LIMIT = POD.replace("1Gi", "3Gi")
 INVALID = POD.replace("image: app, ", "")
 BUILD = "resources: [pod.yaml]\n"
 EMPTY = "kind: Kustomization\n"
 FAILING_BUILD = BUILD + "replicas: [{name: absent, count: 1}]\n"
-
-
-def application(path, revision="HEAD", name="a"):
-    return f"""
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {{name: {name}, namespace: argocd}}
-spec:
-  destination: {{name: in-cluster, namespace: shop}}
-  source: {{repoURL: "{URL}", targetRevision: {revision}, path: {path}}}
-"""
 
 
 def overlay(directory):
@@ -64,46 +55,8 @@ FAULTS = {
     "missing file": ("kustomization.yaml", "resources: [pod.yaml, absent]"),
 }
 
-SCHEMA = {
-    "properties": {"host": {"type": "string"}, "mode": {}, "port": {"type": "integer"}},
-    "additionalProperties": False,
-}
-TEMPLATE = "chart/templates/pod.yaml"
-CHART = {
-    "chart/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
-    "chart/values.yaml": "mode: single",
-    "chart/values.schema.json": json.dumps(SCHEMA),
-    TEMPLATE: '{{ if ne .Values.mode "single" }}{{ fail "unknown mode" }}{{ end }}' + POD,
-}
-FLUX = f"""
-apiVersion: source.toolkit.fluxcd.io/v1
-kind: GitRepository
-metadata: {{name: fleet, namespace: shop}}
-spec: {{url: "{URL}"}}
----
-apiVersion: kustomize.toolkit.fluxcd.io/v1
-kind: Kustomization
-metadata: {{name: apps, namespace: shop}}
-spec:
-  path: apps
-  sourceRef: {{kind: GitRepository, name: fleet}}
-  postBuild: {{substituteFrom: [{{kind: Secret, name: variables}}]}}
-"""
 SECRET = "{kind: Secret, name: values}"
 HOST = "host: '${DOMAIN}'"
-
-
-def release(values="", sources=""):
-    text = f"""
-apiVersion: helm.toolkit.fluxcd.io/v2
-kind: HelmRelease
-metadata: {{name: web, namespace: shop}}
-spec:
-  chart: {{spec: {{chart: chart, sourceRef: {{kind: GitRepository, name: fleet}}}}}}
-  values: {{{values}}}
-  valuesFrom: [{sources}]
-"""
-    return {**CHART, "clusters/prod/sync.yaml": FLUX, "apps/web.yaml": text}
 
 
 def encrypt(ciphertext):
@@ -124,14 +77,6 @@ def openshift(default):
     return {"a.yaml": f"{head}parameters: [{{name: SIZE, value: {default}}}]\nobjects:\n  -{item}"}
 
 
-UNEVALUATED = f"""
-apiVersion: argoproj.io/v1alpha1
-kind: ApplicationSet
-metadata: {{name: tenants}}
-spec:
-  generators: [{{plugin: {{configMapRef: {{name: a}}}}}}]
-  template: {{spec: {{source: {{repoURL: "{URL}", path: chart}}}}}}
-"""
 DEPLOYED = {**overlay("web"), "a.yaml": application("web")}
 PINNED = {**DEPLOYED, "a.yaml": application("web", "v1")}
 SERVER_SIDE = {

@@ -4,7 +4,7 @@ import pytest
 
 from qoslint.config.paths import ConfigPathError, resolve_file
 from qoslint.source.worktree import UnreadableFileError, WorkTree
-from tests.remote.download.manifests import application, chart_files
+from tests.remote.download.builders import application, chart_files
 
 
 @pytest.mark.parametrize("path", [".git/config", ".GIT/config", "vendor/.git/config"])

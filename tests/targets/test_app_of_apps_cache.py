@@ -4,7 +4,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from tests.render.cache_helpers import CHART, assert_second_run_is_cached, make_cached_runner
+from tests.render.builders import CHART, assert_second_run_is_cached, make_cached_runner
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.core.gaps import Cause
 from qoslint.source.document import load_yaml
-from tests.render.cache_helpers import (
+from tests.render.builders import (
     CHART,
     OVERLAY,
     assert_second_run_is_cached,

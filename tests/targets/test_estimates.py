@@ -16,8 +16,8 @@ from qoslint.render.records import ChartSpec, Overlay
 from qoslint.render.summary import ANY, ANY_LINK
 from tests.conftest import BUILTIN_PLUGINS, Repository
 from tests.corpus import CORPUS
-from tests.project import sources
-from tests.project.test_stored_plan import PROJECTS, UNUSUAL_PROJECTS, History
+from tests.project import builders
+from tests.project.builders import PROJECTS, UNUSUAL_PROJECTS, History
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
@@ -167,8 +167,8 @@ def test_computed_output_is_covered(repository, compare):
 def test_flux_substitution_is_covered(repository, compare, text):
     variables = {"substitute": {"PART": "Range"}}
     files = {f"apps/{file}": content for file, content in build_overlay(text).items()}
-    files["clusters/prod/source.yaml"] = sources.GIT_REPOSITORY
-    files["clusters/prod/apps.yaml"] = sources.flux_kustomization("a", "apps", postBuild=variables)
+    files["clusters/prod/source.yaml"] = builders.GIT_REPOSITORY
+    files["clusters/prod/apps.yaml"] = builders.flux_kustomization("a", "apps", postBuild=variables)
     assert "Kustomization flux-system/a" in compare(repository.write(files))
 
 

@@ -11,7 +11,7 @@ import pytest
 from qoslint.core import package_data
 from qoslint.project.api import Project
 from qoslint.targets.renderers import Renderers
-from tests.render.cache_helpers import (
+from tests.render.builders import (
     CANARY,
     CHART,
     OVERLAY,

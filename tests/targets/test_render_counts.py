@@ -10,7 +10,7 @@ from qoslint.gitops.go_templates import Dialect, GoTemplateEngine
 from qoslint.render.errors import TemplateError
 from qoslint.render.helm.sourcemap import trials
 from qoslint.render.kustomize.sourcemap import trials as trial_builds
-from tests.scenarios.inputs.deployer_helpers import CHART, dump, make_application
+from tests.scenarios.inputs.builders import CHART, dump, make_application
 
 pytestmark = pytest.mark.slow
 

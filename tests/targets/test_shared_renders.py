@@ -14,7 +14,7 @@ from qoslint.project.selection.types import Selection
 from qoslint.reports.facts.document import build_facts_document
 from qoslint.source.locations import locate_refs
 from qoslint.targets.shared_renders import SharedRenders
-from tests.render.cache_helpers import (
+from tests.render.builders import (
     BUILTIN_PLUGINS,
     CANARY,
     CHART,

@@ -5,7 +5,7 @@ from unittest import mock
 import pytest
 
 from qoslint.gitops.argocd import application_set as sets
-from tests.render.cache_helpers import (
+from tests.render.builders import (
     CHART,
     OVERLAY,
     make_application,

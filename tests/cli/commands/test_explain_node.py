@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
-from tests.cli.ranking_helpers import make_pod, make_priority_class
+from tests.cli.builders import make_pod, make_priority_class
 
 NODE = "{name: worker, capacity: {memory: 4Gi, cpu: 4}, daemons: {memory: 512Mi}}"
 CONFIG = 'clusters: [{{name: main, paths: ["."], complete: true, nodes: [{}]}}]\n'

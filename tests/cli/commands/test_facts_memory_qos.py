@@ -5,7 +5,7 @@ import json
 import pytest
 
 from qoslint.core.schema import validate_json
-from tests.reports.explain.test_workload import make_pod
+from tests.reports.explain.builders import make_pod
 
 MI = 2**20
 GATE = {"featureGates": {"MemoryQoS": True}}

@@ -8,9 +8,9 @@ import pytest
 
 from qoslint.core.schema import validate_json
 from qoslint.k8s.api.quantity import parse_quantity
-from tests.cli.ranking_helpers import (
-    CONFIG,
+from tests.cli.builders import (
     FOUR_PODS,
+    RANKING_CONFIG,
     USAGE,
     make_pod,
     make_priority_class,
@@ -107,7 +107,7 @@ def test_witness_rule_reproduces_its_rank(run_rank, daemons):
         + make_pod("f", "512Mi", limit="600Mi")
         + "".join(make_pod(f"g{number}", "1Gi", limit="2Gi") for number in range(3))
     )
-    config = CONFIG.replace("{memory: 512Mi}", f"{{memory: {daemons}}}")
+    config = RANKING_CONFIG.replace("{memory: 512Mi}", f"{{memory: {daemons}}}")
     result = run_rank("--format", "json", text=text, config=config)
     (ranking,) = json.loads(result.stdout)["rankings"]
     minimum, maximum = (parse_bytes(ranking["limits"][end]) for end in ("min", "max"))
@@ -150,7 +150,7 @@ def test_text_lists_assumptions(run_rank):
 def test_shows_usage_that_meets_threshold(run_rank):
     text = run_rank("-v").stdout
     assert "Eviction can start at 3484Mi of pod usage" in text
-    text = run_rank("-v", config=CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
+    text = run_rank("-v", config=RANKING_CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
     assert "Eviction can start at any pod usage" in text
 
 
@@ -168,19 +168,19 @@ def test_no_eviction_at_configured_daemon_usage(run_rank):
 
 
 def test_explains_which_pods_share_node(run_rank):
-    single_node = CONFIG.replace("{name: node,", "{name: node, count: 1,")
+    single_node = RANKING_CONFIG.replace("{name: node,", "{name: node, count: 1,")
     assert (
         "This is the only node (count: 1) and runs 4 pods."
         in run_rank("-v", config=single_node).stdout
     )
-    listed = CONFIG.replace("{name: node,", "{name: node, pods: [{name: a}],")
+    listed = RANKING_CONFIG.replace("{name: node,", "{name: node, pods: [{name: a}],")
     text = run_rank("-v", config=listed).stdout
     assert "The node profile lists 1 pod." in text
 
 
 def test_reports_missing_memory_threshold(run_rank):
     node = 'kubelet: {evictionHard: {nodefs.available: "5%"}}}]'
-    config = CONFIG.replace("daemons: {memory: 512Mi}}]", node)
+    config = RANKING_CONFIG.replace("daemons: {memory: 512Mi}}]", node)
     result = run_rank("--format", "json", config=config)
     assert {row["earliest"]["feasible"] for row in parse_rows(result)} == {None}
     text = run_rank(config=config).stdout
@@ -213,7 +213,7 @@ SMALL = make_pod("a", "1Gi", limit="1Gi")
     ],
 )
 def test_explains_missing_feasible_ranks(run_rank, text, node, reason):
-    config = CONFIG.replace("daemons: {memory: 512Mi}", node or "daemons: {memory: 512Mi}")
+    config = RANKING_CONFIG.replace("daemons: {memory: 512Mi}", node or "daemons: {memory: 512Mi}")
     result = run_rank("-v", text=make_priority_class(0) + text, config=config)
     assert reason in result.stdout
 
@@ -281,7 +281,7 @@ def test_reports_usage_above_node_capacity(run_rank):
 
 def test_prints_fractional_amounts(run_rank):
     # Usage is half a byte above the request; CPU requests exceed the node by 100m.
-    config = CONFIG.replace("memory: 4Gi}", "memory: 4Gi, cpu: 100m}")
+    config = RANKING_CONFIG.replace("memory: 4Gi}", "memory: 4Gi, cpu: 100m}")
     both = (make_pod(name, "1500m").replace("1500m", '1500m, cpu: "100m"') for name in "ab")
     text = make_priority_class(0) + "".join(both)
     usage = "usage:\n  default/Pod/a: {memory: 2}\n  default/Pod/b: {memory: 2}\n"

@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from tests.cli.ranking_helpers import (
-    CONFIG,
+from tests.cli.builders import (
     FOUR_PODS,
+    RANKING_CONFIG,
     make_pod,
     make_priority_class,
     parse_ranking,
@@ -134,7 +134,7 @@ def test_the_generic_node_fits_every_pod(run_rank, request_, memory):
 def test_a_cluster_without_profiles_is_ranked_unless_a_profile_is_selected(
     qoslint, repository, arguments, nodes
 ):
-    config = CONFIG.replace('["."]', "[a]") + "  - {name: other, paths: [b]}\n"
+    config = RANKING_CONFIG.replace('["."]', "[a]") + "  - {name: other, paths: [b]}\n"
     repository.write({"a/all.yaml": FOUR_PODS, "b/all.yaml": FOUR_PODS, ".qoslint.yaml": config})
     rankings = json.loads(qoslint("rank", "-ojson", *arguments).stdout)["rankings"]
     assert [ranking["node"]["name"] for ranking in rankings] == nodes

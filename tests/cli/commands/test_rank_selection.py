@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.scenarios.inputs.test_deployment_graph import pod
+from tests.scenarios.inputs.builders import pod
 
 
 @pytest.fixture

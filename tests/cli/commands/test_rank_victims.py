@@ -6,9 +6,9 @@ from functools import partial
 
 import pytest
 
-from tests.cli.ranking_helpers import (
-    CONFIG,
+from tests.cli.builders import (
     FOUR_PODS,
+    RANKING_CONFIG,
     make_pod,
     make_priority_class,
     parse_ranking,
@@ -100,7 +100,7 @@ class TestBystanders:
         assert "If default/Pod/e grows, these can be evicted first" in text
 
     def test_threshold_met_within_request_evicts_bystanders(self, run_rank):
-        text = run_rank(config=CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
+        text = run_rank(config=RANKING_CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
         assert (
             "If default/Pod/b grows, these can be evicted first: default/Pod/a, default/Pod/c "
             "and default/Pod/d (2 within request)."
@@ -113,7 +113,7 @@ class TestBystanders:
 
     def test_no_bystanders_without_threshold(self, run_rank):
         node = 'kubelet: {evictionHard: {nodefs.available: "5%"}}}]'
-        config = CONFIG.replace("daemons: {memory: 512Mi}}]", node)
+        config = RANKING_CONFIG.replace("daemons: {memory: 512Mi}}]", node)
         assert "Evictions when usage grows" not in run_rank(config=config).stdout
 
 

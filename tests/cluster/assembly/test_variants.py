@@ -7,7 +7,7 @@ import pytest
 from qoslint.cluster.assembly.cluster import _ObjectFinder
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.source.document import Route
-from tests.usage.snapshot.manifests import deployment
+from tests.usage.snapshot.builders import deployment
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.validation.field import MAX_ERRORS
 from qoslint.k8s.api.workloads import decode_pod_spec
-from tests.k8s.helpers import validate_object
+from tests.k8s.builders import validate_object
 
 FEATURES = resolve_features("1.36")
 MANY = 5000

@@ -9,14 +9,14 @@ from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.defaults import set_template_defaults
 from qoslint.k8s.api.validation.field import ROOT_FIELD
 from qoslint.k8s.api.workloads import decode_workload, get_pod_template
-from tests.k8s.admission.test_pod_vectors import (
+from tests.k8s.admission.builders import (
     evaluate_admission,
     load_vector_scope,
     reconcile_messages,
+    serialize_resources,
     serialize_scope_objects,
 )
-from tests.k8s.admission.test_stored_pod_vectors import serialize_resources
-from tests.k8s.helpers import validate_object
+from tests.k8s.builders import validate_object
 
 STAGES = {
     AdmissionStage.DECODE: "decode-workload",

@@ -20,7 +20,7 @@ from qoslint.k8s.eviction.manager import (
 )
 from qoslint.k8s.eviction.pod_stats import PodStats
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal, Threshold, ThresholdValue
-from tests.k8s.eviction.test_ranking import decode_stored_pod, parse_pod_stats
+from tests.k8s.eviction.builders import decode_stored_pod, parse_pod_stats
 
 HOUR = 3600 * 10**9
 

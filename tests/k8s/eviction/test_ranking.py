@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.k8s.api.defaults import drop_disabled_fields, set_defaults_pod
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.k8s.api.workloads import decode_pod_spec
-from qoslint.k8s.eviction.pod_stats import ContainerStats, FsStats, PodStats, VolumeStats
 from qoslint.k8s.eviction.ranking import (
     RankInput,
     build_rank_input,
@@ -19,8 +16,10 @@ from qoslint.k8s.eviction.ranking import (
     usage_to_quantity,
 )
 from qoslint.k8s.kubelet.thresholds import INODE_SIGNALS, FilesystemLayout, Signal
-
-SOURCE = "kubernetes.io/config.source"
+from tests.k8s.eviction.builders import (
+    decode_stored_pod,
+    parse_pod_stats,
+)
 
 
 @pytest.mark.vectors("ranking")
@@ -127,37 +126,3 @@ def parse_layout(inputs):
     if inputs.get("splitFs"):
         return FilesystemLayout.SPLIT
     return FilesystemLayout.IMAGEFS if inputs.get("imageFs") else FilesystemLayout.NODEFS
-
-
-def decode_stored_pod(data, features):
-    """Decode and default a pod without running admission."""
-    annotations = data["metadata"].get("annotations", {})
-    decoded = decode_pod_spec(data["spec"], annotations)
-    pod, _ = set_defaults_pod(drop_disabled_fields(decoded, features), features)
-    return pod._replace(static=annotations.get(SOURCE, "api") != "api")
-
-
-def parse_pod_stats(data):
-    if data is None:
-        return None
-    return PodStats(
-        working_set=data.get("memory", {}).get("workingSetBytes"),
-        processes=data.get("process_stats", {}).get("process_count"),
-        containers=tuple(map(parse_container_stats, data.get("containers") or ())),
-        volumes=tuple(
-            VolumeStats(entry["name"], parse_fs_stats(entry)) for entry in data.get("volume", ())
-        ),
-    )
-
-
-def parse_container_stats(data):
-    return ContainerStats(
-        data["name"],
-        parse_fs_stats(data.get("rootfs", {})),
-        parse_fs_stats(data.get("logs", {})),
-        data.get("memory", {}).get("workingSetBytes"),
-    )
-
-
-def parse_fs_stats(data):
-    return FsStats(data.get("usedBytes"), data.get("inodesUsed"))

@@ -7,6 +7,7 @@ import pytest
 from qoslint.core.findings import Notice, Severity
 from qoslint.core.style import Style
 from qoslint.output.formats.registry import render_report
+from tests.output.formats.builders import APPLICATION
 
 HUMAN_FORMATS = ("text", "concise", "markdown", "github", "azure")
 POD = """
@@ -14,14 +15,6 @@ apiVersion: v1
 kind: Pod
 metadata: {name: web, namespace: shop}
 spec: {containers: [{name: c, image: x, resources: {limits: {cpu: 1, memory: 1Gi}}}]}
-"""
-APPLICATION = """
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {name: NAME, namespace: argocd}
-spec:
-  destination: {name: in-cluster, namespace: shop}
-  source: {repoURL: "https://NAME.example", chart: NAME, targetRevision: 1.0.0}
 """
 
 

@@ -10,70 +10,24 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.config.file import parse_config_text
-from qoslint.config.loader import load_config
-from qoslint.config.lookup import ProjectInputs
 from qoslint.core import schema
 from qoslint.project.api import Project
 from qoslint.project.init.generator import generate_config
-from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
 from qoslint.source.document import load_yaml
+from tests.project.init.builders import (
+    application,
+    chart,
+    deployment,
+    flux_kustomization,
+    kustomization,
+    limit_range,
+    make_config,
+    overlays,
+)
 
 HERE = Path(__file__).parent
 EXAMPLES = HERE.parents[2] / "examples"
-BUILTIN_PLUGINS = load_builtin_plugins()
-
-
-def deployment(name, namespace="shop", memory="64Mi", labels=""):
-    return f"""\
-apiVersion: apps/v1
-kind: Deployment
-metadata: {{name: "{name}"{namespace and f", namespace: {namespace}"}}}
-spec:
-  selector: {{matchLabels: {{app: "{name}"}}}}
-  template:
-    metadata: {{labels: {{app: "{name}"{labels}}}}}
-    spec:
-      containers:
-        - name: app
-          image: "registry.example/{name}:1"
-          resources: {{requests: {{memory: {memory}}}, limits: {{memory: 256Mi}}}}
-"""
-
-
-def limit_range(namespace="namespace: shop"):
-    return f"""\
-apiVersion: v1
-kind: LimitRange
-metadata: {{name: defaults, {namespace}}}
-spec: {{limits: [{{type: Container, default: {{memory: 1Gi}}}}]}}
-"""
-
-
-def application(name, path, destination='server: "https://kubernetes.default.svc"'):
-    return f"""\
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {{name: {name}, namespace: argocd}}
-spec:
-  project: default
-  source: {{repoURL: https://git.example/shop/deploy, targetRevision: main, path: {path}}}
-  destination: {{{destination}, namespace: shop}}
-"""
-
-
-def flux_kustomization(name, path):
-    return f"""\
-apiVersion: kustomize.toolkit.fluxcd.io/v1
-kind: Kustomization
-metadata: {{name: {name}, namespace: flux-system}}
-spec:
-  interval: 10m
-  path: ./{path}
-  prune: true
-  sourceRef: {{kind: GitRepository, name: flux-system}}
-"""
 
 
 def flux_bootstrap(path):
@@ -84,37 +38,6 @@ metadata: {{name: flux-system, namespace: flux-system}}
 spec: {{interval: 5m, url: "ssh://git@git.example/shop/deploy", ref: {{branch: main}}}}
 ---
 {flux_kustomization("flux-system", path)}"""
-
-
-def kustomization(*resources, memory=""):
-    text = "resources:\n" + "".join(f"  - {resource}\n" for resource in resources)
-    path = "/spec/template/spec/containers/0/resources/requests/memory"
-    patch = f"""\
-patches:
-  - target: {{kind: Deployment}}
-    patch: |
-      - {{op: replace, path: {path}, value: {memory}}}
-"""
-    return text + (patch if memory else "")
-
-
-def chart(directory, **values):
-    template = deployment("{{ .Chart.Name }}", "", "{{ .Values.memory }}")
-    return {
-        f"{directory}/Chart.yaml": f"apiVersion: v2\nname: {directory}\nversion: 1.0.0\n",
-        f"{directory}/templates/web.yaml": template,
-        f"{directory}/values.yaml": "memory: 64Mi\n",
-        **{f"{directory}/{name}": text for name, text in values.items()},
-    }
-
-
-def overlays(**namespace):
-    return {
-        "web/base/web.yaml": deployment("web", **namespace),
-        "web/base/kustomization.yaml": kustomization("web.yaml"),
-        "web/overlays/staging/kustomization.yaml": kustomization("../../base"),
-        "web/overlays/prod/kustomization.yaml": kustomization("../../base", memory="128Mi"),
-    }
 
 
 def exported_limit_range(namespace):
@@ -238,11 +161,6 @@ def sample_repository(request, repository):
         shutil.copytree(EXAMPLES / request.param, repository.root, dirs_exist_ok=True)
         (repository.root / ".qoslint.yaml").unlink()
     return request.param, repository.root
-
-
-def make_config(root, text=""):
-    file = parse_config_text(text, root, ".qoslint.yaml", "") if text else None
-    return load_config(ProjectInputs(root, (".",), file), BUILTIN_PLUGINS)
 
 
 def uncomment(text):

@@ -6,7 +6,7 @@ from qoslint.core.errors import ConfigError
 from qoslint.core.findings import Severity
 from qoslint.project.init.generator import generate_config
 from qoslint.source.document import load_yaml
-from tests.project.init.test_generator import (
+from tests.project.init.builders import (
     application,
     chart,
     deployment,

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.delivery.conftest import ActionRunner, create_installation
-from tests.remote.download.manifests import BURSTABLE, GUARANTEED, application, chart
+from tests.remote.download.builders import BURSTABLE, GUARANTEED, application, chart
 
 pytestmark = pytest.mark.slow
 

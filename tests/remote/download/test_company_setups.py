@@ -10,9 +10,8 @@ import pytest
 
 from qoslint.remote.download import policy
 from qoslint.remote.download.http import find_proxies
-from tests.remote.download.manifests import GUARANTEED, application, chart, pod
+from tests.remote.download.builders import GUARANTEED, application, chart, deploy, pod, run_hook
 from tests.remote.download.servers import PASSWORD, USER, Registry, WebServer, digest
-from tests.remote.download.test_hook import deploy, run_hook
 
 pytestmark = pytest.mark.slow
 KEYCHAIN = """#!/bin/sh

@@ -10,7 +10,7 @@ import pytest
 
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download import git, http, policy
-from tests.remote.download.manifests import application, chart, pod
+from tests.remote.download.builders import application, chart, pod
 from tests.remote.download.servers import (
     FLUX_TYPES,
     LOGIN,

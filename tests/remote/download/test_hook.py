@@ -1,28 +1,13 @@
 """The Git hook fetches only what a change needs, and waits for no host twice."""
 
-import subprocess
 import time
 
 import pytest
 
-from tests.remote.download.manifests import BURSTABLE, application, chart, chart_files, pod
+from tests.remote.download.builders import BURSTABLE, chart, chart_files, deploy, pod, run_hook
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
-
-
-def run_hook(project, files):
-    """Stage the files, check them as the hook does, and commit them. Return the report."""
-    project.write(files)
-    subprocess.run(["git", "add", "-A"], cwd=project.root, check=True)
-    report = project.run_json("check", "--staged", "--fetch")
-    project.commit()
-    return report
-
-
-def deploy(server, version, name="a", replicas=1):
-    values = f"helm: {{valuesObject: {{replicas: {replicas}}}}}"
-    return {f"{name}.yaml": application(server.url, version, "chart: web", values, name=name)}
 
 
 @pytest.mark.parametrize("version", ["1.0.0", "1.x"])

@@ -7,8 +7,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests.project.sources import manifest
-from tests.remote.download.manifests import GUARANTEED, application, chart, pod
+from tests.project.builders import manifest
+from tests.remote.download.builders import GUARANTEED, application, chart, pod
 from tests.remote.download.servers import FLUX_TYPES, digest, pack
 
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.remote.download.manifests import BURSTABLE, GUARANTEED, chart, pod
+from tests.remote.download.builders import BURSTABLE, GUARANTEED, chart, pod
 
 pytestmark = pytest.mark.slow
 MISPLACED = f"resources: {GUARANTEED}\n"

@@ -10,7 +10,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from qoslint.remote.download import http
-from tests.remote.download.manifests import application, chart
+from tests.remote.download.builders import application, chart
 from tests.remote.download.servers import (
     CHART_TYPES,
     FLUX_TYPES,

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from tests.remote.download.manifests import (
+from tests.remote.download.builders import (
     BURSTABLE,
     GUARANTEED,
     application,
@@ -19,7 +19,7 @@ from tests.remote.download.manifests import (
     release,
 )
 from tests.remote.download.servers import FLUX_TYPES, pack
-from tests.usage.snapshot.manifests import PEAK, deployment, snapshot
+from tests.usage.snapshot.builders import PEAK, deployment, snapshot
 
 RULES = "best-effort-pod,QOS901,QOS902"
 CHART_REF = "chartRef: {kind: OCIRepository, name: src}"

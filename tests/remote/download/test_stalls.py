@@ -18,8 +18,7 @@ from qoslint.remote.download.transfers import Supervisor, Transfer, get_progress
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.store import FetchFailure
 from qoslint.remote.waiting import WaitingBudget
-from tests.remote.download.manifests import application, chart, pod
-from tests.remote.download.test_hook import deploy, run_hook
+from tests.remote.download.builders import application, chart, deploy, pod, run_hook
 
 pytestmark = pytest.mark.slow
 TIMEOUT = 0.5

@@ -8,7 +8,7 @@ import pytest
 
 from qoslint.render.helm.renderers import build_helm_request
 from qoslint.render.helm.sourcemap import trials
-from tests.remote.download.manifests import application, chart_files, pod
+from tests.remote.download.builders import application, chart_files, pod
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow

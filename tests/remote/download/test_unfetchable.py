@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.remote.download.manifests import application, chart
+from tests.remote.download.builders import application, chart
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ import os
 import pytest
 
 from tests.programs import require_program
-from tests.remote.download.manifests import (
+from tests.remote.download.builders import (
     BURSTABLE,
     GUARANTEED,
     application,

@@ -13,21 +13,10 @@ from qoslint.cli.main import cli
 from qoslint.core import process
 from qoslint.render.helm.sourcemap import trials
 from tests.render.conftest import package_chart
+from tests.render.helm.builders import DEFAULTS, POD, REMOTE, chart
 
 pytestmark = pytest.mark.slow
 
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata: {name: "{{ .Release.Name }}-{{ .Chart.Name }}"}
-spec:
-  priorityClassName: "{{ .Values.server.priorityClassName }}"
-  containers:
-    - name: app
-      image: app
-      resources: {{ toJson .Values.server.resources }}
-"""
-DEFAULTS = "server: {resources: {requests: {memory: 1Gi}}}\n"
 MISPLACED = "resources: # here\n  limits: {memory: 2Gi}\n"
 MESSAGE = "`resources` has no effect on release web; did you mean `server.resources`?"
 FLUX_SOURCE = """\
@@ -36,17 +25,6 @@ kind: GitRepository
 metadata: {name: repo, namespace: shop}
 spec: {url: "https://example.com/repo.git"}
 """
-
-
-def chart(directory="web", template=POD, values=DEFAULTS, **metadata):
-    name = directory.rpartition("/")[2]
-    return {
-        f"{directory}/Chart.yaml": json.dumps(
-            {"apiVersion": "v2", "name": name, "version": "1.0.0", **metadata}
-        ),
-        f"{directory}/values.yaml": values,
-        f"{directory}/templates/pod.yaml": template,
-    }
 
 
 def nest(key, text):
@@ -215,7 +193,6 @@ def test_suggestion_in_a_loop_and_one_finding_for_a_part(repository, check):
 
 
 READS_TOP_LEVEL = chart("api", POD.replace(".server", ""), "")
-REMOTE = {"name": "db", "version": "1.0.0", "repository": "https://example.com"}
 SILENT = {
     "disabled": chart(values=DEFAULTS + nest("worker:", "enabled: false\n" + MISPLACED)),
     "disabled subchart": chart(

@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.core.style import Style
 from qoslint.reports.explain.text.workload import render_explanation
-from tests.reports.explain.test_workload import build_explanation, explain_manifest, make_pod
+from tests.reports.explain.builders import build_explanation, explain_manifest, make_pod
 
 PRIORITY_CLASS = """
     apiVersion: scheduling.k8s.io/v1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.reports.explain.test_workload import explain_manifest, make_pod
+from tests.reports.explain.builders import explain_manifest, make_pod
 
 
 def test_fractional_bytes_show_rounded_value(repository):

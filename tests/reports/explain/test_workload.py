@@ -22,21 +22,12 @@ from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.request import Request
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.text.workload import render_explanation
+from tests.reports.explain.builders import build_explanation, explain_manifest, make_pod
 
 GOLDENS = Path(__file__).parent / "goldens"
 SHOP = Path(__file__).parents[3] / "examples" / "shop"
 WORKLOADS = ("cart", "catalog", "checkout", "import", "postgres", "report")
 CHANGES = ("limits.cpu=2", "cart:requests.memory=1Gi")
-CONFIG = """
-    kubernetes: "{version}"
-    clusters:
-      - name: c
-        paths: [.]
-        complete: {complete}
-        nodes:
-          - {{name: n16, capacity: {{memory: 16Gi}}}}
-          - {{name: old, capacity: {{memory: 8Gi}}, version: "1.31", cgroup: v1}}
-"""
 
 
 @pytest.fixture(scope="module")
@@ -44,25 +35,6 @@ def shop(tmp_path_factory):
     directory = tmp_path_factory.mktemp("explain") / "shop"
     shutil.copytree(SHOP, directory)
     return directory
-
-
-def build_explanation(directory, name, *what_if):
-    project = find_project([str(directory)])
-    return (
-        Project(Request(load_config(project, load_builtin_plugins()), Selection(project.paths)))
-        .explain(name, what_if=what_if)
-        .document
-    )
-
-
-def explain_manifest(repository, text, name="p", *, version="1.36", complete="true", what_if=()):
-    """Write a manifest and return its verbose explanation, with spaces collapsed."""
-    config = CONFIG.format(version=version, complete=complete)
-    repository.write({".qoslint.yaml": config, "a.yaml": text})
-    document = build_explanation(repository.root, name, *what_if)
-    assert list(validate_json(document, "explain")) == []
-    lines = render_explanation(document, Style(verbosity=1)).split("\n")
-    return "\n".join(" ".join(line.split()) for line in lines)
 
 
 @pytest.mark.parametrize(
@@ -194,18 +166,6 @@ def test_explains_score_clamping(repository):
 def test_explains_int64_overflow(repository):
     text = explain_manifest(repository, make_pod("{requests: {memory: 10P}}"))
     assert "(the product overflows int64 to -8446744073709551616)" in text
-
-
-def make_pod(resources, extra_spec="", name="p", namespace="default"):
-    return f"""
-    apiVersion: v1
-    kind: Pod
-    metadata: {{name: {name}, namespace: {namespace}}}
-    spec:
-      {extra_spec or "restartPolicy: Always"}
-      containers:
-        - {{name: app, image: x, resources: {resources}}}
-"""
 
 
 CLASSES = """

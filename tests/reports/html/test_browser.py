@@ -8,8 +8,8 @@ import pytest
 
 import qoslint
 from tests.programs import require_variable
-from tests.remote.download.manifests import pod
-from tests.usage.snapshot.manifests import autoscaler, deployment, memory
+from tests.remote.download.builders import pod
+from tests.usage.snapshot.builders import autoscaler, deployment, memory
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ import subprocess
 import pytest
 
 from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
-from tests.remote.download.manifests import application, chart_spec, flux_source, release
-from tests.usage.snapshot.manifests import build_object, deployment
+from tests.remote.download.builders import application, chart_spec, flux_source, release
+from tests.usage.snapshot.builders import build_object, deployment
 
 KINDS = {
     "HorizontalPodAutoscaler": ("autoscaling/v2", "scaleTargetRef"),

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.builders import format_container, format_pod, format_resources
-from tests.scenarios.message_helpers import format_with_help
+from tests.scenarios.builders import format_with_help
 
 CONFIG = """
 clusters:

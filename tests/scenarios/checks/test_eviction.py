@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.scenarios.message_helpers import format_with_help
+from tests.scenarios.builders import format_with_help
 
 NODE = '{name: n16, capacity: {cpu: "4", memory: 16Gi}}'
 CLASSES = "".join(

@@ -9,35 +9,16 @@ import qoslint
 from qoslint.config.rules import load_pages
 from qoslint.core.findings import Severity
 from qoslint.project.plugin_loader import load_builtin_plugins
-
-
-def container(name, resources="{}", fields=""):
-    return f"{{name: {name}, image: x, {fields} resources: {resources}}}"
-
-
-def deployment(*containers, spec="", metadata="", name="web", replicas=1):
-    return f"""
-apiVersion: apps/v1
-kind: Deployment
-metadata: {{name: {name}, namespace: shop}}
-spec:
-  replicas: {replicas}
-  selector: {{matchLabels: {{app: web}}}}
-  template:
-    metadata: {{labels: {{app: web}}, {metadata}}}
-    spec:
-      containers: [{", ".join(containers)}]
-      {spec}
-"""
-
-
-def app(resources, fields="", **options):
-    return deployment(container("app", resources, fields), **options)
-
-
-def beside(kind, spec, version="v1", name="a"):
-    metadata = f"{{name: {name}, namespace: shop}}"
-    return f"---\napiVersion: {version}\nkind: {kind}\nmetadata: {metadata}\nspec: {spec}\n"
+from tests.scenarios.checks.builders import (
+    AUTOSCALER,
+    EQUAL,
+    MEMORY,
+    TARGET,
+    app,
+    beside,
+    container,
+    deployment,
+)
 
 
 def limit_range(fields, kind="Container", name="a"):
@@ -72,10 +53,6 @@ def snapshot(measurement):
     )
 
 
-TARGET = "{apiVersion: apps/v1, kind: Deployment, name: web}"
-AUTOSCALER = beside(
-    "HorizontalPodAutoscaler", f"{{scaleTargetRef: {TARGET}, maxReplicas: 5}}", "autoscaling/v2"
-)
 MEMORY_AUTOSCALER = beside(
     "HorizontalPodAutoscaler",
     f"{{scaleTargetRef: {TARGET}, maxReplicas: 4, metrics: ["
@@ -95,8 +72,6 @@ LARGE_VOLUME = app(
     "volumeMounts: [{name: spool, mountPath: /spool}],",
     spec="volumes: [{name: spool, emptyDir: {sizeLimit: 20Gi}}]",
 )
-EQUAL = "{limits: {cpu: 1, memory: 1Gi}}"
-MEMORY = "{requests: {memory: 1Gi}}"
 MESHED = "annotations: {linkerd.io/inject: enabled}"
 NODES = 'nodes: [{name: small, capacity: {cpu: "4", memory: 16Gi}}]'
 PROXY = "config.linkerd.io/proxy"

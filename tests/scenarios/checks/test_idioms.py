@@ -5,8 +5,7 @@ import json
 import pytest
 
 from qoslint.core.findings import Severity
-from tests.scenarios.inputs.deployer_helpers import dump, make, make_release
-from tests.scenarios.inputs.test_deployment_graph import chart, flux, list_rules, pod
+from tests.scenarios.inputs.builders import chart, dump, flux, list_rules, make, make_release, pod
 
 slow = pytest.mark.slow
 

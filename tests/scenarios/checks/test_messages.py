@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.cli.main import cli
 from qoslint.core.gaps import Cause
-from tests.scenarios.message_helpers import format_with_help
+from tests.scenarios.builders import format_with_help
 
 POD = """
 apiVersion: v1

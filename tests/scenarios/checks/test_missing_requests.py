@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from qoslint.core.errors import ConfigError
-from tests.scenarios.checks.test_following_advice import (
+from tests.scenarios.checks.builders import (
     AUTOSCALER,
     EQUAL,
     MEMORY,

@@ -5,9 +5,9 @@ import json
 import pytest
 
 from qoslint.core.findings import Severity
-from tests.fixing.test_guards import autoscaler
-from tests.scenarios.operators.helpers import EQUAL, make
-from tests.usage.snapshot.manifests import build_object, deployment, memory
+from tests.fixing.builders import autoscaler
+from tests.scenarios.operators.builders import EQUAL, make
+from tests.usage.snapshot.builders import build_object, deployment, memory
 
 HOST_PATH = "      volumes: [{name: logs, hostPath: {path: /var/log}}]\n"
 

@@ -8,7 +8,7 @@ import random
 import pytest
 
 from tests.conftest import Repository
-from tests.scenarios.message_helpers import format_with_help
+from tests.scenarios.builders import format_with_help
 
 POD_COUNT = 400
 AMOUNTS = ("0", "100m", "1")

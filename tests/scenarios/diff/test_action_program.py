@@ -11,7 +11,7 @@ from qoslint.core.errors import UsageError
 from qoslint.project.loader import RevisionLoader
 from qoslint.source.document import load_yaml
 from tests.builders import format_container, format_memory, format_workload
-from tests.scenarios.diff.test_gate import REMOTE_RELEASE
+from tests.scenarios.diff.builders import REMOTE_RELEASE
 
 ACTION = load_yaml((Path(__file__).parents[3] / "action.yml").read_text("utf-8"))
 POD = """\

@@ -6,7 +6,7 @@ import tarfile
 
 import pytest
 
-from tests.scenarios.diff_helpers import make_limit_range
+from tests.scenarios.builders import make_limit_range
 
 slow = pytest.mark.slow
 

@@ -8,7 +8,7 @@ import pytest
 from qoslint.discovery.plan import scanner
 from qoslint.gitops.argocd.application_set import Expander
 from qoslint.project import loader
-from tests.scenarios.diff.test_gate import INVALID_POD, POD, list_errors, make_application
+from tests.scenarios.diff.builders import INVALID_POD, POD, list_errors, make_application
 
 URL = "https://git.example/fleet.git"
 TEAMS = {

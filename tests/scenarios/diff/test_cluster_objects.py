@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.scenarios.diff_helpers import CONFIG, make_limit_range
+from tests.scenarios.builders import DIFF_CONFIG, make_limit_range
 
 PLAIN = """
     apiVersion: apps/v1
@@ -33,7 +33,7 @@ def list_indirect_changes(history):
 def test_deleting_limit_range_changes_qos_classes(history):
     history.commit(
         {
-            ".qoslint.yaml": CONFIG,
+            ".qoslint.yaml": DIFF_CONFIG,
             "api.yaml": API,
             "web.yaml": WEB,
             "limits.yaml": make_limit_range(
@@ -88,7 +88,7 @@ def test_removing_max_removes_default_limit(history):
           memory: 1Gi
     """,
     )
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": API, "limits.yaml": limits})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": API, "limits.yaml": limits})
     history.commit({"limits.yaml": limits.replace('        cpu: "2"\n', "")})
     output = history.diff("HEAD~1", "-v")
     assert (
@@ -132,7 +132,7 @@ def test_priority_value_changes_only_the_pods_of_its_class(history):
         + limited
         for name, level in (("api", "high"), ("batch", "low"))
     }
-    history.commit({".qoslint.yaml": CONFIG, "levels.yaml": priority_classes, **manifests})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "levels.yaml": priority_classes, **manifests})
     history.commit({"levels.yaml": priority_classes.replace("value: 10\n", "value: 5000\n")})
     output = history.diff("HEAD~1", "-v")
     assert (
@@ -160,7 +160,7 @@ def test_disabling_threshold_merge_disables_memory_eviction(history):
     """
     history.commit(
         {
-            ".qoslint.yaml": CONFIG.replace(
+            ".qoslint.yaml": DIFF_CONFIG.replace(
                 "memory: 16Gi}}]", "memory: 16Gi}, kubeletConfig: kubelet.yaml}]"
             ),
             "kubelet.yaml": kubelet,
@@ -190,7 +190,7 @@ Compared HEAD~1 (ec78745f912e) with the working tree.
 
 
 def test_new_quota_rejects_pods_without_limits(history):
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": API})
     history.commit(
         {
             "quota.yaml": """
@@ -229,7 +229,7 @@ def test_diff_and_finding_identify_init_container(history):
         for name in ("api", "web")
     }
     limits = make_limit_range("defaults", "shop", "defaultRequest: {memory: 256Mi}")
-    history.commit({".qoslint.yaml": CONFIG, "limits.yaml": limits, **texts})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "limits.yaml": limits, **texts})
     history.commit({"limits.yaml": limits.replace("256Mi", "128Mi")})
     difference = history.changes("HEAD~1")["workloads"][0]["differences"][0]
     assert difference["containerType"] == "init"
@@ -293,7 +293,7 @@ def test_priority_class_is_recreated_only_for_an_immutable_field(history, fields
     ],
 )
 def test_node_change_mentions_a_lost_memory_threshold(history, files, signal, expected):
-    config = CONFIG.replace("16Gi}", "16Gi}, kubeletConfig: kubelet.yaml")
+    config = DIFF_CONFIG.replace("16Gi}", "16Gi}, kubeletConfig: kubelet.yaml")
     kubelet = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
     history.commit({**files, ".qoslint.yaml": config, "kubelet.yaml": kubelet})
     history.commit({"kubelet.yaml": kubelet + f"evictionHard: {{{signal}.available: 1Gi}}"})
@@ -301,8 +301,8 @@ def test_node_change_mentions_a_lost_memory_threshold(history, files, signal, ex
 
 
 def test_added_node_profile_is_no_indirect_change(history):
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
-    history.commit({".qoslint.yaml": CONFIG.replace("n16", "large")})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": API})
+    history.commit({".qoslint.yaml": DIFF_CONFIG.replace("n16", "large")})
     assert list_indirect_changes(history) == []
 
 
@@ -319,8 +319,8 @@ def test_deleted_priority_class_is_reported_on_a_remaining_workload(history):
 
 def test_new_capacity_is_reported_for_the_node_and_its_workloads(history):
     api = API + "              resources: {requests: {memory: 1Gi}}\n"
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": api})
-    history.commit({".qoslint.yaml": CONFIG.replace("16Gi", "8Gi")})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": api})
+    history.commit({".qoslint.yaml": DIFF_CONFIG.replace("16Gi", "8Gi")})
     labels = {label for finding in list_indirect_changes(history) for label in finding["objects"]}
     assert labels == {"Deployment shop/api", "node profile n16"}
 

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from tests.cluster.mutation.builders import admission_policy, manifest
-from tests.remote.download.manifests import GUARANTEED, chart_files, pod
+from tests.remote.download.builders import GUARANTEED, chart_files, pod
 
 WEB = {"web/a.yaml": pod("a", GUARANTEED), "web/b.yaml": pod("b", GUARANTEED)}
 

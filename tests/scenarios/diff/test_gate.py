@@ -1,55 +1,23 @@
 """What fails `check --since` and `--staged`, beyond a new error on an edited line."""
 
-import json
-import textwrap
-
 import pytest
-from click.testing import CliRunner
 
-from qoslint.cli.main import cli
-from tests.scenarios.diff_helpers import make_limit_range
-
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata: {name: api, namespace: shop}
-spec:
-  containers:
-    - name: app
-      image: registry.example/app:1
-      resources:
-        requests: {cpu: "1", memory: 1Gi}
-        limits: {cpu: "1", memory: 1Gi}
-"""
-INVALID_POD = POD.replace('limits: {cpu: "1"', "limits: {cpu: 500m").replace("api,", "bad,")
-CLASS = "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: high}\nvalue: 9\n"
-LOOSE, TIGHT = (
-    make_limit_range("caps", "shop", f"max: {{memory: {size}}}") for size in ("2Gi", "512Mi")
+from tests.scenarios.diff.builders import (
+    CHART,
+    CLASS,
+    FLUX_SYNC,
+    INVALID_POD,
+    LOCAL_RELEASE,
+    LOOSE,
+    POD,
+    REMOTE_APPLICATION,
+    REMOTE_RELEASE,
+    TIGHT,
+    VALUES_MAP,
+    check,
+    list_errors,
+    make_application,
 )
-
-
-def make_application(name, path):
-    return textwrap.dedent(f"""\
-        apiVersion: argoproj.io/v1alpha1
-        kind: Application
-        metadata: {{name: {name}, namespace: argocd}}
-        spec:
-          source: {{repoURL: "https://git.example/fleet.git", path: {path}}}
-          destination: {{name: prod, namespace: shop}}
-    """)
-
-
-def check(history, *arguments):
-    result = CliRunner().invoke(cli, ["check", *arguments, "--format=json"], standalone_mode=False)
-    assert result.exception is None
-    return result.return_value, json.loads(result.stdout)
-
-
-def list_errors(history, *arguments):
-    status, report = check(history, *arguments)
-    errors = [item for item in report["findings"] if item["severity"] == "error"]
-    assert status == bool(errors)
-    return errors
 
 
 def test_renamed_class_is_one_error_that_names_its_user(history):
@@ -198,19 +166,6 @@ def test_file_of_another_tool_is_a_new_gap_only_once(history, files):
     assert check(history, "--since", "HEAD~1", "--require-complete")[0] == 0
 
 
-FLUX_SYNC = """\
-apiVersion: kustomize.toolkit.fluxcd.io/v1
-kind: Kustomization
-metadata: {name: apps, namespace: flux-system}
-spec: {path: apps, sourceRef: {kind: GitRepository, name: fleet}}
----
-apiVersion: source.toolkit.fluxcd.io/v1
-kind: GitRepository
-metadata: {name: fleet, namespace: flux-system}
-spec: {url: "https://git.example/fleet.git"}
-"""
-
-
 @pytest.mark.slow
 def test_ignoring_an_input_of_a_flux_build_fails(history):
     history.git("remote", "add", "origin", "https://git.example/fleet.git")
@@ -245,33 +200,6 @@ def test_fingerprint_of_a_shared_line_is_the_same_in_partial_runs(history):
         assert partial["fingerprint"] == full["fingerprint"]
 
 
-REMOTE_APPLICATION = """\
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {name: web, namespace: argocd}
-spec:
-  sources:
-    - repoURL: https://charts.example
-      chart: web
-      targetRevision: 1.0.0
-      helm: {valueFiles: [$values/values/web.yaml]}
-    - {repoURL: "https://git.example/fleet.git", ref: values}
-  destination: {name: prod, namespace: shop}
-"""
-REMOTE_RELEASE = """\
-apiVersion: helm.toolkit.fluxcd.io/v2
-kind: HelmRelease
-metadata: {name: web, namespace: shop}
-spec:
-  chart: {spec: {chart: web, version: 1.0.0, sourceRef: {kind: HelmRepository, name: charts}}}
-  valuesFrom: [{kind: ConfigMap, name: web}]
-"""
-VALUES_MAP = """\
-apiVersion: v1
-kind: ConfigMap
-metadata: {name: web, namespace: shop}
-data: {values.yaml: "replicas: 1"}
-"""
 ARGO_PROJECT = {
     "argocd/web.yaml": REMOTE_APPLICATION,
     "argocd/classes.yaml": make_application("classes", "classes"),
@@ -323,22 +251,7 @@ def test_deleted_values_file_fails_although_another_is_missing(history, chart):
     assert "still needs values/web.yaml" in error["message"]
 
 
-CHART = {
-    "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
-    "web/templates/pod.yaml": POD,
-}
 OBJECT = "apiVersion: v1\nkind: %s\nmetadata: {name: other}\ndata:\n"
-LOCAL_RELEASE = """\
-apiVersion: helm.toolkit.fluxcd.io/v2
-kind: HelmRelease
-metadata: {name: web, namespace: shop}
-spec:
-  chart:
-    spec:
-      chart: web
-      sourceRef: {kind: GitRepository, name: flux-system}
-      valuesFiles: [absent.yaml, web/size.yaml]
-"""
 HELMFILE = "releases: [{name: web, chart: ./web, values: [%s, web/size.yaml]}]"
 INCOMPLETE_RELEASES = {
     "argocd": {

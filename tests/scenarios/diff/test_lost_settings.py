@@ -5,7 +5,7 @@ import textwrap
 
 import pytest
 
-from tests.project import sources
+from tests.project import builders
 
 CONTAINER = """\
     - name: {}
@@ -55,7 +55,7 @@ def pod(**limits):
 
 
 def application(*files):
-    return {"app.yaml": sources.application("web", "web", helm={"valueFiles": files})}
+    return {"app.yaml": builders.application("web", "web", helm={"valueFiles": files})}
 
 
 KUSTOMIZE = {
@@ -74,7 +74,7 @@ HELM = {
     "web/shared.yaml": VALUES.format("512Mi"),
     "web/large.yaml": VALUES.format("2Gi"),
 }
-FLUX = {**CHART, "source.yaml": sources.GIT_REPOSITORY, "release.yaml": RELEASE}
+FLUX = {**CHART, "source.yaml": builders.GIT_REPOSITORY, "release.yaml": RELEASE}
 
 
 @pytest.fixture
@@ -82,7 +82,7 @@ def check(history):
     """Return a function that gives the warnings and errors of a change, with their lines."""
 
     def run(before, after, *options):
-        history.git("remote", "add", "origin", sources.URL)
+        history.git("remote", "add", "origin", builders.URL)
         history.commit(before).commit(after)
         result = history.run("check", "--since=HEAD~1", "--format=json", *options)
         findings = []

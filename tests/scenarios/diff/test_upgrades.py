@@ -10,7 +10,7 @@ from qoslint.render.helm import rendering
 from qoslint.render.helm.error_keys import find_named_key
 from qoslint.render.helm.sourcemap import trials
 from qoslint.render.records import ValuesLayer
-from tests.project import sources
+from tests.project import builders
 
 slow = pytest.mark.slow
 SIZED = {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"memory": "1Gi"}}
@@ -23,7 +23,7 @@ def workload(name, containers, kind="Deployment", **fields):
     ]
     template = {"metadata": {"labels": {"app": name}}, "spec": {"containers": items}}
     spec = {"selector": {"matchLabels": {"app": name}}, "template": template, **fields}
-    text = sources.manifest("apps/v1", kind, f"{{{{ .Release.Name }}}}-{name}", "", spec=spec)
+    text = builders.manifest("apps/v1", kind, f"{{{{ .Release.Name }}}}-{name}", "", spec=spec)
     return text.replace('"<', "{{ toJson ").replace('>"', " }}")
 
 
@@ -36,8 +36,8 @@ def chart(version, *templates, values="{}"):
 
 
 def release(name="a", **values):
-    spec = {"chart": {"spec": {"chart": "vendor/db", "sourceRef": sources.FLUX_SOURCE}}}
-    text = sources.manifest(
+    spec = {"chart": {"spec": {"chart": "vendor/db", "sourceRef": builders.FLUX_SOURCE}}}
+    text = builders.manifest(
         "helm.toolkit.fluxcd.io/v2", "HelmRelease", name, "shop", spec={**spec, "values": values}
     )
     return {f"apps/{name}.yaml": text}
@@ -46,10 +46,10 @@ def release(name="a", **values):
 @pytest.fixture
 def upgrade(history):
     """Return a function that commits two revisions, and gives the findings of the change."""
-    history.git("remote", "add", "origin", sources.URL)
+    history.git("remote", "add", "origin", builders.URL)
     flux = {
-        "cluster/source.yaml": sources.GIT_REPOSITORY,
-        "cluster/apps.yaml": sources.flux_kustomization("apps", "apps"),
+        "cluster/source.yaml": builders.GIT_REPOSITORY,
+        "cluster/apps.yaml": builders.flux_kustomization("apps", "apps"),
     }
 
     def run(before, after, *options):
@@ -150,7 +150,7 @@ def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
         files = chart(version, workload("web", {"app": {"limits": {"memory": memory}}}))
         charts = "helmGlobals: {chartHome: vendor}\nhelmCharts: [{name: db, releaseName: a}]\n"
         files["kustomization.yaml"] = f"resources: [own.yaml]\n{charts}"
-        files["own.yaml"] = sources.deployment("own", memory)
+        files["own.yaml"] = builders.deployment("own", memory)
         return {f"prod/{name}": text for name, text in files.items()}
 
     history.commit(build("1.0.0", "1Gi")).commit(build("2.0.0", "512Mi"))
@@ -193,12 +193,12 @@ def test_an_ineffective_value_does_not_hide_a_lost_setting_of_another_release(up
     def build(patched, **values):
         path = "/spec/template/spec/containers/0/resources/limits/memory"
         patch = {"target": {"name": patched}, "patch": f"- {{op: add, path: {path}, value: 1Gi}}"}
-        other = sources.helm_release(
+        other = builders.helm_release(
             "b", "2Gi", postRenderers=[{"kustomize": {"patches": [patch]}}]
         )
         return {"apps/a.yaml": release(**values)["apps/a.yaml"] + "---\n" + other}
 
-    charts = chart("1.0.0", workload("web", {"app": SIZED})) | sources.chart("charts/web")
+    charts = chart("1.0.0", workload("web", {"app": SIZED})) | builders.chart("charts/web")
 
     findings = upgrade(charts | build("nothing"), build("b", worker={"resources": SIZED}))
 

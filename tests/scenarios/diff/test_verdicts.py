@@ -6,7 +6,7 @@ from typing import ClassVar, NamedTuple
 
 import pytest
 
-from tests.scenarios.diff.test_gate import (
+from tests.scenarios.diff.builders import (
     CHART,
     CLASS,
     FLUX_SYNC,

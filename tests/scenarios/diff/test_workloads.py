@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.scenarios.diff_helpers import CONFIG, make_limit_range
+from tests.scenarios.builders import DIFF_CONFIG, make_limit_range
 
 API = """
     apiVersion: apps/v1
@@ -28,13 +28,13 @@ API = """
 
 def diff_edit(history, old, new):
     """Commit an edit to the Deployment and return the diff output."""
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": API})
     history.commit({"api.yaml": API.replace(old, new)})
     return history.diff("HEAD~1", "-v")
 
 
 def test_injection_label_changes_qos_class(history):
-    config = f"{CONFIG}        injectors: [istio]\n"
+    config = f"{DIFF_CONFIG}        injectors: [istio]\n"
     expected = API.replace(
         "      namespace: shop\n",
         "      namespace: shop\n      annotations: {qoslint.dev/expect-qos: Guaranteed}\n",
@@ -71,7 +71,7 @@ Compared HEAD~1 (e51585e1c980) with the working tree.
 
 def test_moved_workload_gets_limits_of_new_namespace(history):
     limits = make_limit_range("caps", "batch", "max: {memory: 512Mi}")
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": API, "limits.yaml": limits})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": API, "limits.yaml": limits})
     history.commit({"api.yaml": API.replace("namespace: shop", "namespace: batch")})
     output = history.diff("HEAD~1", "-v")
     assert (
@@ -127,7 +127,7 @@ Compared HEAD~1 (4b6aa49f83b7) with the working tree.
 
 
 def test_lists_added_and_removed_workloads(history):
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": API})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": API})
     bare = API[: API.index("              resources")]
     job = bare.replace("name: api\n", "name: worker\n").replace("namespace: shop", "namespace: ops")
     history.commit({"worker.yaml": job.replace("app:1", "worker:1")}, "api.yaml")
@@ -191,7 +191,7 @@ Compared HEAD~1 (e42fb67e1ea9) with the working tree.
 )
 def test_blocked_rollout_leaves_stale_qos_class(history, kind, setting, advice):
     text = API.replace("Deployment", kind).replace("selector:", f"{setting}\n      selector:")
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": text})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": text})
     history.commit({"api.yaml": text.replace('limits: {cpu: "1", ', "limits: {")})
     output = history.run("check", "--since", "HEAD~1", "--select", "QOS006").stdout
     assert f"help: {advice}" in output if advice else "QOS006" not in output
@@ -216,6 +216,6 @@ def test_advice_for_a_stale_qos_class_fits_the_kind(history, api, kind, advice):
         metadata: {name: defaults, namespace: shop}
         spec: {limits: [{type: Container, default: {memory: 1Gi}}]}
     """
-    history.commit({".qoslint.yaml": CONFIG, "api.yaml": text})
+    history.commit({".qoslint.yaml": DIFF_CONFIG, "api.yaml": text})
     history.commit({"limits.yaml": limits})
     assert advice in history.run("check", "--since=HEAD~1", "--select=QOS006").stdout

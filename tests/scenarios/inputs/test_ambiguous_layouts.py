@@ -5,18 +5,20 @@ import re
 import pytest
 
 from qoslint.core.findings import NoticeKind, Severity
-from tests.scenarios.inputs.test_deployment_graph import (
+from tests.scenarios.inputs.builders import (
     LIMITS,
     PODS,
+    REMOTES,
+    UNSIZED,
     URL,
     app,
     chart,
     flux,
+    list_notices,
     list_pods,
     list_rules,
     pod,
 )
-from tests.scenarios.inputs.test_guesses import REMOTES, UNSIZED, list_notices
 
 slow = pytest.mark.slow
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.scenarios.inputs.deployer_helpers import (
+from tests.scenarios.inputs.builders import (
     CHART,
     GIT_REPOSITORY,
     POD,

@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.scenarios.inputs.deployer_helpers import (
+from tests.scenarios.inputs.builders import (
     CHART,
+    DEPLOYER_URL,
     GIT_REPOSITORY,
     POD,
-    URL,
     dump,
     get_limits,
     make_application,
@@ -59,7 +59,7 @@ def test_restricted_build_names_the_option_that_allows_it(repository):
     assert get_limits(repository) == {"memory": "256Mi"}
 
 
-SOURCE = {"repoURL": URL, "path": "chart"}
+SOURCE = {"repoURL": DEPLOYER_URL, "path": "chart"}
 PATCH = {"patch": "[]", "target": "Pod"}
 
 
@@ -106,7 +106,7 @@ def test_malformed_deployer_gives_one_message_at_its_line(repository, deployer, 
         **chart,
         "a.yaml": text,
         "pod.yaml": SMALL_POD,
-        ".qoslint.yaml": f"remotes: {{{URL}: .}}",
+        ".qoslint.yaml": f"remotes: {{{DEPLOYER_URL}: .}}",
     }
     report = repository.write(files).check()
     (finding,) = (item for item in report.findings if item.rule == "QOS901")
@@ -137,7 +137,7 @@ def test_bootstrap_that_also_deploys_the_root(repository):
                 metadata: {{name: web}}
                 spec:
                   source:
-                    repoURL: {URL}
+                    repoURL: {DEPLOYER_URL}
                     path: chart
                     helm:
                       values: |
@@ -165,7 +165,7 @@ def test_managed_namespace_does_not_deploy_an_unlisted_application(repository):
         "argocd/apps/web.yaml": dump(unlisted),
         "db/pod.yaml": SMALL_POD.replace("web", "db"),
         "chart/pod.yaml": SMALL_POD,
-        ".qoslint.yaml": f"remotes: {{{URL}: .}}",
+        ".qoslint.yaml": f"remotes: {{{DEPLOYER_URL}: .}}",
     }
     pods = repository.write(files).check().pods
     assert [pod.name for pod in pods if pod.cluster == "in-cluster"] == ["db"]

@@ -9,44 +9,23 @@ from qoslint.cli.main import cli
 from qoslint.core.findings import Severity
 from qoslint.core.gaps import Cause
 from qoslint.core.schema import validate_json
-from tests.usage.snapshot.manifests import snapshot
+from tests.scenarios.inputs.builders import (
+    LIMITS,
+    LOCAL,
+    PODS,
+    RELEASE_FROM_GIT,
+    URL,
+    app,
+    chart,
+    flux,
+    list_pods,
+    list_rules,
+    pod,
+)
+from tests.usage.snapshot.builders import snapshot
 
-URL = "https://git.example/deploy"
-LOCAL = "server: https://kubernetes.default.svc"
-LIMITS = """\
-apiVersion: v1
-kind: LimitRange
-metadata: {name: limits, namespace: shop}
-spec: {limits: [{type: Container, max: {memory: 1Gi}}]}
----
-"""
 BROKEN = "resources: [missing.yaml]\n"
 slow = pytest.mark.slow
-
-
-def pod(name, memory="2Gi", spec=""):
-    return f"""\
-apiVersion: v1
-kind: Pod
-metadata: {{name: {name}, namespace: shop}}
-spec:
-  containers: [{{name: c, image: i, resources: {{limits: {{cpu: 1, memory: "{memory}"}}}}}}]
-  {spec}
----
-"""
-
-
-def app(name, path, destination=LOCAL, source="", spec=""):
-    return f"""\
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {{name: {name}, namespace: argocd}}
-spec:
-  source: {{repoURL: {URL}, path: "{path}", {source}}}
-  destination: {{{destination}, namespace: shop}}
-  {spec}
----
-"""
 
 
 def secret(name, server):
@@ -59,44 +38,6 @@ stringData: {{name: {name}, server: "{server}"}}
 """
 
 
-def flux(name, path, spec=""):
-    return f"""\
-apiVersion: kustomize.toolkit.fluxcd.io/v1
-kind: Kustomization
-metadata: {{name: {name}, namespace: flux-system}}
-spec:
-  path: ./{path}
-  sourceRef: {{kind: GitRepository, name: flux-system}}
-  {spec}
----
-"""
-
-
-def chart(template, **values):
-    return {
-        "chart/Chart.yaml": "apiVersion: v2\nname: chart\nversion: 1.0.0\n",
-        "chart/templates/all.yaml": template,
-        **{f"chart/values-{name}.yaml": text for name, text in values.items()},
-    }
-
-
-def list_pods(repository, *paths):
-    clusters = repository.facts(*paths)["clusters"]
-    return {
-        item["name"]: " ".join(pod["name"] for pod in item["pods"])
-        for item in clusters
-        if item["pods"] or item["name"] != "standalone"
-    }
-
-
-def list_rules(repository, *paths, severity=Severity.ERROR):
-    report = repository.check(*paths)
-    assert not report.failed_checks
-    return sorted({finding.rule for finding in report.findings if finding.severity is severity})
-
-
-PODS = {"a/pod.yaml": pod("a"), "b/pod.yaml": pod("b", "1Gi") + LIMITS}
-"""Pod a is rejected if it shares a cluster with b."""
 FLEET = {**PODS, "argo/apps.yaml": app("a", "a", "name: east") + app("b", "b", "name: west")}
 SPLIT = {"east": "a", "west": "b"}
 LAYOUTS = {
@@ -713,14 +654,6 @@ def test_failure_says_nothing_about_another_revision(repository, revision, error
     application = app("a", "a", source=f"targetRevision: {revision}")
     repository.write({"a/kustomization.yaml": BROKEN, "app.yaml": application})
     assert list_rules(repository) == errors
-
-
-RELEASE_FROM_GIT = """\
-apiVersion: helm.toolkit.fluxcd.io/v2
-kind: HelmRelease
-metadata: {name: web, namespace: flux-system}
-spec: {chart: {spec: {chart: ./chart, sourceRef: {kind: GitRepository, name: flux-system}}}}
-"""
 
 
 @slow

@@ -5,11 +5,11 @@ import pytest
 from qoslint.core.gaps import Cause
 from qoslint.discovery.plan.accounting import may_be_values
 from qoslint.render.parsing import has_setting
-from tests.project import sources
+from tests.project import builders
 
 SIZED = "agent:\n  resources:\n    limits: {memory: 1Gi}\n"
-WEB = sources.deployment("web", "256Mi")
-MINER = sources.deployment("miner", "256Mi")
+WEB = builders.deployment("web", "256Mi")
+MINER = builders.deployment("miner", "256Mi")
 PLAYBOOK = """\
 - hosts: localhost
   tasks:
@@ -125,7 +125,7 @@ def test_defaults_of_a_library_chart_are_not_listed(repository):
 
 @pytest.mark.slow
 def test_link_to_used_values_is_not_listed(repository):
-    repository.write(sources.chart("web") | {"web/values-prod.yaml": SIZED})
+    repository.write(builders.chart("web") | {"web/values-prod.yaml": SIZED})
     (repository.root / "agent.yaml").symlink_to("web/values-prod.yaml")
     assert list_gaps(repository, {}) == {}
 
@@ -144,7 +144,7 @@ def test_patch_that_an_own_kustomization_drops_is_listed(repository, directory, 
 
 def test_unused_component_is_listed_with_its_own_cause(repository):
     files = {
-        "root.yaml": sources.application("web", "apps/web"),
+        "root.yaml": builders.application("web", "apps/web"),
         "apps/web/web.yaml": WEB,
         "large/kustomization.yaml": "kind: Component\npatches:\n- path: ../raise.yaml\n"
         f"- patch: |\n    {RAISE}",
@@ -158,8 +158,8 @@ def test_unused_component_is_listed_with_its_own_cause(repository):
 
 @pytest.mark.slow
 def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
-    files = sources.chart("charts/web") | {
-        "root.yaml": sources.application("web", "charts/web", helm={"valueFiles": ["prod.yaml"]}),
+    files = builders.chart("charts/web") | {
+        "root.yaml": builders.application("web", "charts/web", helm={"valueFiles": ["prod.yaml"]}),
         "charts/web/templates/notes.yaml": '{{ $_ := .Files.Get "files/agent.yaml" }}',
         "charts/web/prod.yaml": SIZED,
         "charts/web/values-qa.yaml": SIZED,
@@ -171,7 +171,7 @@ def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
 
 @pytest.mark.slow
 def test_values_of_a_failed_chart_are_not_listed_again(repository):
-    files = sources.chart("web") | {
+    files = builders.chart("web") | {
         "web/templates/broken.yaml": '{{ fail "no" }}',
         "web/values-qa.yaml": SIZED,
     }
@@ -182,8 +182,8 @@ def test_values_of_a_failed_chart_are_not_listed_again(repository):
 def test_gitops_excludes_a_file_only_explicitly(repository):
     directory = {"recurse": True, "exclude": "skipped.yaml"}
     files = {
-        "root.yaml": sources.application("plain", "plain", directory=directory),
-        "app.yaml": sources.application("built", "built"),
+        "root.yaml": builders.application("plain", "plain", directory=directory),
+        "app.yaml": builders.application("built", "built"),
         "plain/web.yaml": WEB,
         "plain/skipped.yaml": SIZED,
         "plain/stray.yaml": SIZED,
@@ -203,7 +203,7 @@ def test_gitops_excludes_a_file_only_explicitly(repository):
     ids=["data", "values"],
 )
 def test_change_cannot_hide_a_new_manifest(history, reader):
-    history.commit(sources.chart("charts/web")).commit({"k8s/miner.yaml": MINER, **reader})
+    history.commit(builders.chart("charts/web")).commit({"k8s/miner.yaml": MINER, **reader})
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
     history.commit({"web.yaml": WEB})
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
@@ -213,7 +213,7 @@ def test_change_cannot_hide_a_new_manifest(history, reader):
 @pytest.mark.parametrize(
     "files",
     [
-        {"root.yaml": sources.application("k8s", "k8s")},
+        {"root.yaml": builders.application("k8s", "k8s")},
         {"kustomization.yaml": "resources: [k8s/miner.yaml]"},
         {"k8s/miner.yaml": "kind: Deployment\napiVersion: apps/v1\nreplicas: 2"},
     ],
@@ -226,10 +226,10 @@ def test_data_is_no_gap(repository, files):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("spec", "is_listed"), [(sources.size("1Gi"), True), ({"port": 80}, False)]
+    ("spec", "is_listed"), [(builders.size("1Gi"), True), ({"port": 80}, False)]
 )
 def test_custom_resource_read_as_data_is_listed_if_it_has_settings(repository, spec, is_listed):
-    cache = sources.manifest("example.com/v1", "Cache", "miner", "shop", spec=spec)
+    cache = builders.manifest("example.com/v1", "Cache", "miner", "shop", spec=spec)
     gaps = list_gaps(repository, {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": cache})
     assert (gaps.get("k8s/miner.yaml") == Cause.ONLY_DATA) == is_listed
 
@@ -239,7 +239,7 @@ def test_data_is_listed_only_if_kubectl_could_apply_it(repository):
     spec = "metadata: {name: a}, spec: {containers: [{name: a, image: a}]}"
     files = {
         "kustomization.yaml": GENERATOR.replace("miner", "list.yaml, job.yaml, part.yaml, quota"),
-        "quota.yaml": sources.manifest(
+        "quota.yaml": builders.manifest(
             "v1", "ResourceQuota", "a", "shop", spec={"hard": {"pods": 1}}
         ),
         "list.yaml": f"{{apiVersion: v1, kind: List, items: [{MINER}]}}",
@@ -250,7 +250,7 @@ def test_data_is_listed_only_if_kubectl_could_apply_it(repository):
 
 
 def config_map(text, name="agent"):
-    return sources.manifest("v1", "ConfigMap", name, "shop", data={"config": text, "port": "80"})
+    return builders.manifest("v1", "ConfigMap", name, "shop", data={"config": text, "port": "80"})
 
 
 @pytest.mark.parametrize(
@@ -287,8 +287,8 @@ def test_setting_in_rendered_config_map_is_listed(repository):
 )
 def test_values_are_listed_only_if_flux_misses_them(repository, options, is_listed):
     references = [{"kind": "ConfigMap", "name": "web"}]
-    files = sources.chart("charts/web") | {
-        "app/release.yaml": sources.helm_release("web", valuesFrom=references),
+    files = builders.chart("charts/web") | {
+        "app/release.yaml": builders.helm_release("web", valuesFrom=references),
         "app/values.yaml": SIZED,
         "app/kustomization.yaml": "resources: [release.yaml]\nnamespace: shop\n"
         f"configMapGenerator: [{{name: web, files: [values.yaml], options: {options}}}]",
@@ -307,9 +307,9 @@ def test_values_are_listed_only_if_flux_misses_them(repository, options, is_list
 def test_key_that_no_release_names_is_listed(repository, key, is_listed):
     references = [{"kind": "ConfigMap", "name": "web", "valuesKey": key}]
     data = {"values.yaml": "port: 80", "prod.yaml": SIZED}
-    files = sources.chart("charts/web") | {
-        "app/release.yaml": sources.helm_release("web", valuesFrom=references),
-        "app/values.yaml": sources.manifest("v1", "ConfigMap", "web", "shop", data=data),
+    files = builders.chart("charts/web") | {
+        "app/release.yaml": builders.helm_release("web", valuesFrom=references),
+        "app/values.yaml": builders.manifest("v1", "ConfigMap", "web", "shop", data=data),
     }
     gaps = list_gaps(repository, files)
     assert ("no `valuesKey` names it" in gaps.values()) == is_listed
@@ -360,7 +360,7 @@ LOOP = "{{- range .Values.workers }}\n" + POD.replace("name: a", "name: {{ . }} 
 @pytest.mark.usefixtures("cached")
 def test_template_that_lacks_a_separator_is_listed(repository, text, is_listed):
     files = {"web/templates/a.yaml": text, "web/values-prod.yaml": "workers: [a, b]"}
-    repository.write(sources.chart("web") | files)
+    repository.write(builders.chart("web") | files)
     for _ in ("cold", "warm"):
         gaps = [gap.file for gap in repository.check().coverage.gaps]
         assert gaps == (["web/templates/a.yaml"] if is_listed else [])
@@ -369,7 +369,7 @@ def test_template_that_lacks_a_separator_is_listed(repository, text, is_listed):
 @pytest.mark.slow
 def test_value_that_joins_workloads_is_a_new_gap(history):
     files = {"web/templates/a.yaml": LOOP, "web/values-prod.yaml": "workers: [a]"}
-    history.commit(sources.chart("web") | files)
+    history.commit(builders.chart("web") | files)
     history.commit({"web/values-prod.yaml": "workers: [b, a]"})
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
     history.commit({"miner.yaml": MINER})
@@ -393,7 +393,7 @@ def test_value_that_joins_workloads_is_a_new_gap(history):
     ],
 )
 def test_setting_that_a_values_file_drops_is_listed(repository, text, lines):
-    repository.write(sources.chart("web") | {"web/values-prod.yaml": text})
+    repository.write(builders.chart("web") | {"web/values-prod.yaml": text})
     groups = repository.check().coverage.unchecked
     assert [group.cause for group in groups] == [Cause.SHADOWED] * len(lines)
     for group, line in zip(groups, lines, strict=True):
@@ -403,7 +403,7 @@ def test_setting_that_a_values_file_drops_is_listed(repository, text, lines):
 @pytest.mark.slow
 def test_change_reports_only_the_settings_that_it_drops(history):
     repeated = "resources: {limits: {memory: 1Gi}}\nresources: {limits: {memory: 2Gi}}\n"
-    history.commit(sources.chart("web") | sources.chart("api"))
+    history.commit(builders.chart("web") | builders.chart("api"))
     history.commit({"web/values.yaml": repeated})
     assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
     history.commit({"api/values.yaml": "resources: {limits: {memory: 1Gi}}\n"})
@@ -466,7 +466,7 @@ def test_custom_resource_with_pods_is_listed(repository, api_version, kind, spec
 @pytest.mark.usefixtures("cached")
 def test_patch_that_selects_no_object_is_reported(repository, target, patch, is_listed):
     files = {
-        "base/web.yaml": sources.deployment("web", "256Mi").replace("requests:", "limits:"),
+        "base/web.yaml": builders.deployment("web", "256Mi").replace("requests:", "limits:"),
         "base/kustomization.yaml": "{resources: [web.yaml], namePrefix: shop-}",
         "prod/patch.yaml": patch,
         "prod/kustomization.yaml": "resources: [../base]\nnameSuffix: -prod\n"
@@ -492,12 +492,12 @@ def test_patch_of_a_deployer_that_names_no_object_is_reported(
 ):
     patches = [{"patch": RAISE, "target": target}]
     roots = {
-        "Argo CD": sources.application("web", "app", kustomize={"patches": patches}),
-        "Flux": sources.flux_kustomization("web", "app", patches=patches),
+        "Argo CD": builders.application("web", "app", kustomize={"patches": patches}),
+        "Flux": builders.flux_kustomization("web", "app", patches=patches),
     }
     files = {
         "root.yaml": roots[deployer],
-        "source.yaml": sources.GIT_REPOSITORY,
+        "source.yaml": builders.GIT_REPOSITORY,
         "app/web.yaml": WEB.replace("requests:", "limits:"),
         "app/kustomization.yaml": "resources: [web.yaml]",
     }
@@ -535,14 +535,14 @@ def test_patch_for_a_namespace_that_is_set_later(repository, base, namespace, is
 @pytest.mark.slow
 def test_manifest_that_kustomize_passes_to_helm_is_listed(repository):
     inflation = "helmCharts: [{name: web, releaseName: web, valuesFile: miner.yaml}]"
-    files = sources.chart("charts/web") | {"kustomization.yaml": inflation, "miner.yaml": MINER}
+    files = builders.chart("charts/web") | {"kustomization.yaml": inflation, "miner.yaml": MINER}
     assert list_gaps(repository, files) == {"miner.yaml": Cause.ONLY_DATA}
 
 
 @pytest.mark.slow
 def test_computed_file_name_does_not_account_for_values(repository):
-    files = sources.chart("web") | {
-        "root.yaml": sources.application("web", "web"),
+    files = builders.chart("web") | {
+        "root.yaml": builders.application("web", "web"),
         "web/templates/notes.yaml": "{{ $_ := .Files.Get .Release.Name }}",
         "web/values-qa.yaml": SIZED,
     }
@@ -563,16 +563,16 @@ def test_project_inside_an_examples_directory_has_gaps(repository):
 
 
 def test_broken_manifest_outside_gitops_is_listed_once(repository):
-    files = {"root.yaml": sources.application("web", "web"), "web/web.yaml": WEB}
+    files = {"root.yaml": builders.application("web", "web"), "web/web.yaml": WEB}
     files["miner.yaml"] = f"apiVersion: v1\nkind: Pod\n{SIZED}\t- ["
     assert Cause.NO_TARGET not in list_gaps(repository, files).values()
 
 
 @pytest.mark.slow
 def test_undeployed_release_with_inline_values_is_no_data(repository):
-    files = sources.chart("charts/web") | {
-        "examples/web.yaml": sources.helm_release("web"),
-        "examples/source.yaml": sources.GIT_REPOSITORY,
+    files = builders.chart("charts/web") | {
+        "examples/web.yaml": builders.helm_release("web"),
+        "examples/source.yaml": builders.GIT_REPOSITORY,
     }
     assert list_gaps(repository, files) == {}
 

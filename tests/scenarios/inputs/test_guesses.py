@@ -7,12 +7,14 @@ from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
 from qoslint.output.formats.json import build_report_document
 from qoslint.source.document import load_yaml
-from tests.scenarios.inputs.test_deployment_graph import (
+from tests.scenarios.inputs.builders import (
     LIMITS,
-    URL,
+    REMOTES,
+    UNSIZED,
     app,
     chart,
     flux,
+    list_notices,
     list_pods,
     list_rules,
     pod,
@@ -20,13 +22,6 @@ from tests.scenarios.inputs.test_deployment_graph import (
 
 slow = pytest.mark.slow
 
-UNSIZED = """\
-apiVersion: v1
-kind: Pod
-metadata: {name: web, namespace: shop}
-spec: {containers: [{name: c, image: i}]}
-"""
-REMOTES = f"remotes: {{'{URL}': .}}\n"
 PLATFORM = {
     "argo/platform/app.yaml": app("platform", "platform"),
     "platform/limits.yaml": LIMITS,
@@ -41,10 +36,6 @@ def component(directory, *manifests):
         f"{directory}/sync.yaml": flux(name, directory),
         f"{directory}/all.yaml": "".join(manifests),
     }
-
-
-def list_notices(repository, kind):
-    return [(item.file, item.message) for item in repository.check().notices if item.kind is kind]
 
 
 def test_table_of_names_follows_its_schema():

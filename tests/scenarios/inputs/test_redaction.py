@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.render.cache_helpers import CHART
+from tests.render.builders import CHART
 
 pytestmark = pytest.mark.slow
 

@@ -5,10 +5,10 @@ import json
 import pytest
 
 from qoslint.core.span import walk_fields
-from tests.scenarios.inputs.deployer_helpers import (
+from tests.scenarios.inputs.builders import (
     CHART,
+    DEPLOYER_URL,
     POD,
-    URL,
     dump,
     get_limits,
     get_pod,
@@ -22,7 +22,7 @@ CHARTS = "https://charts.example"
 REGISTRY = "oci://registry.example"
 SOURCE_VERSION = "source.toolkit.fluxcd.io/v1"
 CONFIG = "injectors: [istio]\nclusters: [{name: in-cluster, paths: [.]}]\n"
-REMOTES = f'remotes: {{"{CHARTS}/web": chart, "{REGISTRY}/web": chart, "{URL}": .}}'
+REMOTES = f'remotes: {{"{CHARTS}/web": chart, "{REGISTRY}/web": chart, "{DEPLOYER_URL}": .}}'
 MESHED = ", labels: {sidecar.istio.io/inject: 'true'}"
 AMOUNTS = {"cpu": "200m", "memory": "300Mi"}
 SIZE = {"requests": AMOUNTS, "limits": AMOUNTS}
@@ -73,7 +73,7 @@ def pass_generated(chart, values):
 def pass_second_source(chart, values):
     application = make_chart_application(chart, valueFiles=[f"$own/{chart}/sizes*.yaml"])
     spec = application["spec"]
-    spec["sources"] = [spec.pop("source"), {"repoURL": URL, "ref": "own"}]
+    spec["sources"] = [spec.pop("source"), {"repoURL": DEPLOYER_URL, "ref": "own"}]
     return {"app.yaml": dump(application), "sizes.yaml": dump(values)}
 
 

@@ -9,7 +9,7 @@ from qoslint.core.gaps import Cause
 from qoslint.project.api import load
 from qoslint.reports.html.document import build_explorer_document
 from qoslint.usage.measurements import ClusterMeasurements
-from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_prometheus_operator
+from tests.scenarios.operators.builders import evaluate, get_sizes, make, make_prometheus_operator
 
 COMPLETE = "clusters: [{name: prod, paths: [.], nodes: [{name: w, capacity: {memory: 16Gi}}]}]\n"
 QUOTA = make("ResourceQuota", "{hard: {limits.memory: 2500Mi}}")

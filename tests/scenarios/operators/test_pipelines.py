@@ -5,7 +5,7 @@ import pytest
 from qoslint.cluster.assembly.spec import build_kind_filter
 from qoslint.cluster.manifests.main_container import find_main_container
 from tests.conftest import BUILTIN_PLUGINS
-from tests.scenarios.operators.helpers import evaluate, get_sizes, make, make_config_map
+from tests.scenarios.operators.builders import evaluate, get_sizes, make, make_config_map
 
 TEKTON = make_config_map("config-defaults", "tekton-pipelines")
 ARGO = make_config_map("workflow-controller-configmap", "argo")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.scenarios.operators.helpers import (
+from tests.scenarios.operators.builders import (
     evaluate,
     get_sizes,
     make,

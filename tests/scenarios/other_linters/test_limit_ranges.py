@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.scenarios.message_helpers import format_with_help
+from tests.scenarios.builders import format_with_help
 
 LIMIT_RANGE = """
 apiVersion: v1

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from qoslint.core.errors import ConfigError, UsageError
-from tests.scenarios.suppression_helpers import IGNORE_COMMENT, make_deployment
+from tests.scenarios.builders import IGNORE_COMMENT, make_deployment
 
 BASE = {"base/kustomization.yaml": "resources: [a.yaml]\n", "base/a.yaml": make_deployment()}
 

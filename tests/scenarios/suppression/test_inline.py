@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.scenarios.message_helpers import format_with_help
-from tests.scenarios.suppression_helpers import (
+from tests.scenarios.builders import (
     CONFIG,
     IGNORE_COMMENT,
     add_ignore_comments,
+    format_with_help,
     make_deployment,
 )
 

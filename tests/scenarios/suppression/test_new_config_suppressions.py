@@ -6,15 +6,16 @@ import pytest
 
 from qoslint.project.change import gate
 from qoslint.project.check import run_rules
-from tests.scenarios.new_suppression_helpers import (
+from tests.scenarios.builders import (
     RULES,
     RULES_PREFIX,
     WEB_FINDING,
+    add_ignore_comments,
     make_annotated_deployment,
+    make_deployment,
     make_exception,
     make_exceptions_config,
 )
-from tests.scenarios.suppression_helpers import add_ignore_comments, make_deployment
 
 
 def test_reports_new_baseline_entries_at_first_line(history, list_new_suppressions):

@@ -3,14 +3,16 @@
 import pytest
 
 from qoslint.engine.suppression import matching
-from tests.scenarios.new_suppression_helpers import (
+from tests.scenarios.builders import (
+    IGNORE_COMMENT,
     RULES,
     WEB_FINDING,
+    add_ignore_comments,
     make_annotated_deployment,
+    make_deployment,
     make_exception,
     make_exceptions_config,
 )
-from tests.scenarios.suppression_helpers import IGNORE_COMMENT, add_ignore_comments, make_deployment
 
 
 def test_reports_new_comment_with_finding_and_reason(history, list_new_suppressions):

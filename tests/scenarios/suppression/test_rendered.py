@@ -4,7 +4,7 @@ from textwrap import dedent
 
 import pytest
 
-from tests.scenarios.suppression_helpers import (
+from tests.scenarios.builders import (
     CONFIG,
     IGNORE_COMMENT,
     add_ignore_comments,

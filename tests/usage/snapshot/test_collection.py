@@ -13,7 +13,7 @@ from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.usage import ContainerUsage, History, WorkloadUsage
-from tests.usage.snapshot.manifests import (
+from tests.usage.snapshot.builders import (
     build_object,
     days_ago,
     deployment,

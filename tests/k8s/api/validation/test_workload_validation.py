@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.features import resolve_features
-from tests.k8s.helpers import validate_object
+from tests.k8s.builders import validate_object
 
 POD = {"containers": [{"name": "c", "image": "i"}]}
 LABELS = {"app": "w"}

@@ -1,4 +1,4 @@
-"""Builders for custom resources, and access to their evaluated pods."""
+"""The inputs and helpers that the tests of this directory share."""
 
 import json
 

@@ -1,6 +1,4 @@
-"""Decoding and validation in one step, as in a request to the API server."""
-
-from __future__ import annotations
+"""The inputs and helpers that the tests of this directory share."""
 
 from qoslint.k8s.admission.chain import validate_workload
 from qoslint.k8s.api.admission_outcome import (

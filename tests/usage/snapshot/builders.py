@@ -1,4 +1,4 @@
-"""Manifests, live objects and snapshots for the tests of snapshots and right-sizing."""
+"""The inputs and helpers that the tests of this directory share."""
 
 import datetime
 import json

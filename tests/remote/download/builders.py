@@ -1,4 +1,6 @@
-"""Charts, and the manifests that refer to remote sources."""
+"""The inputs and helpers that the tests of this directory share."""
+
+import subprocess
 
 from tests.remote.download.servers import pack
 
@@ -59,3 +61,17 @@ def chart_spec(version, kind="HelmRepository"):
 def flux_kustomization(kind, path):
     spec = (f"path: {path}", f"sourceRef: {{kind: {kind}, name: src}}")
     return _build("kustomize.toolkit.fluxcd.io/v1", "Kustomization", "a", spec)
+
+
+def run_hook(project, files):
+    """Stage the files, check them as the hook does, and commit them. Return the report."""
+    project.write(files)
+    subprocess.run(["git", "add", "-A"], cwd=project.root, check=True)
+    report = project.run_json("check", "--staged", "--fetch")
+    project.commit()
+    return report
+
+
+def deploy(server, version, name="a", replicas=1):
+    values = f"helm: {{valuesObject: {{replicas: {replicas}}}}}"
+    return {f"{name}.yaml": application(server.url, version, "chart: web", values, name=name)}

@@ -1,6 +1,4 @@
-"""Sample repositories and a cached runner that counts child processes."""
-
-import sys
+"""The inputs and helpers that the tests of this directory share."""
 
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
@@ -10,14 +8,7 @@ from qoslint.project.request import Request
 
 BUILTIN_PLUGINS = load_builtin_plugins()
 CANARY = "canary-7f3a91c2"
-
 STARTED_COMMANDS = []
-sys.addaudithook(
-    lambda event, arguments: (
-        STARTED_COMMANDS.append(arguments[1]) if event == "subprocess.Popen" else None
-    )
-)
-
 CHART = {
     "charts/web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n",
     "charts/web/values.yaml": f"""

@@ -108,8 +108,8 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
     )
     assert re.findall(r"(?m)^Not checked: (.*?)(?: \(|\. )", qoslint("check").stdout) == [
         "prod/limits.yaml",
-        "prod/api.yaml",
         "Pod default/web",
+        "prod/api.yaml",
         "Application argocd/db",
         "1 file and 1 object for other reasons",
     ]

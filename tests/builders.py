@@ -30,27 +30,36 @@ def format_container(resources="{}", name="app"):
     return f"{{name: {name}, image: x, resources: {resources}}}"
 
 
-def format_pod(name, *containers, namespace=None, spec=""):
+def format_pod(name, *containers, namespace=None, annotations=None, spec=""):
     """Return a Pod. `spec` has further lines of its spec, with any common indentation."""
-    header = _format_header("v1", "Pod", name, namespace)
+    header = _format_header("v1", "Pod", name, namespace, annotations)
     return header + _format_spec(containers, spec)
 
 
 def format_workload(
-    name, *containers, kind="Deployment", namespace=None, replicas=None, labels="", spec=""
+    name,
+    *containers,
+    kind="Deployment",
+    namespace=None,
+    replicas=None,
+    labels="",
+    annotations=None,
+    spec="",
 ):
     """Return a workload of the group `apps`. `labels` has further labels of its pods."""
     fields = f"selector: {{matchLabels: {{app: {name}}}}}\n"
     if replicas is not None and kind != "DaemonSet":
         fields += f"replicas: {replicas}\n"
     template = f"metadata: {{labels: {{app: {name}, {labels}}}}}\n" + _format_spec(containers, spec)
-    return _format_header("apps/v1", kind, name, namespace) + _nest(
+    return _format_header("apps/v1", kind, name, namespace, annotations) + _nest(
         "spec", fields + _nest("template", template)
     )
 
 
-def _format_header(api_version, kind, name, namespace):
+def _format_header(api_version, kind, name, namespace, annotations):
     metadata = f"name: {name}, namespace: {namespace}" if namespace else f"name: {name}"
+    if annotations is not None:
+        metadata += f", annotations: {{{annotations}}}"
     return f"apiVersion: {api_version}\nkind: {kind}\nmetadata: {{{metadata}}}\n"
 
 

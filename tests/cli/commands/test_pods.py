@@ -9,24 +9,13 @@ from qoslint.core.schema import validate_json
 from qoslint.core.style import Style
 from qoslint.reports.pods.text import render_pods
 from qoslint.source.document import load_yaml
+from tests.builders import format_container, format_workload
 
 
 def deployment(namespace, name, *resources, **spec):
-    labels = {"app": name}
-    spec["containers"] = [
-        {"name": f"c{i}", "image": "x", "resources": item} for i, item in enumerate(resources)
-    ]
-    return json.dumps(
-        {
-            "apiVersion": "apps/v1",
-            "kind": "Deployment",
-            "metadata": {"name": name, "namespace": namespace},
-            "spec": {
-                "selector": {"matchLabels": labels},
-                "template": {"metadata": {"labels": labels}, "spec": spec},
-            },
-        }
-    )
+    containers = [format_container(json.dumps(item), f"c{i}") for i, item in enumerate(resources)]
+    lines = "".join(f"{key}: {json.dumps(value)}\n" for key, value in spec.items())
+    return format_workload(name, *containers, namespace=namespace, spec=lines)
 
 
 GUARANTEED = {"limits": {"cpu": 1, "memory": "1Gi"}}

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from qoslint.core.schema import validate_json
+from tests.builders import format_pod
 
 NODE = "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}}"
 CONFIG = 'clusters: [{{name: main, paths: ["."], nodes: [{}]}}]\n'
@@ -17,11 +18,8 @@ def make_container(name="app", request=None, limit=None):
 
 
 def make_pod(name, *containers, extra=""):
-    listed = ", ".join(containers or [make_container()])
-    return (
-        f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\n"
-        f"spec: {{{extra}containers: [{listed}]}}\n---\n"
-    )
+    spec = extra.removesuffix(", ")
+    return format_pod(name, *(containers or [make_container()]), spec=spec) + "---\n"
 
 
 SINGLE_POD = make_pod("a")

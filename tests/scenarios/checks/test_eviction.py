@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.builders import format_container, format_pod, format_workload
 from tests.scenarios.builders import format_with_help
 
 NODE = '{name: n16, capacity: {cpu: "4", memory: 16Gi}}'
@@ -14,19 +15,12 @@ CLASSES = "".join(
 
 def make_workload(name, resources="", *, kind="Pod", annotations="", **spec):
     """Return a single-container workload; `spec` is inserted verbatim."""
-    template = "".join(f"  {key}: {value}\n" for key, value in spec.items())
-    template += f"  containers:\n  - {{name: a, image: i, resources: {{{resources}}}}}\n"
+    container = format_container(f"{{{resources}}}", "a")
+    lines = "".join(f"{key}: {value}\n" for key, value in spec.items())
+    fields = {"namespace": "shop", "annotations": annotations, "spec": lines}
     if kind == "Pod":
-        return (
-            f"apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}, namespace: shop, annotations: "
-            f"{{{annotations}}}}}\nspec:\n{template}---\n"
-        )
-    inner = "".join(f"    {line}\n" for line in template.splitlines())
-    return (
-        f"apiVersion: apps/v1\nkind: {kind}\nmetadata: {{name: {name}, namespace: shop, "
-        f"annotations: {{{annotations}}}}}\nspec:\n  selector: {{matchLabels: {{app: {name}}}}}\n"
-        f"  template:\n    metadata: {{labels: {{app: {name}}}}}\n    spec:\n{inner}---\n"
-    )
+        return format_pod(name, container, **fields) + "---\n"
+    return format_workload(name, container, kind=kind, **fields) + "---\n"
 
 
 def make_resources(request, limit=None, cpu="100m"):

@@ -2,27 +2,18 @@
 
 import pytest
 
+from tests.builders import format_container, format_memory, format_pod
 from tests.scenarios.builders import format_with_help
 
 NODE = '{name: n16, capacity: {cpu: "8", memory: 16Gi}}'
 
 
 def make_pod(name, *, namespace="shop", request=None, limit=None, priority=None, annotations=None):
-    resources = []
-    if request:
-        resources.append(f"requests: {{memory: {request}}}")
-    if limit:
-        resources.append(f"limits: {{memory: {limit}}}")
-    annotation_lines = "".join(
-        f"    qoslint.dev/{key}: '{value}'\n" for key, value in (annotations or {}).items()
-    )
+    entries = ", ".join(f"qoslint.dev/{key}: '{text}'" for key, text in (annotations or {}).items())
+    container = format_container(format_memory(request, limit), "a")
+    spec = f"priorityClassName: {priority}" if priority else ""
     return (
-        f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: {name}\n  namespace: {namespace}\n"
-        + (f"  annotations:\n{annotation_lines}" if annotation_lines else "")
-        + "spec:\n"
-        + (f"  priorityClassName: {priority}\n" if priority else "")
-        + f"  containers:\n    - {{name: a, image: i, resources: {{{', '.join(resources)}}}}}\n"
-        + "---\n"
+        format_pod(name, container, namespace=namespace, annotations=entries, spec=spec) + "---\n"
     )
 
 

@@ -60,7 +60,7 @@ def test_env_value_must_be_a_string(repository, value, errors):
 @pytest.mark.parametrize(("values", "errors"), [("{}", []), ("db: {port: 0}", ["QOS213"])])
 def test_env_value_computed_from_a_placeholder(repository, values, errors):
     template = pod("web").replace(
-        "image: i", "image: i, env: [{name: A, value: {{ int .Values.db.port }} }]"
+        "image: x", "image: x, env: [{name: A, value: {{ int .Values.db.port }} }]"
     )
     repository.write({**chart(template), "chart/values.yaml": values})
     assert list_rules(repository) == errors

@@ -12,6 +12,8 @@ import json
 
 import pytest
 
+from tests.builders import build_pod
+
 NODE = {"name": "n8", "capacity": {"cpu": "4", "memory": "8Gi", "ephemeral-storage": "100Gi"}}
 DISK = ("--signal", "nodefs.available")
 DEPLOYMENT = """
@@ -45,12 +47,9 @@ def make_pod(name, requests=None, limits=None, volumes=(), namespace="default", 
     """Return a pod whose only container mounts all the volumes."""
     mounts = [{"name": volume["name"], "mountPath": f"/{volume['name']}"} for volume in volumes]
     app = make_container(requests, limits, volumeMounts=mounts)
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name, "namespace": namespace},
-        "spec": {"containers": [app], "volumes": list(volumes), **spec},
-    }
+    pod = build_pod(name, app, volumes=list(volumes), **spec)
+    pod["metadata"]["namespace"] = namespace
+    return pod
 
 
 def make_priority_class(name, value):

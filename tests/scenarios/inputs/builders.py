@@ -3,6 +3,7 @@
 import json
 
 from qoslint.core.findings import Severity
+from tests.builders import format_container, format_pod, format_resources
 
 DEPLOYER_URL = "https://git.example/fleet.git"
 POD = """\
@@ -95,15 +96,8 @@ spec: {limits: [{type: Container, max: {memory: 1Gi}}]}
 
 
 def pod(name, memory="2Gi", spec=""):
-    return f"""\
-apiVersion: v1
-kind: Pod
-metadata: {{name: {name}, namespace: shop}}
-spec:
-  containers: [{{name: c, image: i, resources: {{limits: {{cpu: 1, memory: "{memory}"}}}}}}]
-  {spec}
----
-"""
+    container = format_container(format_resources(limits=f'cpu: 1, memory: "{memory}"'), "c")
+    return format_pod(name, container, namespace="shop", spec=spec) + "---\n"
 
 
 def app(name, path, destination=LOCAL, source="", spec=""):

@@ -773,7 +773,7 @@ def test_unused_kustomization_of_its_own_directory_is_not_a_cluster(repository):
 
 @pytest.mark.parametrize(("directory", "errors"), [("old", []), ("a", ["QOS213"])])
 def test_unused_patch_is_not_validated(repository, directory, errors):
-    repository.write({**FLEET, f"{directory}/patch.yaml": pod("x").replace("image: i,", "")})
+    repository.write({**FLEET, f"{directory}/patch.yaml": pod("x").replace("image: x,", "")})
     assert list_rules(repository) == errors
 
 

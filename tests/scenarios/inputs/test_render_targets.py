@@ -5,27 +5,12 @@ from __future__ import annotations
 import pytest
 
 from qoslint.core.gaps import Cause
+from tests.builders import format_workload
 
 CHART = "{apiVersion: v2, name: web, version: 1.0.0}\n"
 REMOTE = "https://example.org/install.yaml"
 SOPS = "sops: {mac: 'ENC[AES256_GCM,data:x]', version: 3.8.0}\n"
 HIDDEN = "kind: ENC[AES256_GCM,data:x]\nmetadata: {name: h}\nspec: {containers: []}\n" + SOPS
-
-
-def make_deployment(name):
-    return f"""\
-apiVersion: apps/v1
-kind: Deployment
-metadata: {{name: {name}}}
-spec:
-  selector: {{matchLabels: {{app: web}}}}
-  template:
-    metadata: {{labels: {{app: web}}}}
-    spec:
-      containers:
-      - name: main
-        image: x
-"""
 
 
 def make_application(name, path):
@@ -63,8 +48,8 @@ def test_reads_plain_manifest_inside_chart_directory(run_check):
     report = run_check(
         {
             "Chart.yaml": CHART,
-            "templates/web.yaml": make_deployment("web"),
-            "k8s/other.yaml": make_deployment("other"),
+            "templates/web.yaml": format_workload("web"),
+            "k8s/other.yaml": format_workload("other"),
         }
     )
     assert list_pods(report) == ["default/other", "default/web"]
@@ -75,7 +60,7 @@ def test_follows_application_inside_its_own_chart(run_check):
     report = run_check(
         {
             "shop/Chart.yaml": CHART,
-            "shop/templates/web.yaml": make_deployment("web"),
+            "shop/templates/web.yaml": format_workload("web"),
             "shop/argocd/app.yaml": make_application("web", "shop"),
         }
     )
@@ -89,7 +74,7 @@ def test_follows_application_despite_remote_base(run_check):
             "apps/kustomization.yaml": f"namePrefix: x-\nresources: [{REMOTE}, app.yaml]\n",
             "apps/app.yaml": make_application("web", "web"),
             "web/Chart.yaml": CHART,
-            "web/templates/web.yaml": make_deployment("web"),
+            "web/templates/web.yaml": format_workload("web"),
         }
     )
     assert list_pods(report) == ["prod/web"]
@@ -103,9 +88,9 @@ def test_clusters_can_reuse_application_name(run_check):
             "clusters/a/app.yaml": make_application("web", "overlays/a"),
             "clusters/b/app.yaml": make_application("web", "overlays/b"),
             "overlays/a/kustomization.yaml": "resources: [web.yaml]\n",
-            "overlays/a/web.yaml": make_deployment("a"),
+            "overlays/a/web.yaml": format_workload("a"),
             "overlays/b/kustomization.yaml": "resources: [web.yaml]\n",
-            "overlays/b/web.yaml": "# One more line.\n" + make_deployment("b"),
+            "overlays/b/web.yaml": "# One more line.\n" + format_workload("b"),
         }
     )
     assert list_locations(report, "QOS103") == ["overlays/a/web.yaml:10", "overlays/b/web.yaml:11"]
@@ -133,8 +118,8 @@ def test_reports_duplicate_generated_application_name(run_check):
     report = run_check(
         {
             "set.yaml": application_set,
-            "a/a.yaml": make_deployment("a"),
-            "b/b.yaml": make_deployment("b"),
+            "a/a.yaml": format_workload("a"),
+            "b/b.yaml": format_workload("b"),
         }
     )
     assert "prod/a" in list_pods(report)
@@ -151,7 +136,7 @@ def test_inflated_chart_is_checked_once(run_check):
                 """,
             "shop/charts/web/Chart.yaml": CHART,
             "shop/charts/web/values.yaml": "cpu: 1\n",
-            "shop/charts/web/templates/web.yaml": make_deployment("web")
+            "shop/charts/web/templates/web.yaml": format_workload("web")
             + "        resources: {requests: {cpu: '{{ .Values.cpu }}'}}\n",
         }
     )
@@ -171,7 +156,7 @@ def test_reports_render_failure_outside_requested_paths(run_check):
 def test_counts_unreadable_deployed_manifest(run_check):
     files = {
         "app.yaml": make_application("web", "plain"),
-        "plain/a.yaml": make_deployment("a"),
+        "plain/a.yaml": format_workload("a"),
         "plain/b.yaml": HIDDEN,
     }
     coverage = run_check(files).coverage
@@ -183,7 +168,7 @@ def test_encrypted_object_does_not_hide_rest_of_kustomization(run_check):
     report = run_check(
         {
             "kustomization.yaml": "resources: [web.yaml, secret.yaml, hidden.yaml]\n",
-            "web.yaml": make_deployment("web") + SOPS,
+            "web.yaml": format_workload("web") + SOPS,
             "secret.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\n" + SOPS,
             "hidden.yaml": HIDDEN,
         }
@@ -196,8 +181,8 @@ def test_counts_only_application_of_requested_path(run_check):
     files = {
         ".qoslint.yaml": "clusters: [{name: prod, paths: [.]}]\n",
         "apps.yaml": f"{make_application('a', 'a')}---\n{make_application('b', 'b')}",
-        "a/a.yaml": make_deployment("a"),
-        "b/b.yaml": make_deployment("b"),
+        "a/a.yaml": format_workload("a"),
+        "b/b.yaml": format_workload("b"),
     }
     coverage = run_check(files, "a").coverage
     assert (coverage.workloads, coverage.unassigned_files) == (1, ())
@@ -220,7 +205,7 @@ def test_included_kustomization_is_checked_once(run_check):
         {
             "cluster/flux.yaml": flux,
             "apps/web/kustomization.yaml": "resources: [web.yaml]\n",
-            "apps/web/web.yaml": make_deployment("web"),
+            "apps/web/web.yaml": format_workload("web"),
         }
     )
     assert list_pods(report) == ["prod/web"]
@@ -311,7 +296,7 @@ def test_failure_with_default_values_suggests_environments(run_check):
 def test_environment_that_another_builds_on_is_checked(run_check, inner, outer, clusters):
     files = {
         f"{inner}/kustomization.yaml": "resources: [web.yaml]",
-        f"{inner}/web.yaml": make_deployment("web"),
+        f"{inner}/web.yaml": format_workload("web"),
         f"{outer}/kustomization.yaml": f"resources: [../../{inner}]",
     }
     assert [pod.cluster for pod in run_check(files).pods] == clusters

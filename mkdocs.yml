@@ -19,7 +19,7 @@ markdown_extensions:
   - pymdownx.superfences
   - toc: {permalink: true}
 nav:
-  - index.md
+  - Getting started: index.md
   - troubleshooting.md
   - Concepts:
       - concepts/qos.md

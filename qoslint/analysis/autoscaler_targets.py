@@ -134,7 +134,7 @@ class AutoscalerTarget:
 
     @cached_property
     def _release(self) -> list[KubeObject]:
-        """The objects of the same chart or kustomization. A directory of files is no release."""
+        """The objects of the same chart or kustomization. A directory of files is not one."""
         if self._target is None or not isinstance(self._target.spec, ChartSpec | Overlay):
             return []
         objects = []

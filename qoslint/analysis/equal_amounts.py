@@ -1,6 +1,6 @@
 """The advice for making a request equal its limit, which `explain` and the rules share.
 
-People paste advice, so it follows the rules of an edit. A request is no evidence for a limit: an
+People paste advice, so it follows the rules of an edit. A request is not evidence for a limit: an
 idle database requests 10m of CPU, and is unusable with that limit. And a limit is never lowered.
 
     request   limit   history               advice

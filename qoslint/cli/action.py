@@ -92,7 +92,7 @@ class Job:
     def add_summary(self, markdown: str, *, is_news: bool) -> None:
         """Append to the job summary, and leave the text for the step that comments, if enabled.
 
-        A summary that is no news only replaces an earlier comment.
+        A summary with nothing new only replaces an earlier comment.
         """
         if self.get_input("summary").lower() != "false":
             self._append("GITHUB_STEP_SUMMARY", markdown)

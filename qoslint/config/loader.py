@@ -92,7 +92,7 @@ class Config(NamedTuple):
 
     @property
     def ignored_fields(self) -> Sequence[str]:
-        """The unknown GitOps fields that are no gap, as `KIND.FIELD`."""
+        """The unknown GitOps fields that are not gaps, as `KIND.FIELD`."""
         return tuple(self.file.data.get("ignoreFields", ())) if self.file else ()
 
     @property

@@ -154,7 +154,7 @@ class Cause(StrEnum):
         "The result depends on {unknown}; see `{command}`.",
     )
     RUN_TEMPLATE = (
-        "template with amounts that each run sets",
+        "template whose resources are set per run",
         "pod",
         f"Check the runs that use it instead. To skip the template, {_SKIP_KINDS}",
     )

@@ -105,7 +105,7 @@ class Verdict(NamedTuple):
     """The highest severity that a problem can have."""
 
     severity: Severity | None
-    """None if the problem is no finding, and is only listed as a gap."""
+    """None if the problem is not a finding, and is only listed as a gap."""
     explanation: str = ""
     """For a lowered error, why it is lowered and how to make it an error."""
     doubt: Doubt | None = None
@@ -147,7 +147,7 @@ _BEYOND_GIT = (
     DoubtKind.FRAGMENT,
     DoubtKind.ASSUMED_VERSION,
 )
-"""The doubts that a working base revision cannot dispel."""
+"""The doubts that may explain a problem even if the base revision worked."""
 
 
 def decide(facts: Facts) -> Verdict:
@@ -169,7 +169,7 @@ def decide(facts: Facts) -> Verdict:
         return _lower(_REASONS[standing], "add it to a cluster's `paths`, or pass it as a PATH")
 
     for doubt in facts.doubts:
-        if _can_explain(doubt, facts.fault) and not _is_dispelled(doubt, facts):
+        if _can_explain(doubt, facts.fault) and not _is_ruled_out(doubt, facts):
             return _lower(doubt.reason, doubt.remedy)._replace(doubt=doubt)
     return Verdict(_ERROR)
 
@@ -211,7 +211,7 @@ def _can_explain(doubt: Doubt, fault: Fault) -> bool:
     return doubt.kind in (DoubtKind.GUESSED_VALUES, DoubtKind.CLUSTER_DEFAULTS, DoubtKind.FRAGMENT)
 
 
-def _is_dispelled(doubt: Doubt, facts: Facts) -> bool:
+def _is_ruled_out(doubt: Doubt, facts: Facts) -> bool:
     """Return whether a doubt is too weak to excuse a problem that a change introduces."""
     if facts.history is History.UNCHANGED or doubt.kind in _BEYOND_GIT:
         return False

@@ -180,7 +180,7 @@ def _bind_to_objects(
 
 
 def _is_repeated_warning(rule: Rule, problem: Problem, affected: AffectedObject) -> bool:
-    """Return whether less than an error concerns a workload that is also checked as deployed."""
+    """Return whether this warning or note duplicates one for the deployed copy."""
     if affected.evaluated is None or not affected.evaluated.workload.object.is_leftover_copy:
         return False
     return (problem.severity or rule.severity) is not Severity.ERROR

@@ -2,7 +2,7 @@
 
 Helm's delimiters, functions and handling of missing keys are fixed, so each template is translated
 token by token and written to a temporary chart. For example, `{{ .app.replicas }}` becomes
-`{{ (.app).replicas }}`, so that a missing `app` is no error.
+`{{ (.app).replicas }}`, so that a missing `app` is not an error.
 
 Values can only give Helm a `map[string]any`, but Argo CD's labels are a `map[string]string`:
 `index` gives "" for a missing label, and `hasKey` fails. Such a map is passed as the annotations of

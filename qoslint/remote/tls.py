@@ -62,7 +62,7 @@ def _create_system_context() -> ssl.SSLContext:
         defaults = ssl.get_default_verify_paths()
         context.load_verify_locations(capath=defaults.openssl_capath)
         for file in (defaults.openssl_cafile, *files):
-            with suppress(OSError):  # Like Go, skip what is missing or is no certificate.
+            with suppress(OSError):  # Like Go, skip what is missing or is not a certificate.
                 context.load_verify_locations(file)
     return context
 

@@ -268,7 +268,7 @@ def _skip_if_irrelevant(item: AnyDocument, kind_filter: KindFilter) -> AnyDocume
     """Leave out an invalid document that cannot affect pods, such as a templated Ingress.
 
     In the output of a target it does affect them: Helm, Argo CD and Flux then deploy nothing.
-    A partial render is no evidence, because it lacks the values and helpers of a subchart.
+    A partial render does not count, because it lacks the values and helpers of a subchart.
     """
     if not isinstance(item, InvalidDocument) or not item.kind:
         return item

@@ -24,7 +24,7 @@ _VALUE = re.compile(
         (?= \\?["'] | \\n | [ \t]*+(?:[\r\n,}\]#]|\Z) | [ \t]++\w )
         (?! \s*+\{\{-[^{}]{0,999}(?:-\}\}|\}\}\S) )  # An action can join the next line to it.
     | "" | '' | ~ | \[ | \{(?![{%])
-    | (?:\#.{0,999}+)? \s*+  # The value is missing, or is a block that is no scalar.
+    | (?:\#.{0,999}+)? \s*+  # The value is missing, or is a block that is not a scalar.
         (?: \Z | (?<=\s)(?:---|-\s|["']?[\w./$-]++["']?:(?:\s|\Z)) )
     )""",
     re.VERBOSE,

@@ -359,7 +359,7 @@ def _choose_advice(error: RenderError, key_advice: str) -> str:
 def _iter_doubts(target: RenderTarget, error: RenderError) -> Iterator[Doubt]:
     """Yield the doubts of an error, and those of its target that bear on the error."""
     for doubt in error.doubts:
-        # The build options of Argo CD and Flux are read from Git, and are no guess.
+        # The build options of Argo CD and Flux are read from Git, and are not guessed.
         if not (doubt.kind is DoubtKind.GUESSED_OPTIONS and target.deployer):
             yield doubt
     if _is_independent_of_placeholders(target, error):

@@ -118,7 +118,7 @@ CASES = {
     Cause.UNKNOWN_ADMISSION: Case(
         {"a.yaml": ABOVE_LIMIT.replace("3Gi", "1Gi") + "  priorityClassName: a"}
     ),
-    Cause.RUN_TEMPLATE: Case(EXCLUDABLE["each run sets"]),
+    Cause.RUN_TEMPLATE: Case(EXCLUDABLE["set per run"]),
     Cause.OTHER_TOOL: Case(EXCLUDABLE["Terraform"]),
     Cause.ASSUMED_EMPTY: Case({**OVERLAY, BUILD: GENERATOR % "files: [a.txt]"}),
     Cause.TEMPLATE: Case(EXCLUDABLE["a template"]),

@@ -229,7 +229,7 @@ def test_unknown_workflow_templates_are_one_group(repository):
         {"a.yaml": custom("argoproj.io/v1alpha1", "ClusterWorkflowTemplate", templates)}
     )
     [group] = repository.check().coverage.unchecked
-    assert (group.cause, len(group.names)) == ("template with amounts that each run sets", 2)
+    assert (group.cause, len(group.names)) == ("template whose resources are set per run", 2)
 
 
 @pytest.mark.parametrize(

@@ -297,7 +297,7 @@ def _add_detected(
     routes = inventory.skipped_routes.union(target.route for target in inventory.targets)
     guessed = _find_guessed_variants(routes.union(item.route for item in unassigned), router, graph)
     for route in routes:
-        # A bootstrap chart that fails without its install-time values is no evidence of a cluster.
+        # A bootstrap chart that fails without its install-time values does not show a cluster.
         if route in working or not _is_default_render(route) or len(graph.evidence) == 1:
             clusters.update(router.find_detected(route))
         if router.is_standalone(route) and not context.contains(route.file):

@@ -87,7 +87,7 @@ def collect_members(spec: ClusterSpec, items: Sequence[InventoryItem]) -> Cluste
     possible: list[KubeObject] = []
     for group in distinct.values():
         overridden.update(group[:-1])
-        # Several targets often declare the same Namespace, which is no mistake.
+        # Several targets often declare the same Namespace, which is not a mistake.
         if len(group) > 1 and group[0].is_supporting and not group[0].is_namespace:
             conflicts.append(tuple(group))
             if not is_ordered:

@@ -63,7 +63,7 @@ class KubeObject:
     is_production_default: bool = False
     """Whether it comes from the defaults of a chart that has values for a stage, such as dev."""
     is_leftover_copy: bool = False
-    """Whether a root that nothing deploys builds it, from a file that GitOps deploys otherwise."""
+    """Whether it is from an unused kustomization, and GitOps deploys its file through another."""
 
     @property
     def group(self) -> str:

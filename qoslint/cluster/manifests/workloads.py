@@ -235,7 +235,7 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
         may_be_patch = obj.is_unused or _is_server_side_applied(obj)
         if not (may_be_patch and _is_fragment(workload)):
             yield workload
-        elif workload.pod_spec:  # A patch that leaves the pods alone is no workload.
+        elif workload.pod_spec:  # A patch that leaves the pods alone is not a workload.
             yield replace(workload, tags=(*workload.tags, PARTIAL_APPLY))
 
 

@@ -162,7 +162,7 @@
   workloads: [['^cluster:', '^ ++(?:apiServer|controllerManager|scheduler):', '\b(?:requests|limits):']]
   remedy: {pipe: kubectl get pods -n kube-system -o yaml}
 
-# The formats below are not for Kubernetes, so their requests and limits are no gap.
+# The formats below are not for Kubernetes, so their requests and limits are not gaps.
 
 # In the Compose Specification, `512m` means megabytes.
 - name: Docker Compose

@@ -76,7 +76,7 @@ def find_sample_directories(
 
 
 def _iter_candidates(files: Iterable[str], project: str) -> Iterator[PathRole]:
-    """Yield the directories below `project` that have an ambiguous name and are no environment."""
+    """Yield the directories below `project` with an ambiguous name that are not environments."""
     prefix = "" if project == "." else f"{project}/"
     directories = {parent for file in files for parent in iter_parents(file)}
     environment_parents = set()

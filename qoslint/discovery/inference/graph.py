@@ -285,7 +285,7 @@ def _list_parent_routes(file: str, readers: Mapping[str, Sequence[RenderTarget]]
 def _is_local_deployment(target: Target) -> bool:
     """Return whether the target shows that the repository is applied through GitOps.
 
-    A HelmRelease is no evidence, because plain repositories often have one among their manifests.
+    A HelmRelease does not count, because plain repositories often have one among their manifests.
     """
     return target.directory is not None and target.deployer in {*_ARGO_KINDS, "Kustomization"}
 

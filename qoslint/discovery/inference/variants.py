@@ -81,7 +81,7 @@ class VariantIndex:
     ) -> None:
         """Store all `files`. The path of the project's own `directory` names no variant.
 
-        `examples` has the directories such as `demo` that are no environments; see `fixtures`.
+        `examples` has the directories such as `demo` that are not environments; see `fixtures`.
         """
         self._examples = examples
         self._files = tuple(files)

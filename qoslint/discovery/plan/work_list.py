@@ -218,7 +218,7 @@ class WorkList:
 
         claimed = command_inputs | _find_bundle_inputs(self._releases, layout)
         self._inflated_charts: list[RenderTarget] = []
-        """The charts that are no roots only because `helmCharts` inflates them."""
+        """The charts that would be roots, except that `helmCharts` inflates them."""
         self._roots, self.overlay_inputs = self._select_roots(charts, overlays, claimed)
         """The root targets, and the files that the kustomizations among them read."""
 

@@ -162,7 +162,7 @@ def _build_chart_spec(
 
 def _find_path_doubts(source: ApplicationSource, path: str, context: ArgoContext) -> Doubts:
     """Return why a missing path may exist in the repository that Argo CD reads."""
-    if source.application.root:  # Generated fields are final, so a leftover tag is no placeholder.
+    if source.application.root:  # Generated fields are final, so a leftover tag is literal text.
         path = _UNSET_PARAMETER.sub("-", path)
         if has_placeholder_word(path):
             return (UNKNOWN_INPUT,)

@@ -68,7 +68,7 @@ def format_summary(report: Report, style: Style) -> Iterator[Cell | ListItem | T
     yield from _format_notices(report, style)
     for line in report.failed_checks:
         yield styled(f"A check failed: {sanitize_text(line)}", "error")
-    # A change that affects no workload is no news, but an empty project is.
+    # A change that affects no workload needs no mention, but an empty project does.
     is_expected = report.is_change and not _is_incomplete(report)
     if style.verbosity >= 0 or not (count_checked_pods(report) or is_expected):
         hint = _suggest_fix(report)

@@ -89,7 +89,7 @@ class ChangedFiles:
         return sorted(self._new_files)
 
     def is_edited(self, file: str) -> bool:
-        """Return whether the change adds the file or edits its text. A move alone is no edit."""
+        """Return whether the change adds the file or edits its text. A move does not count."""
         return self._read_head(file) != self._read_base(self.find_origin(file))
 
     def has_edited_line(self, file: str, span: Span) -> bool:

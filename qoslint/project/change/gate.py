@@ -218,7 +218,7 @@ def _compare_findings(
     evidence = BaseEvidence(compared.base, compared.head, compared.files)
     for index, (finding, group) in enumerate(zip(findings, groups, strict=True)):
         if is_new[index] and _is_lowered(group):
-            # What worked at the base can dispel a doubt, so the verdict is decided again.
+            # If it worked at the base, a doubt may not be the cause. Decide the verdict again.
             group = [evidence.complete_violation(violation) for violation in group]
             [decided] = build_findings([group], compared.head.documents)
             finding = replace(
@@ -336,7 +336,7 @@ def _combine(trusted: ChangeCheckResult, own: CheckResult, config_from: str) -> 
 
     old_only = f"Found only with the configuration and context of {config_from}."
     if all(finding.severity is not Severity.ERROR for finding in second.findings):
-        old_only += " To use this change's, merge them first in a change of their own."
+        old_only += " To use the new configuration, merge it in a separate pull request first."
     in_first, in_second = set(map(_identify, first.findings)), set(map(_identify, second.findings))
     findings = []
     for item in first.findings:

@@ -129,7 +129,7 @@ def _iter_lines(
         context = _build_context_hints(proposal, entry.context if has_paths else (), directory)
         yield from _iter_list("context", context + (own if len(clusters) > 1 else shared), _INDENT)
     # If every entry had paths, a workload that is added elsewhere would not be checked. Until
-    # there is one, this entry is no cluster.
+    # there is one, this entry is not a cluster.
     if has_paths and all(entry.has_paths for entry in proposal.clusters):
         yield AnnotatedLine(f"  - name: {STANDALONE}", "checks what is outside all paths")
         yield f"{_INDENT}complete: false"

@@ -79,7 +79,7 @@ def find_missing_values(
     else:
         named = required = _find_required_keys(uses, str(cause), position)
 
-    # The defaults of a subchart that is not fetched are no deploy-time values.
+    # The defaults of a subchart that is not fetched are not deploy-time values.
     if any(key[0] in prepared.missing_subcharts for key in named):
         return ()
 

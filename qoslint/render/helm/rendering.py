@@ -184,7 +184,7 @@ def _has_quoted_value(cause: HelmCause, prepared: PreparedChart) -> bool:
         keys = (str(path[-1]) for path, _ in walk_fields(values) if path)
         quoted -= {key for key in keys if _PLAIN_KEY.fullmatch(key)}
     templates = b"\n".join(_iter_template_texts(prepared.tree))
-    # Most messages name a values key, which the template spells out and so is no secret.
+    # Most messages name a values key, which the template spells out and so is not secret.
     return any(part.encode() not in templates for part in quoted)
 
 

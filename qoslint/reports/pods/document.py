@@ -187,6 +187,6 @@ def _explain_unknown(evaluated: EvaluatedWorkload) -> str:
 
 def _find_defining_file(obj: KubeObject) -> str:
     rendered = obj.document.source.rendered
-    # The name of a template, or of a remote manifest, is no path in the repository.
+    # The name of a template, or of a remote manifest, is not a path in the repository.
     is_input = rendered is not None and obj.origin_file in rendered.inputs
     return obj.origin_file if is_input and not is_mounted(obj.origin_file) else obj.file

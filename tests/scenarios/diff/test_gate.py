@@ -92,7 +92,7 @@ def test_error_that_only_the_merge_has_is_new(history):
     ("before", "after", "remark"),
     [
         (LOOSE, TIGHT, "Found only with this change's configuration and context."),
-        (TIGHT, LOOSE, "merge them first in a change of their own."),
+        (TIGHT, LOOSE, "merge it in a separate pull request first."),
     ],
     ids=["tightened", "relaxed"],
 )

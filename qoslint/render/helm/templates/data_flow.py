@@ -282,7 +282,7 @@ class _Tracer:
         self._steps = 0
 
     def is_relevant(self, file: str) -> bool:
-        """Return whether to run a file. The notes of a release are no manifest."""
+        """Return whether to run a file. The notes of a release are not a manifest."""
         return not file.endswith("NOTES.txt")
 
     def define(self, file: str, template: Template) -> None:

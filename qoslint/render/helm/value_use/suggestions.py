@@ -157,7 +157,7 @@ def _match_step(step: str, others: Collection[str]) -> float:
     best = 0.0
     for other in others:
         words, other_words = step.split(), other.split()
-        # `dbReadSpec` is no misspelling of `dbWriteSpec`, however long the common words are.
+        # `dbReadSpec` is not a misspelling of `dbWriteSpec`, however long the common words are.
         own = "".join(word for word in words if word not in other_words)
         foreign = "".join(word for word in other_words if word not in words)
         if own and foreign and SequenceMatcher(None, own, foreign).ratio() < _MIN_SIMILARITY:

@@ -43,7 +43,7 @@ def describe_rank(rank: WorkloadRankJson, verbose: bool) -> Iterator[Block]:
         styled(f"Eviction rank on {rank['node']}: {position}", "strong"), f" ({signal}, {basis})"
     )
     if not row["hasStats"]:
-        yield "  It has no running container (a crash loop?), so its request is no protection."
+        yield "  It has no running container (a crash loop?), so its request does not protect it."
     if verbose or not ranking["thresholds"]:
         yield f"  {describe_thresholds(ranking)}"
     if verbose:

@@ -17,6 +17,8 @@ class DoubtKind(Enum):
     GUESSED_OPTIONS = auto()
     """The build options, the cluster, or whether the deployer acts at all."""
     OTHER_REVISION = auto()
+    PATH_IN_OTHER_REVISION = auto()
+    """The missing path may exist in the revision that is deployed."""
     GENERATOR_INPUT = auto()
     LOOKUP = auto()
     CLUSTER_DEFAULTS = auto()

@@ -33,15 +33,36 @@ class Fault(Enum):
     """A file is wrong with any values or options, as with a syntax error or a duplicate object."""
     MISSING_FILE = auto()
     """A local file that the target refers to does not exist."""
+    MISSING_SOURCE = auto()
+    """A server answers that it does not have the chart or the revision."""
     RENDER = auto()
     """Any other failure to render."""
     UNAVAILABLE = auto()
     """qoslint lacks a source, a feature or a key. Nothing is known to be wrong."""
+    NO_RENDERER = auto()
+    """Helm or Kustomize is not installed."""
+    OFFLINE_HOOK = auto()
+    """The hook cannot download Helm or Kustomize."""
     CONSEQUENCE = auto()
-    """A failure whose cause is not in the target, and is reported elsewhere."""
+    """The target is part of another target, whose failure is reported."""
+
+    @property
+    def is_unavoidable(self) -> bool:
+        """Whether it is a failure that no other values or options would avoid."""
+        return self in (
+            Fault.BROKEN_INPUT,
+            Fault.MISSING_FILE,
+            Fault.MISSING_SOURCE,
+            Fault.NO_RENDERER,
+        )
+
+    @property
+    def is_only_listed(self) -> bool:
+        """Whether it is never a finding. Report each cause once, and allow a commit offline."""
+        return self in (Fault.CONSEQUENCE, Fault.OFFLINE_HOOK)
 
 
-RENDER_FAULTS = (Fault.BROKEN_INPUT, Fault.MISSING_FILE, Fault.RENDER)
+RENDER_FAULTS = (Fault.BROKEN_INPUT, Fault.MISSING_FILE, Fault.MISSING_SOURCE, Fault.RENDER)
 """The failures that the deployer would have too."""
 
 
@@ -143,6 +164,7 @@ _BEYOND_GIT = (
     DoubtKind.LOOKUP,
     DoubtKind.CLUSTER_DEFAULTS,
     DoubtKind.UNKNOWN_INPUT,
+    DoubtKind.PATH_IN_OTHER_REVISION,
     DoubtKind.IGNORED_FILE,
     DoubtKind.FRAGMENT,
     DoubtKind.ASSUMED_VERSION,
@@ -152,7 +174,7 @@ _BEYOND_GIT = (
 
 def decide(facts: Facts) -> Verdict:
     """Return the verdict on a problem that would be an error in a deployed target."""
-    if facts.fault is Fault.CONSEQUENCE:
+    if facts.fault.is_only_listed:
         return Verdict(_LISTED)
     if facts.history is History.PARTLY_DELETED:
         return _lower(
@@ -195,11 +217,9 @@ def _find_maximum(standing: Standing, facts: Facts) -> Severity | None:
         return _ERROR  # A run that checked nothing must not pass.
     if facts.is_environment:
         return row.environment_failure
-    if facts.fault is Fault.BROKEN_INPUT:
-        return row.broken_input
     if facts.fault is Fault.MISSING_FILE:
         return row.missing_file
-    return row.other_failure
+    return row.broken_input if facts.fault.is_unavoidable else row.other_failure
 
 
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:

@@ -112,9 +112,8 @@ class RenderContext(NamedTuple):
         result = self.fail(target, RenderError(str(error), target.file, target.line))
         if not isinstance(error, RendererUnavailableError):
             return result
-        # A commit must be possible offline. Elsewhere, a run that rendered nothing must not pass.
         is_offline_hook = isinstance(error, RendererDownloadError) and self.renderers.is_hook
-        facts = Facts(Fault.CONSEQUENCE if is_offline_hook else Fault.BROKEN_INPUT)
+        facts = Facts(Fault.OFFLINE_HOOK if is_offline_hook else Fault.NO_RENDERER)
         failure = replace(result.failures[0], reason=Cause.NO_RENDERER, facts=facts)
         return result._replace(failures=(failure,))
 
@@ -194,7 +193,9 @@ class RenderContext(NamedTuple):
         if missing and revision_doubts:
             # The object must keep naming the path that its revision has, even if the files move.
             missing = ()
-            facts = facts.add_doubts(revision_doubts[0]._replace(kind=DoubtKind.UNKNOWN_INPUT))
+            facts = facts.add_doubts(
+                revision_doubts[0]._replace(kind=DoubtKind.PATH_IN_OTHER_REVISION)
+            )
         located = tuple((item.path, self._locate_path(item, target)) for item in missing)
         return replace(invalid, remote=remote, missing_paths=located, facts=facts)
 
@@ -290,8 +291,8 @@ class RenderContext(NamedTuple):
         # The server has answered, so the real installer would not find the source either.
         if target.deployer or target.is_configured:
             doubts = select_doubts(target.doubts, DoubtKind.OTHER_REVISION)
-            return Cause.RENDER_FAILED, Facts(Fault.BROKEN_INPUT, doubts=doubts)
-        return Cause.FETCH_FAILED, Facts(Fault.BROKEN_INPUT, doubts=(_UNPUBLISHED_DEPENDENCY,))
+            return Cause.RENDER_FAILED, Facts(Fault.MISSING_SOURCE, doubts=doubts)
+        return Cause.FETCH_FAILED, Facts(Fault.MISSING_SOURCE, doubts=(_UNPUBLISHED_DEPENDENCY,))
 
     def _describe_failure(
         self, message: str, remote: RemoteDependency | None

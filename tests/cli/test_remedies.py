@@ -183,8 +183,9 @@ def test_helm_value_from_explain_makes_the_pod_guaranteed(chart_with_preset, qos
 def test_expectations_name_the_helm_values(chart_with_preset, qoslint):
     expectation = "expect: [{pods: {name: web}, qos: Guaranteed, priority: '>=1'}]"
     chart_with_preset.write({".qoslint.yaml": expectation})
-    keys = re.findall("Helm value `(.*)`", qoslint("check").stdout)
-    assert keys == ["db.resources", "db.priorityClassName"]
+    output = qoslint("check").stdout
+    assert "Helm value `db.resources`" in output
+    assert '| priorityClassName: "{{ .Values.db.priorityClassName }}"' in " ".join(output.split())
 
 
 @pytest.mark.usefixtures("real_tools")

@@ -187,9 +187,7 @@ def _may_be_entry_point(target: RenderTarget, fault: Fault, checkout: Checkout) 
     if target.deployer or is_sample or fault is Fault.UNAVAILABLE:
         return False
     # A chart that only stops for want of values is not installed with the ones that it was given.
-    is_complete = fault in (Fault.BROKEN_INPUT, Fault.MISSING_FILE) or isinstance(
-        target.spec, Overlay
-    )
+    is_complete = fault.is_unavoidable or isinstance(target.spec, Overlay)
     return is_complete and bool(find_deployers(target, checkout))
 
 

@@ -14,7 +14,7 @@ from itertools import chain
 from qoslint.core.doubts import Doubts
 from qoslint.core.gaps import Cause
 from qoslint.core.grouping import group_by
-from qoslint.core.verdicts import Fault, History, Standing
+from qoslint.core.verdicts import History, Standing
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.runner import Violation
 from qoslint.project.change.files import ChangedFiles
@@ -58,7 +58,7 @@ class BaseEvidence:
 
     def complete_failure(self, failure: InvalidDocument) -> InvalidDocument:
         """Return a failure at the head with its history."""
-        if failure.facts.fault is Fault.CONSEQUENCE or failure.reason is Cause.OTHER_REVISION:
+        if failure.facts.fault.is_only_listed or failure.reason is Cause.OTHER_REVISION:
             return failure
         old = self._find_old_target(*name_target(failure))
         if failure.source.rendered:

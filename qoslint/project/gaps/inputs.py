@@ -10,7 +10,6 @@ from dataclasses import replace
 from qoslint.core.findings import OBJECT
 from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Cause, Gap
 from qoslint.core.serialization import compute_digest
-from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.other_tools import get_tool_advice
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.layout import CHART_FILE
@@ -101,7 +100,7 @@ def iter_target_gaps(
 
 
 def _is_broken_file(failure: InvalidDocument) -> bool:
-    return failure.is_broken and failure.facts.fault is Fault.BROKEN_INPUT
+    return failure.is_broken and failure.facts.fault.is_unavoidable
 
 
 def _build_target_gap(target: TargetStatus, digest: str) -> Gap:

@@ -11,13 +11,18 @@ idle database requests 10m of CPU, and is unusable with that limit. And a limit 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from qoslint.cluster.admission.effective_pod import EffectivePod
 from qoslint.cluster.admission.wording import describe_container, format_resource_name
+from qoslint.cluster.nodes.fit import format_resource_nanos
+from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.text import join_truncated
+from qoslint.eviction.population import get_allocatable
+from qoslint.k8s.admission.resource_quotas import quota_matches_pod
 from qoslint.k8s.api.pod import Container
-from qoslint.k8s.api.quantity import Quantity, format_bytes
+from qoslint.k8s.api.quantity import ZERO, Quantity, format_bytes
 
 if TYPE_CHECKING:
     from qoslint.usage.sizing import MeasuredRequest
@@ -43,22 +48,65 @@ def plan_equal_amounts(
 
 
 def describe_equal_amounts(
-    resource: str, limits: Iterable[tuple[Container | None, Quantity | None]]
+    resource: str,
+    limits: Iterable[tuple[Container | None, Quantity | None]],
+    effective: EffectivePod,
+    kubelets: Sequence[Kubelet],
 ) -> str:
-    """Return the help of a rule, given each container (None for the pod level) and its limit."""
+    """Return the help of a rule, given each container (None for the pod level) and its limit.
+
+    It says if the nodes or a quota may have no room for the higher requests.
+    """
     raised, unlimited = [], []
+    requests: dict[str | None, int] = {}
     for container, limit in limits:
         amount = plan_equal_amounts(limit).amount
-        if amount is None:
+        if amount is None or limit is None:
             unlimited.append(describe_container(container))
         else:
             raised.append(f"of {describe_container(container)} to its limit {amount}")
+            requests[container.name if container else None] = limit.nanos
     name, sentences = format_resource_name(resource), []
     if raised:
-        sentences.append(f"Raise the {name} request {join_truncated(raised)}.")
+        needed = _sum_requests(resource, requests, effective)
+        if kubelets and all(_is_too_small(kubelet, resource, needed) for kubelet in kubelets):
+            sentences.append(
+                f"No node is sure to have room for a {name} request of "
+                f"{format_resource_nanos(needed, resource)}, so do not raise the request to the "
+                "limit. Use larger nodes, or measure the peak usage with `qoslint snapshot`, and "
+                "set the request and the limit to one amount above it."
+            )
+        else:
+            sentences.append(f"Raise the {name} request {join_truncated(raised)}.")
+            if quotas := list(_iter_limiting_quotas(resource, effective)):
+                sentences.append(
+                    f"First check with `qoslint explain` that it fits {join_truncated(quotas)}."
+                )
     if unlimited:
         sentences.append(
             f"Measure the peak {name} usage of {join_truncated(unlimited)} with "
             "`qoslint snapshot`, and set the request and the limit to one amount above it."
         )
     return " ".join(sentences)
+
+
+def _sum_requests(resource: str, raised: Mapping[str | None, int], effective: EffectivePod) -> int:
+    """Return the billionths that the pod requests at least, with the `raised` requests."""
+    requests: dict[str | None, int] = {
+        container.name: container.resources.requests.get(resource, ZERO).nanos
+        for container in effective.pod.containers
+    }
+    return raised.get(None) or sum({**requests, **raised}.values())
+
+
+def _is_too_small(kubelet: Kubelet, resource: str, nanos: int) -> bool:
+    allocatable = get_allocatable(kubelet).get(resource)
+    return allocatable is not None and allocatable.nanos < nanos
+
+
+def _iter_limiting_quotas(resource: str, effective: EffectivePod) -> Iterator[str]:
+    for quota in effective.namespace_scope.scope.quotas:
+        limits_requests = resource in quota.hard or f"requests.{resource}" in quota.hard
+        classes = effective.possible_classes
+        if limits_requests and any(quota_matches_pod(quota, effective.pod, qos) for qos in classes):
+            yield f"ResourceQuota {quota.name}"

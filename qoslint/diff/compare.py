@@ -121,7 +121,12 @@ def compare_clusters(
                 continue
             workload_change = change or WorkloadChange(pair.change_type, pair.before, pair.after)
             changes.append(
-                replace(workload_change, exposure=exposure, exposed_containers=containers)
+                replace(
+                    workload_change,
+                    exposure=exposure,
+                    exposed_containers=containers,
+                    kubelets=clusters.after.kubelets if clusters.after else (),
+                )
             )
         nodes.extend(diff_nodes(clusters))
     return Comparison(tuple(sorted(changes, key=_get_sort_key)), tuple(nodes), unchanged)

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import FieldPart, FieldRef, Location
 from qoslint.core.span import FieldPath
 from qoslint.usage.sizing import MeasuredRequest
@@ -167,6 +168,8 @@ class WorkloadChange:
     """The display name of the base revision."""
     measured: tuple[MeasuredRequest, ...] = ()
     """The requests of the head workload that have measured usage."""
+    kubelets: tuple[Kubelet, ...] = ()
+    """The node profiles of the cluster in the head revision."""
 
     @property
     def subject(self) -> EvaluatedWorkload:

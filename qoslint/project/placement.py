@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice, NoticeKind
@@ -151,13 +152,19 @@ def format_values_path(file: str, chart: str) -> str:
     return file.removeprefix(prefix) if file.startswith(prefix) else f"/{file}"
 
 
+def _iter_context_objects(state: ProjectState) -> Iterator[KubeObject]:
+    """Yield the LimitRanges and quotas that --context adds."""
+    paths = [path for path in state.config.option_context if path != "."]
+    for item in state.inventory.iter_under(paths):
+        if is_scope_object(item.object) and is_namespaced(item.object.kind):
+            yield item.object
+
+
 def list_context_namespaces(state: ProjectState) -> list[str]:
     """Return the namespaces of the LimitRanges and quotas that --context adds, sorted."""
-    paths = [path for path in state.config.option_context if path != "."]
     namespaces = set()
-    for item in state.inventory.iter_under(paths):
-        obj = item.object
-        if is_scope_object(obj) and is_namespaced(obj.kind) and obj.has_stated_namespace:
+    for obj in _iter_context_objects(state):
+        if obj.has_stated_namespace:
             namespaces.add(obj.namespace or _DEFAULT)
     return sorted(namespaces)
 
@@ -201,6 +208,34 @@ def assume_namespace(request: Request, namespace: str) -> Request:
 
 
 def report_unapplied_context(state: ProjectState) -> Notice | None:
+    """Return a notice if --context misses a workload because one of them states no namespace."""
+    return _report_unplaced_workload(state) or _report_unplaced_context(state)
+
+
+def _report_unplaced_context(state: ProjectState) -> Notice | None:
+    """Return a notice if an object of --context has no namespace, and applies to no workload."""
+    applied: set[KubeObject] = set()
+    namespaces = set()
+    for cluster in state.clusters:
+        for evaluated in cluster.workloads:
+            if evaluated.effective:
+                scope = evaluated.effective.namespace_scope
+                applied.update(scope.limit_ranges, scope.quotas)
+                namespaces.add(evaluated.stated_namespace)
+    if not namespaces or "" in namespaces:
+        return None
+    for obj in _iter_context_objects(state):
+        if obj.namespace is None and obj not in applied:
+            message = (
+                f"{obj.kind} {obj.name} of --context applies to no checked workload, because it "
+                f"states no namespace, and they are in {join_truncated(sorted(namespaces))}. "
+                "Set its `metadata.namespace`."
+            )
+            return Notice(message, kind=NoticeKind.HINT)
+    return None
+
+
+def _report_unplaced_workload(state: ProjectState) -> Notice | None:
     """Return a notice if --context has several namespaces, and a selected workload has none."""
     namespaces = list_context_namespaces(state)
     if len(namespaces) < 2 or _DEFAULT in namespaces:

@@ -221,7 +221,10 @@ def _describe_protection(member: NodePod, features: Features) -> str:
     sentences = []
     if bounds:
         limits = [(item.container, item.limit) for item in bounds]
-        sentences.append(describe_equal_amounts(MEMORY, limits))
+        evaluation = member.evaluation
+        sentences.append(
+            describe_equal_amounts(MEMORY, limits, evaluation.effective, evaluation.kubelets)
+        )
     if scaled := list_exposing_requests(member.evaluated.scaled):
         sentences.append(f"Set {join_with_and(map(describe_needed_minimum, scaled))}.")
     # Equal amounts are not enough if the kubelet leaves some of them out of the request.

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import format_container_clause
+from qoslint.k8s.api.quantity import quantity_from_json
 from qoslint.plugin import CPU, FieldPath, Problem, RejectionReason, RelatedField, WorkloadView
 
 
@@ -23,10 +24,27 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             workload.ref(*rejection.path),
             f"The API server rejects {workload.pods_phrase}{owner}: "
             f"{name} request {request} exceeds the default limit{source}{rejection.condition}.",
-            help=f"Set limits.{resource} to at least {request}, or lower the request.",
+            help=_suggest_amounts(workload.evaluated, str(resource), request),
             related=(RelatedField(step.cause, step.actor),) if step and step.cause else (),
             doubts=rejection.doubts,
         )
+
+
+def _suggest_amounts(evaluated: EvaluatedWorkload, resource: str, request: object) -> str:
+    """Suggest a higher limit, unless the maximum of a LimitRange would reject that too."""
+    scope = evaluated.effective.namespace_scope.scope if evaluated.effective else None
+    maximums = []
+    for limit_range in scope.limit_ranges if scope else ():
+        for item in limit_range.limits:
+            if item.type in ("Container", "Pod") and resource in item.max:
+                maximums.append(item.max[resource])
+    maximum = min(maximums, key=lambda amount: amount.nanos, default=None)
+    if maximum is not None and request and maximum.nanos < quantity_from_json(request).nanos:
+        return (
+            f"Lower the request, or raise the LimitRange's `max` of {maximum} and then set "
+            f"limits.{resource} to at least {request}."
+        )
+    return f"Set limits.{resource} to at least {request}, or lower the request."
 
 
 def _find_step(evaluated: EvaluatedWorkload, path: FieldPath) -> AdmissionStep | None:

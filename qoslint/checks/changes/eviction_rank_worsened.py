@@ -63,7 +63,9 @@ def _describe_exposure(change: WorkloadChange) -> Problem:
                 help=f"Set {describe_needed_minimum(scaled)}.",
             )
     cause = describe_change_causes(change) if change.causes else "its autoscaler changed"
-    advice = describe_equal_amounts(MEMORY, [(item.container, item.limit) for item in bounds])
+    assert change.subject.effective is not None
+    limits = [(item.container, item.limit) for item in bounds]
+    advice = describe_equal_amounts(MEMORY, limits, change.subject.effective, change.kubelets)
     return Problem(ref, f"{claim}: {cause}.", help=advice)
 
 

@@ -27,5 +27,7 @@ def check_pod(pod: PodView, options: RuleOptions) -> Iterator[Problem]:
         pod.ref(*bounds.path, "limits", MEMORY),
         f"{OBJECT} (priority {pod.priority}) requests {request.canonical()} of memory but can use "
         f"{usage}.",
-        help=describe_equal_amounts(MEMORY, [(bounds.container, bounds.limit)]),
+        help=describe_equal_amounts(
+            MEMORY, [(bounds.container, bounds.limit)], pod.effective, pod.kubelets
+        ),
     )

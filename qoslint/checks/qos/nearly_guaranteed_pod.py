@@ -35,5 +35,7 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
         f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: "
         f"{describe_block([obstacle])}.",
         related=pod.find_defaults(*obstacle.path),
-        help=describe_equal_amounts(obstacle.resource, [(obstacle.container, obstacle.limit)]),
+        help=describe_equal_amounts(
+            obstacle.resource, [(obstacle.container, obstacle.limit)], pod.effective, pod.kubelets
+        ),
     )

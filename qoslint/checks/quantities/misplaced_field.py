@@ -11,7 +11,9 @@ from qoslint.analysis.misplaced_fields import (
     find_duplicate_fields,
     find_misplaced_fields,
 )
-from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
+from qoslint.cluster.manifests.quantities import AuthoredQuantity, find_requests_above_limits
+from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import OBJECT, Edit, EditValue, FieldPart, Problem, RemoveField, SetField
 from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines
@@ -54,8 +56,28 @@ def _build_edits(obj: KubeObject, fields: list[MisplacedField]) -> tuple[Edit, .
             return ()
         if destination[:-1] != field.path[:-1] and _has_comment(obj, field.path):
             return ()
+        if _puts_request_above_limit(obj, destination, value):
+            return ()
         edits += RemoveField(obj.field_ref(field.path)), SetField(obj.field_ref(destination), value)
     return tuple(edits)
+
+
+def _puts_request_above_limit(obj: KubeObject, destination: FieldPath, value: object) -> bool:
+    """Return whether the API server would reject the value once it has an effect."""
+    for size in range(1, min(len(destination), 3) + 1):
+        if destination[-size] == "resources":
+            block = destination[: len(destination) - size + 1]
+            break
+    else:
+        return False
+    for key in reversed(destination[len(block) :]):
+        value = {key: value}
+    quantities = []
+    for resources in (get_at_path(obj.data, block), value):
+        for section in RESOURCE_LISTS:
+            for name, amount in as_mapping(get_field(resources, section)).items():
+                quantities.append(AuthoredQuantity((section, name), name, amount))
+    return any(find_requests_above_limits(quantities))
 
 
 def _has_comment(obj: KubeObject, path: FieldPath) -> bool:

@@ -28,6 +28,7 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
     swapped = {
         authored.path[:-1] for authored in declared.cores if str(authored.value).endswith("i")
     }
+    limits = {request.path: limit.quantity for request, limit in declared.pair_bytes()}
     for authored in declared.bytes:
         quantity = authored.quantity
         if quantity is not None and 0 < quantity.nanos < floor.nanos:
@@ -40,15 +41,23 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
                 # With `cpu: 100Mi` in the same block, the two values are probably swapped.
                 edits=()
                 if authored.path[:-1] in swapped
-                else tuple(_build_edits(ref, authored.value, floor)),
+                else tuple(_build_edits(ref, authored.value, floor, limits.get(authored.path))),
             )
 
 
-def _build_edits(ref: FieldRef, value: object, floor: Quantity) -> Iterator[SetField]:
-    """Replace `m` with `Mi`. A bare number gets no fix because its unit is ambiguous."""
+def _build_edits(
+    ref: FieldRef, value: object, floor: Quantity, limit: Quantity | None
+) -> Iterator[SetField]:
+    """Replace `m` with `Mi`. A bare number gets no fix because its unit is ambiguous.
+
+    Nor does a request that would then exceed its `limit`, which would get the pod rejected.
+    """
     if isinstance(value, str) and _MILLIBYTES.fullmatch(value):
         mebi = value.replace("m", "Mi")
-        if parse_quantity(mebi).nanos >= floor.nanos:
+        nanos = parse_quantity(mebi).nanos
+        # A limit below the floor has the wrong suffix too.
+        exceeds_limit = limit is not None and floor.nanos <= limit.nanos < nanos
+        if nanos >= floor.nanos and not exceeds_limit:
             yield SetField(ref, mebi)
 
 

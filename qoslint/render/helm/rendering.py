@@ -11,7 +11,7 @@ from itertools import chain
 from pathlib import Path
 
 from qoslint.core.fields import get_field
-from qoslint.core.findings import Notice
+from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.parallel import count_workers, map_parallel
 from qoslint.core.process import DEFAULT_LIMITS, MIB, ProcessLimits
 from qoslint.core.span import FileLine, walk_fields
@@ -278,7 +278,7 @@ def drop_unread_documents(
         layers.append(first)
         if ignored:
             message = f"Helm {renderer.version} reads only the first document of a values file."
-            notices.append(Notice(message, layer.file, ignored[0].line))
+            notices.append(Notice(message, layer.file, ignored[0].line, NoticeKind.HINT))
     return chart._replace(layers=tuple(layers)), tuple(notices)
 
 

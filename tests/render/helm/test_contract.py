@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.core.findings import NoticeKind
 from qoslint.remote.semver import is_version_in_range
 from qoslint.render.helm import strvals
 from qoslint.render.helm.charts import load_chart
@@ -127,6 +128,7 @@ def test_documents_of_a_values_file_are_read_as_the_binary_reads_them(tmp_path, 
     values = load_yaml(rendered.templates[0].text)
     assert values == load_yaml(expected.stdout)
     assert bool(notices) == ("b" not in values["values"])
+    assert all(notice.kind is NoticeKind.HINT for notice in notices)
 
 
 @pytest.mark.parametrize("binary", HELM_BINARIES[-1:])

@@ -845,3 +845,55 @@ def test_null_that_helm_ignores_works_in_the_values_of_the_release(repository, n
     repository.write({"values.yaml": "{}", "release.yaml": values, ".qoslint.yaml": config})
     report, pods = check_and_describe(repository)
     assert (report.findings, pods) == ((), ["Burstable app 1/0 1Gi/0"])
+
+
+PROTECTED = "expect: [{pods: {name: web}, protected: true}]"
+
+
+@pytest.mark.parametrize(("limit", "is_raised"), [("8Gi", True), ("32Gi", False)])
+def test_request_is_not_raised_beyond_the_nodes(history, limit, is_raised):
+    manifest = app("{requests: {memory: 1Gi}, limits: {memory: LIMIT}}")
+    history.commit({"app.yaml": manifest.replace("LIMIT", "1Gi"), ".qoslint.yaml": NODES})
+    history.commit({"app.yaml": manifest.replace("LIMIT", limit)})
+    change = history.run("check", "--since", "HEAD~1", "--select=QOS002").stdout
+    report = history.repository.write({".qoslint.yaml": f"{NODES}\n{PROTECTED}"}).check()
+    for text in (" ".join(change.split()), get_help(report, "QOS401")):
+        assert (f"to its limit {limit}" in text) == is_raised
+        assert (f"room for a memory request of {limit}" in text) != is_raised
+
+
+@pytest.mark.parametrize(("key", "is_named"), [("requests.memory", True), ("pods", False)])
+def test_advice_to_raise_a_request_names_the_quota_that_counts_it(repository, key, is_named):
+    manifest = app(SMALL) + beside("ResourceQuota", f"{{hard: {{{key}: 400Mi}}}}")
+    report = repository.write({"app.yaml": manifest, ".qoslint.yaml": PROTECTED}).check()
+    assert ("fits ResourceQuota a" in get_help(report, "QOS401")) == is_named
+
+
+def test_limit_above_the_maximum_is_not_advised(repository):
+    repository.write({"app.yaml": app(MEMORY) + limit_range("max: {memory: 512Mi}")})
+    advice = get_help(repository.check(), "QOS202")
+    assert advice.startswith("Lower the request, or raise the LimitRange's `max` of 512Mi")
+
+
+@pytest.mark.parametrize(
+    ("rule", "resources"),
+    [
+        ("QOS701", "{requests: {memory: 512m}, limits: {memory: LIMIT}}"),
+        ("QOS710", "{request: {memory: 512Mi}, limits: {memory: LIMIT}}"),
+        ("QOS710", "{requests: {memory: 512Mi}, limit: {memory: LIMIT}}"),
+    ],
+)
+@pytest.mark.parametrize(("limit", "is_fixed"), [("512Mi", True), ("256Mi", False)])
+def test_fix_puts_no_request_above_its_limit(repository, rule, resources, limit, is_fixed):
+    report = repository.write({"app.yaml": app(resources.replace("LIMIT", limit))}).check()
+    (finding,) = (item for item in report.findings if item.rule == rule)
+    assert bool(finding.edits) == is_fixed
+
+
+@pytest.mark.parametrize(("namespace", "is_named"), [("", True), (", namespace: shop", False)])
+def test_context_without_a_namespace_is_not_ignored_silently(repository, namespace, is_named):
+    context = limit_range("default: {memory: 2Gi}").replace(", namespace: shop", namespace)
+    repository.write({"apps/app.yaml": app(MEMORY), "platform/limits.yaml": context})
+    report, _ = check_and_describe(repository, context=[str(repository.root / "platform")])
+    messages = " ".join(notice.message for notice in report.notices)
+    assert ("LimitRange a of --context applies to no checked workload" in messages) == is_named

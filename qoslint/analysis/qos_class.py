@@ -254,7 +254,8 @@ def describe_pod_level_handling(block: Resources, gates: Features) -> str:
         return "pod-level resources are dropped"
     if not is_pod_level_resources_set(block):
         fixed = gates.is_enabled("PodLevelResourcesFixKubeletQOSClass")
-        return f"empty pod-level resources {'are ignored' if fixed else 'apply'}"
+        outcome = "are ignored" if fixed else "apply"
+        return f"empty pod-level resources {outcome}"
     if gates.is_enabled("PodLevelResourcesFixDefaulting"):
         return "pod-level resources are defaulted after LimitRanges"
     return "pod-level resources apply"

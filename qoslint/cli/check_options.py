@@ -161,11 +161,12 @@ class CheckOptions(NamedTuple):
             "set": "charts",
             "release_namespace": "charts",
         }
-        return {
-            keys.get(name, name): "--node" if name == "nodes" else f"--{name.replace('_', '-')}"
-            for name, value in self.overrides.items()
-            if value
-        }
+        flags = {}
+        for name, value in self.overrides.items():
+            if value:
+                flag = "--node" if name == "nodes" else f"--{name.replace('_', '-')}"
+                flags[keys.get(name, name)] = flag
+        return flags
 
     def load_project(self) -> Project:
         """Load the project in the working tree."""

@@ -72,10 +72,9 @@ class GroupedCommand(click.Command):
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write one section for each topic that has options."""
         records = self._collect_help_records(ctx)
-        sections = {
-            title: [records.pop(flag) for flag in flags.split() if flag in records]
-            for title, flags in _SECTIONS.items()
-        }
+        sections = {}
+        for title, flags in _SECTIONS.items():
+            sections[title] = [records.pop(flag) for flag in flags.split() if flag in records]
         for title, rows in {"Options": list(records.values()), **sections}.items():
             if rows:
                 with formatter.section(title):

@@ -94,12 +94,12 @@ def assign_charts(
     for directory, environments in charts.items():
         for environment in environments:
             charts_by_environment.setdefault(environment.name, []).append(directory or ".")
-    return tuple(
-        spec._replace(charts=tuple(charts_by_environment.get(spec.name, ())))
-        if spec.declared
-        else spec
-        for spec in clusters
-    )
+    assigned = []
+    for spec in clusters:
+        if spec.declared:
+            spec = spec._replace(charts=tuple(charts_by_environment.get(spec.name, ())))
+        assigned.append(spec)
+    return tuple(assigned)
 
 
 def _parse_environments(file: ConfigFile) -> _DeclaredEnvironments:

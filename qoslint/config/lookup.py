@@ -53,7 +53,8 @@ class ProjectInputs(NamedTuple):
         # A file that --config names may be anywhere, so its directory need not hold the manifests.
         directory = self.file.directory or "."
         paths = (path for path in self.paths if path != STDIN)
-        return directory if all(is_under_any([directory], path) for path in paths) else "."
+        contains_paths = all(is_under_any([directory], path) for path in paths)
+        return directory if contains_paths else "."
 
 
 def find_project(

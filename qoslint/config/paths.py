@@ -123,12 +123,14 @@ def glob_directories(root: Path, directory: str, pattern: str) -> Iterator[str]:
         raise ConfigPathError(f"is {pattern!r}; ** is not supported, use one * per directory level")
     matches = [""]
     for step in _join_in_root(directory, pattern).split("/"):
-        matches = [
-            posixpath.join(parent, name)
-            for parent in matches
-            for name in _list_directories(root, parent, pattern)
-            if fnmatch.fnmatchcase(name, step) and name.startswith(".") <= step.startswith(".")
-        ]
+        children = []
+        for parent in matches:
+            for name in _list_directories(root, parent, pattern):
+                # As in a shell, a wildcard does not match a leading dot.
+                is_hidden = name.startswith(".") and not step.startswith(".")
+                if fnmatch.fnmatchcase(name, step) and not is_hidden:
+                    children.append(posixpath.join(parent, name))
+        matches = children
     yield from sorted(matches)
 
 

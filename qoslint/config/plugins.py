@@ -67,13 +67,11 @@ def merge_contributions(contributions: Sequence[PluginContribution]) -> PluginRe
         for contribution in contributions
         for item in contribution.reporters.items()
     )
+    rule_packs = [pack for contribution in contributions for pack in contribution.rule_packs]
+    kind_tables = [table for contribution in contributions for table in contribution.workload_kinds]
     return PluginRegistry(
-        rule_packs=tuple(
-            pack for contribution in contributions for pack in contribution.rule_packs
-        ),
-        kinds=build_kind_registry(
-            table for contribution in contributions for table in contribution.workload_kinds
-        ),
+        rule_packs=tuple(rule_packs),
+        kinds=build_kind_registry(kind_tables),
         node_profiles=_index_by_name("the node profile", profiles),
         injectors=tuple(_index_by_name("the injector", injectors).values()),
         formats=_index_by_name("the format", formats),

@@ -140,7 +140,8 @@ def _check_ranges(value: object) -> str:
 def _parse_range(text: object) -> QuantityRange:
     """Parse `any`, `1..4`, `1..` or `..4`, or raise ValueError."""
     low, high = ("", "") if text == "any" else str(text).split("..")
-    minimum, maximum = (quantity_from_json(end) if end else None for end in (low, high))
+    minimum = quantity_from_json(low) if low else None
+    maximum = quantity_from_json(high) if high else None
     if minimum and maximum and minimum.exceeds(maximum):
         raise ValueError("the range is empty")
     return QuantityRange(minimum, maximum)

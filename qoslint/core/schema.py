@@ -281,4 +281,6 @@ def thaw_json(value: object) -> Json:
     """Convert the result of `freeze_json` back to lists and dicts."""
     if isinstance(value, Mapping):
         return {key: thaw_json(item) for key, item in value.items()}
-    return [thaw_json(item) for item in value] if isinstance(value, tuple) else value
+    if isinstance(value, tuple):
+        return [thaw_json(item) for item in value]
+    return value

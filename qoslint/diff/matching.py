@@ -135,12 +135,12 @@ def _match_by_key(
 ) -> list[tuple[EvaluatedWorkload, EvaluatedWorkload]]:
     """Match workloads with a unique equal key; with `allow_duplicates`, match in order."""
     before, after = _group_by_key(removed, key), _group_by_key(added, key)
-    return [
-        match
-        for value, workloads in before.items()
-        if allow_duplicates or len(workloads) == len(after.get(value, ())) == 1
-        for match in zip(workloads, after.get(value, ()), strict=False)
-    ]
+    matches: list[tuple[EvaluatedWorkload, EvaluatedWorkload]] = []
+    for value, old in before.items():
+        new = after.get(value, ())
+        if allow_duplicates or len(old) == len(new) == 1:
+            matches.extend(zip(old, new, strict=False))
+    return matches
 
 
 def _group_by_key(

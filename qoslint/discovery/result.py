@@ -188,11 +188,12 @@ class Discovery(NamedTuple):
     @property
     def notices(self) -> tuple[Remark, ...]:
         """The notices about assumptions, and the gaps that were recorded along the way."""
+        gitops_gaps = () if self.has_targets else _iter_gitops_gaps(self.documents)
         return (
             *_iter_placeholder_notices(self.plan.targets),
             *self.assumptions,
             *report_left_out(self.left_out),
-            *(() if self.has_targets else _iter_gitops_gaps(self.documents)),
+            *gitops_gaps,
         )
 
     @property

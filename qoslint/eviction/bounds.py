@@ -227,11 +227,9 @@ def count_max_preceding(
     queries: list[int] = []
     keys_at_max = sorted(curves[index].key_at(curves[index].hi) for index in counted)
     total_hi = sum(curve.hi for curve in curves)
-    budget = (
-        None
-        if pressure_range.maximum is None
-        else pressure_range.maximum - sum(curve.lo for curve in curves)
-    )
+    budget = None
+    if pressure_range.maximum is not None:
+        budget = pressure_range.maximum - sum(curve.lo for curve in curves)
     for index in counted:
         curve = curves[index]
         usage = (

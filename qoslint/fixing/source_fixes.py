@@ -124,7 +124,8 @@ def _verify_groups(
 
 def _is_confirmed(findings: Sequence[Finding], before: DocumentIndex, after: DocumentIndex) -> bool:
     edits: defaultdict[tuple[str, int], list[Edit]] = defaultdict(list)
-    for edit in (edit for finding in findings for edit in finding.edits):
+    proposed = [edit for finding in findings for edit in finding.edits]
+    for edit in proposed:
         edits[_get_document_key(edit)].append(edit)
     return before.keys() == after.keys() and all(
         _has_only_edits(document, after[key], edits[key])

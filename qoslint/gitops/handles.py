@@ -64,7 +64,8 @@ class ObjectHandle:
 def list_objects(documents: Iterable[Document]) -> list[GitOpsObject]:
     """Return the objects in the documents, and the objects that each FluxInstance creates."""
     declared = list(iter_gitops_objects(documents))
-    return [*declared, *(item for obj in declared for item in _expand_flux_instance(obj))]
+    created = [item for obj in declared for item in _expand_flux_instance(obj)]
+    return [*declared, *created]
 
 
 def outline_object(obj: GitOpsObject) -> ObjectOutline:

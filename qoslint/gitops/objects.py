@@ -147,7 +147,9 @@ class GitOpsObject(NamedTuple):
     def doubts(self) -> Doubts:
         """Why the object may not be deployed as it was rendered."""
         rendered = self.document.source.rendered
-        return (*self.own_doubts, *(rendered.doubts if rendered else ()))
+        if not rendered:
+            return self.own_doubts
+        return (*self.own_doubts, *rendered.doubts)
 
     def add_doubts(self, *doubts: Doubt) -> GitOpsObject:
         """Return the object with further doubts, which its targets and mistakes inherit."""

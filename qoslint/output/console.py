@@ -236,10 +236,12 @@ def _fold_cell(cell: Text, width: int) -> Iterator[Text]:
 
 def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int) -> None:
     for _ in range(sum(widths) + len(_GAP) * (len(widths) - 1) - available):
-        index = max(
-            range(len(widths)),
-            key=lambda i: (columns[i].shrink if widths[i] > columns[i].min_width else 0, widths[i]),
-        )
+        # The widest column with the highest `shrink` gives way, until it reaches its minimum.
+        priorities = [
+            (column.shrink if width > column.min_width else 0, width)
+            for column, width in zip(columns, widths, strict=True)
+        ]
+        index = priorities.index(max(priorities))
         widths[index] = max(widths[index] - 1, 1)
 
 

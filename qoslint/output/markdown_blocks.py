@@ -24,7 +24,11 @@ def render_markdown(blocks: Iterable[Cell | Table]) -> str:
 
     A `strong` line becomes a heading, and an indented `- ` or `> ` a list item or quotation.
     """
-    lines = [line for block in blocks if block != "" for line in (*_convert(block), "")]
+    lines: list[str] = []
+    for block in blocks:
+        if block != "":
+            lines.extend(_convert(block))
+            lines.append("")
     shown = list(take_fitting_lines(MAX_MARKDOWN_LENGTH - len(_TRUNCATED) - 1, lines))
     return "\n".join(shown if len(shown) == len(lines) else [*shown, _TRUNCATED, ""])
 

@@ -69,7 +69,9 @@ def format_mebibytes(text: str) -> str:
         return text
     tenths, rest = divmod(size * 10, _MIB * NANOS_PER_UNIT)
     whole = format_decimal(tenths // 10, tenths % 10, 1)
-    return f"{sign}{f'{tenths // 10}.{tenths % 10}' if rest else whole}Mi"
+    if rest:
+        return f"{sign}{tenths // 10}.{tenths % 10}Mi"
+    return f"{sign}{whole}Mi"
 
 
 def format_file_line(at: LocationJson) -> str:

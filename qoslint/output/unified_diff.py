@@ -62,7 +62,9 @@ def _format_hunk(
 
 
 def _format_range(start: int, end: int) -> str:
-    return f"{start + 1 if end > start else start},{end - start}"
+    # An empty range is identified by the line before it.
+    first_line = start + 1 if end > start else start
+    return f"{first_line},{end - start}"
 
 
 def _prefix_lines(prefix: str, lines: Sequence[str]) -> Iterator[str]:

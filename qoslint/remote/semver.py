@@ -63,12 +63,13 @@ def is_version_in_range(version: str, ranges: str) -> bool | None:
     alternatives = [_parse_constraints(part) for part in ranges.split("||")]
     if any(constraints is None for constraints in alternatives):
         return None
-    return any(
-        all(_is_satisfied(constraint, parsed) for constraint in constraints)
-        for constraints in filter(None, alternatives)
+    for constraints in filter(None, alternatives):
         # One constraint with a prerelease admits prereleases to its whole group.
-        if not parsed.prerelease or any(item.version.prerelease for item in constraints)
-    )
+        if parsed.prerelease and not any(item.version.prerelease for item in constraints):
+            continue
+        if all(_is_satisfied(constraint, parsed) for constraint in constraints):
+            return True
+    return False
 
 
 def is_range(revision: str) -> bool:

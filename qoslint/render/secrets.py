@@ -82,11 +82,12 @@ def read_data_entries(data: object) -> dict[str, str]:
     entries = as_string_map(get_field(data, "data"))
     if get_field(data, "kind") != "Secret":
         return entries
-    decoded = {
-        key: text
-        for key, value in entries.items()
-        if (text := value if is_encrypted_value(value) else _decode_base64(value)) or not value
-    }
+    decoded = {}
+    for key, value in entries.items():
+        text = value if is_encrypted_value(value) else _decode_base64(value)
+        # An entry that cannot be decoded is left out, but an empty one is kept.
+        if text or not value:
+            decoded[key] = text
     return decoded | as_string_map(get_field(data, "stringData"))
 
 

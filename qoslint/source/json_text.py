@@ -65,12 +65,13 @@ def is_within_limits(value: object, max_depth: int, max_nodes: int) -> bool:
         depth += 1
         if depth > max_depth or nodes > max_nodes or not all(map(_is_in_range, level)):
             return False
-        level = [
-            child
-            for parent in level
-            if isinstance(parent, dict | list)
-            for child in (parent.values() if isinstance(parent, dict) else parent)
-        ]
+        children: list[object] = []
+        for parent in level:
+            if isinstance(parent, dict):
+                children.extend(parent.values())
+            elif isinstance(parent, list):
+                children.extend(parent)
+        level = children
     return True
 
 

@@ -98,7 +98,8 @@ def _parse_integer(match: re.Match[str]) -> int | None:
     value = int(digits, base)
     if sign == "-":
         return -value if -value >= MIN_INT64 else None
-    return value if value <= (MAX_INT64 if sign else _MAX_UINT64) else None
+    maximum = MAX_INT64 if sign else _MAX_UINT64
+    return value if value <= maximum else None
 
 
 def _parse_float(text: str) -> float | str:

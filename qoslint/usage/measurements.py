@@ -250,9 +250,11 @@ def _merge_evidence(
     days = [item.days for item in items if item.days is not None]
     kills = [item.oom_kills for item in items if item.oom_kills is not None]
     residents = [item.resident for item in items if item.resident is not None]
+    # Kills in only some of the ranges are still evidence, but zero counts only if all are known.
+    oom_kills = sum(kills) if len(kills) == len(items) or any(kills) else None
     return Evidence(
         days=min(days) if len(days) == len(items) else None,
-        oom_kills=sum(kills) if len(kills) == len(items) or any(kills) else None,
+        oom_kills=oom_kills,
         resident=combine(residents) if len(residents) == len(items) else None,
         has_tmpfs=all(item.has_tmpfs for item in items),
         is_autoscaled=any(item.is_autoscaled for item in items),

@@ -73,10 +73,10 @@ def _check_conflicting_defaults(scope: LimitRangeProbe) -> Iterator[Problem]:
         return
     first, *others = dict.fromkeys(step.actor for step in steps)
     other = others[0] if len(others) == 1 else f"{len(others)} more"
-    values = [
-        f"{field}.{name} {' or '.join(step.after for step in conflicting)}"
-        for (field, name), conflicting in conflicts.items()
-    ]
+    values = []
+    for (field, name), candidates in conflicts.items():
+        choices = " or ".join(step.after for step in candidates)
+        values.append(f"{field}.{name} {choices}")
     rejected = next((outcome for outcome in scope.outcomes if outcome.rejections), None)
     consequence = ""
     if rejected:

@@ -68,14 +68,15 @@ def _report_cause(impact: CauseImpact, changes: ChangeSet) -> Problem:
     message = f"{clause}, affecting {describe_changed_workloads(affected)}."
     if exposed := sum(change.exposure is ExposureChange.EXPOSED for change in affected):
         message += f" {format_count(exposed, 'workload')} can now exceed the memory request."
+    related = tuple(
+        RelatedField(change.primary_ref, f"{change.subject.label}: {summarize_change(change)}")
+        for change in affected[1:_MAX_LISTED]
+    )
     return Problem(
         ref or affected[0].primary_ref,
         message,
         object_label=_get_subject_label(impact, ref),
-        related=tuple(
-            RelatedField(change.primary_ref, f"{change.subject.label}: {summarize_change(change)}")
-            for change in affected[1:_MAX_LISTED]
-        ),
+        related=related,
         help=_describe_immutable_fields(impact),
         contributors=tuple(change.subject.workload.object.id for change in affected),
         severity=Severity.NOTE if all(map(_is_improvement, affected)) else None,
@@ -86,7 +87,8 @@ def _is_improvement(change: WorkloadChange) -> bool:
     """Return whether a new object admits the pod, or a template edit strengthens its class."""
     if (admission := change.find_difference("admitted")) and admission.after:
         return all(cause.change_type is InputChangeType.ADDED for cause in change.causes)
-    before, after = (side.qos if side else None for side in (change.before, change.after))
+    before = change.before.qos if change.before else None
+    after = change.after.qos if change.after else None
     if before is None or after is None or after.strength <= before.strength:
         return False
     return all(cause.kind is CauseKind.TEMPLATE for cause in change.causes)

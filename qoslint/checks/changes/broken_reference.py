@@ -48,10 +48,11 @@ def check_broken_reference(
         origin = before.provider.file if before.provider else ""
         message = f"{OBJECT} still needs {after.name}, which {origin} no longer provides."
         remedy = "Restore or deploy it, or update its users."
+    if_moved = _MOVED_PATH if is_path else _MOVED_OBJECT
     yield Problem(
         after.ref,
         strip_mounts(message),
-        help=f"{strip_mounts(remedy)} {_MOVED_PATH if is_path else _MOVED_OBJECT}",
+        help=f"{strip_mounts(remedy)} {if_moved}",
         group_key=after.name,
     )
 

@@ -30,9 +30,10 @@ def check_class(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Pr
     if pod.eviction_request(EPHEMERAL_STORAGE).nanos:
         return
     names = join_truncated(repr(disk.volume.name) for disk in disks)
+    importance_label = importance.label if importance else ""
     yield Problem(
         workload.spec_ref(*disks[0].writer, "resources", "requests", EPHEMERAL_STORAGE),
-        f"{OBJECT}{importance.label if importance else ''} writes to emptyDir {names} but "
+        f"{OBJECT}{importance_label} writes to emptyDir {names} but "
         f"{_describe_missing_request(pod)}, so it is among the first evicted under disk pressure.",
         related=tuple(RelatedField(pod.ref(*disk.path), "disk-backed volume") for disk in disks),
         severity=Severity.WARNING if importance and importance.strong else None,

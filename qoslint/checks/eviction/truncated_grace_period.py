@@ -50,9 +50,10 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
             nodes = "; ".join(
                 f"{reason} on {join_truncated(names)}" for reason, names in nodes_by_reason.items()
             )
+            importance_label = importance.label if importance else ""
             yield Problem(
                 evaluated.field_ref((_FIELD,)),
-                f"{OBJECT}{importance.label if importance else ''} has a {requested}s grace "
+                f"{OBJECT}{importance_label} has a {requested}s grace "
                 f"period, but eviction allows {nodes}.",
                 severity=None if is_warning else Severity.NOTE,
                 object_label=evaluated.label,

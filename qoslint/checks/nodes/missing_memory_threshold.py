@@ -20,9 +20,10 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
         return
     if any(threshold.signal is Signal.MEMORY for threshold in node.thresholds):
         return
-    ref = node.field_ref(
-        "evictionHard", *([Signal.MEMORY] if Signal.MEMORY in eviction_hard else [])
-    )
+    if Signal.MEMORY in eviction_hard:
+        ref = node.field_ref("evictionHard", Signal.MEMORY)
+    else:
+        ref = node.field_ref("evictionHard")
     verb = "disables" if Signal.MEMORY in eviction_hard else "omits"
     yield Problem(
         ref,

@@ -54,4 +54,5 @@ def _describe_blocks(blocks: Iterable[Sequence[GuaranteedObstacle]]) -> Iterator
         container = describe_container(obstacles[0].container)
         by_cause.setdefault(describe_obstacles(obstacles), []).append(container)
     for cause, containers in by_cause.items():
-        yield f"{join_with_and(containers)} {'has' if len(containers) == 1 else 'have'} {cause}"
+        verb = "has" if len(containers) == 1 else "have"
+        yield f"{join_with_and(containers)} {verb} {cause}"

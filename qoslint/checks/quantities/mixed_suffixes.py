@@ -51,7 +51,9 @@ def _get_suffix_base(authored: AuthoredQuantity) -> int:
     suffix = str(authored.value).strip()[-2:]
     if authored.quantity is None or authored.quantity.nanos == 0:
         return 0
-    return 2 if suffix.endswith("i") else 10 if suffix[-1:] in _DECIMAL_SUFFIXES else 0
+    if suffix.endswith("i"):
+        return 2
+    return 10 if suffix[-1:] in _DECIMAL_SUFFIXES else 0
 
 
 def _get_bytes(authored: AuthoredQuantity) -> int:
@@ -61,4 +63,5 @@ def _get_bytes(authored: AuthoredQuantity) -> int:
 def _describe_gap(request: int, limit: int) -> str:
     if request == limit:
         return "equal to"
-    return f"{abs(request - limit):,} bytes {'above' if request > limit else 'below'}"
+    side = "above" if request > limit else "below"
+    return f"{abs(request - limit):,} bytes {side}"

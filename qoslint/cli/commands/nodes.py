@@ -75,9 +75,9 @@ def command(
 
 
 def _search_presets(terms: Sequence[str], presets: Presets) -> list[str]:
-    names = [
-        name for name in presets if any(term.lower() in name.lower() for term in terms or [""])
-    ]
+    # Every name contains "", so a search without terms lists all presets.
+    lowercase_terms = [term.lower() for term in terms] or [""]
+    names = [name for name in presets if any(term in name.lower() for term in lowercase_terms)]
     if not names:
         raise UsageError(f"no preset name contains {' or '.join(map(repr, terms))}")
     return names

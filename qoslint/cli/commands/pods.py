@@ -68,4 +68,5 @@ def _format_yaml(document: PodsDocument) -> Iterator[str]:
     yield "pods:" if document["pods"] else "pods: []"
     for pod in document["pods"]:
         for index, (key, value) in enumerate(pod.items()):
-            yield f"{' ' if index else '-'} {key}: {format_flow_value(value)}"
+            marker = "-" if index == 0 else " "
+            yield f"{marker} {key}: {format_flow_value(value)}"

@@ -72,7 +72,8 @@ def _render_results(results: list[_ExampleResult], style: Style) -> str:
     for file, group in groupby(failed if style.verbosity < 0 else results, itemgetter("file")):
         lines.append(file)
         for result in group:
-            lines.append(f"  {'FAILED' if result['failures'] else 'ok':6}  {result['title']}")
+            status = "FAILED" if result["failures"] else "ok"
+            lines.append(f"  {status:6}  {result['title']}")
             lines += [f"    {failure}" for failure in result["failures"]]
     return render(
         [*lines, f"{format_count(len(results), 'example')}, {len(failed)} failed."], style

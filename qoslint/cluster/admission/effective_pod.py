@@ -209,7 +209,9 @@ class EvaluatedWorkload:
         """Whether the pods are admitted. None if unknown."""
         if self.effective:
             return self.effective.admitted
-        return False if any(not item.condition for item in self.rejections) else None
+        if any(not item.condition for item in self.rejections):
+            return False
+        return None
 
     @property
     def qos(self) -> QOSClass | None:
@@ -331,7 +333,9 @@ class EvaluatedWorkload:
         """The label without the cluster's name, so that shop-dev/api matches shop-prod/api."""
         own = _WORD_SEPARATOR.split(self.cluster)
         names = (_WORD_SEPARATOR.split(name) for name in (self.namespace, self.workload.name))
-        kept = ("-".join(word for word in words if word not in own) for words in names)
+        kept = []
+        for words in names:
+            kept.append("-".join(word for word in words if word not in own))
         return f"{self.workload.object.kind} {'/'.join(kept)}"
 
 

@@ -126,16 +126,15 @@ def check_declared_fields(workload: Workload, scope: NamespaceScope) -> Iterator
     if PATCHED in workload.tags:
         return
     assumed = _get_assumed_names((*workload.gaps, *workload.assumed_gaps))
-    blocks = (
-        unknown.resources
-        if unknown
-        else tuple(
+    if unknown:
+        blocks = unknown.resources
+    else:
+        # Regular containers come first, as in the API server's validation.
+        blocks = tuple(
             (*workload.spec_path, *path, "resources")
-            # Regular containers come first, as in the API server's validation.
             for path, container in sorted(iter_authored_containers(workload.pod_spec))
             if as_str(container.get("name")) not in assumed
         )
-    )
     condition = ", if the operator copies it to a pod" if UNKNOWN_KIND in workload.tags else ""
     for request, limit in find_requests_above_limits(find_block_quantities(workload.data, blocks)):
         # Some operators read a limit of zero as no limit.

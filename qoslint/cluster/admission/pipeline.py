@@ -232,10 +232,11 @@ def _replace_placeholder_names(pod: Pod) -> Pod:
         return pod
 
     def rename(containers: tuple[Container, ...], kind: str) -> tuple[Container, ...]:
-        return tuple(
-            item._replace(name=f"unknown-{kind}-{index}") if has_placeholder(item.name) else item
-            for index, item in enumerate(containers)
-        )
+        renamed = list(containers)
+        for index, item in enumerate(containers):
+            if has_placeholder(item.name):
+                renamed[index] = item._replace(name=f"unknown-{kind}-{index}")
+        return tuple(renamed)
 
     return pod._replace(
         containers=rename(pod.containers, "container"),

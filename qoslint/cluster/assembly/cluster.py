@@ -497,6 +497,8 @@ def _build_cluster(
 
     policies = load_policies(spec, members, partial(finder.list_visible, None), loader)
     checked = sorted((*members.workloads, *members.supporting), key=lambda item: item.sort_key)
+    budgets = finder.list_present(("policy", "PodDisruptionBudget"))
+    conflicts = [tuple(item.object for item in items) for items in members.conflicts]
     cluster = Cluster(
         name=members.name,
         features=resolve_features(spec.kubernetes, spec.feature_gates),
@@ -523,13 +525,9 @@ def _build_cluster(
         objects=tuple(item.object for item in checked),
         kinds={item.object: item.kind for item in checked if item.kind is not None},
         namespaces=policies.webhooks.namespaces,
-        disruption_budgets=tuple(
-            obj
-            for obj in finder.list_present(("policy", "PodDisruptionBudget"))
-            if not obj.is_under(finder.context_paths)
-        ),
+        disruption_budgets=tuple(obj for obj in budgets if not obj.is_under(finder.context_paths)),
         originals=members.originals,
-        conflicts=tuple(tuple(item.object for item in items) for items in members.conflicts),
+        conflicts=tuple(conflicts),
         _index=ScopeIndex(members, policies.generated, spec.namespace),
         _scaling=index_horizontal_autoscalers(finder.list_present(*SCALER_KINDS), spec.namespace),
         vertical_scalers=index_vertical_autoscalers(

@@ -141,17 +141,13 @@ class Inventory:
         self._unbuilt_names: dict[str, list[tuple[TargetStatus, frozenset[str]]]] = {}
         self._interner = interner = ValueInterner()
         plan = discovery.plan
-        all_items = [
-            InventoryItem(
-                obj,
-                tuple(_add_kustomize_tags(extract_workloads(obj, kinds), plan.layout)),
-                interner,
-                kinds.find(obj.group, obj.kind),
-                renamed=not obj.is_rendered and obj.file in plan.layout.references.renamed,
-            )
-            for source, documents in groupby(ordered, attrgetter("source"))
-            for obj in _iter_marked_objects(source, documents, plan)
-        ]
+        all_items = []
+        for source, documents in groupby(ordered, attrgetter("source")):
+            for obj in _iter_marked_objects(source, documents, plan):
+                workloads = tuple(_add_kustomize_tags(extract_workloads(obj, kinds), plan.layout))
+                kind = kinds.find(obj.group, obj.kind)
+                is_renamed = not obj.is_rendered and obj.file in plan.layout.references.renamed
+                all_items.append(InventoryItem(obj, workloads, interner, kind, renamed=is_renamed))
         self.items = tuple(item for item in all_items if item.is_relevant)
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
         objects = chain((item.object for item in all_items), *map(iter_objects, discovery.releases))

@@ -85,6 +85,10 @@ class StandaloneTargets:
         related = (other for other in self._positions if other and (other < words or words < other))
         possible = [*exported, *self._list_exported(related)]
         visible = Placement("variant", words), Placement("variant", split_variant(""))
+        neighbors = [
+            item.object for name in {variant, ""} for item in self.by_variant.get(name, ())
+        ]
+        evidence = f"paths or values files named {variant}" if variant else "no cluster is stated"
         return ClusterMembers(
             spec.name,
             workloads=tuple(item for item in own if not item.is_supporting),
@@ -94,14 +98,10 @@ class StandaloneTargets:
             conflicts=tuple(map(tuple, rivals.values())),
             local=frozenset(item.object for item in candidates if item not in shared),
             possible=tuple(item.object for item in dict.fromkeys(possible) if item not in shared),
-            neighbors=tuple(
-                item.object for name in {variant, ""} for item in self.by_variant.get(name, ())
-            ),
+            neighbors=tuple(neighbors),
             is_environment=not self._graph.evidence,
             variant=variant,
-            evidence=ClusterEvidence(
-                f"paths or values files named {variant}" if variant else "no cluster is stated"
-            ),
+            evidence=ClusterEvidence(evidence),
             contains=lambda route: (
                 self._is_standalone(route) and self._graph.variants.find(route) == variant
             ),

@@ -45,11 +45,12 @@ def _search_blocks(
     if not isinstance(value, dict | list):
         return
     is_resources = "resource" in str(path[-1]).lower()
-    if (is_resources or in_resources) and any(
+    has_amount = (is_resources or in_resources) and any(
         name in as_mapping(as_mapping(value).get(field))
         for field in ("requests", "limits")
         for name in (CPU, MEMORY, EPHEMERAL_STORAGE)
-    ):
+    )
+    if has_amount:
         yield path
     for key, child in iter_children(value):
         yield from _search_blocks(child, (*path, key), in_resources=is_resources)

@@ -149,7 +149,9 @@ class Workload:
     @property
     def assumed_gaps(self) -> tuple[ModelGap, ...]:
         """The parts of the pod for which the operator's documented defaults are assumed."""
-        return tuple(gap for gap in self.built.gaps if gap.is_assumed) if self.built else ()
+        if not self.built:
+            return ()
+        return tuple(gap for gap in self.built.gaps if gap.is_assumed)
 
     def to_spec_path(self, path: FieldPath) -> FieldPath:
         """Convert a path in the object, such as that of a rejection, to one in the PodSpec."""

@@ -135,12 +135,14 @@ def build_rule_matcher(obj: KubeObject, rule: Fields, context: PolicyContext) ->
     )
 
     def is_excepted(request: AdmissionRequest) -> bool:
-        return any(
-            as_str(entry.get("policyName")).rpartition("/")[2] == obj.name
-            and _match_block(get_at_path(exception.data, ("spec", "match")), request)
-            for exception in context.by_kind[EXCEPTION_KIND]
-            for _, entry in enumerate_mappings(get_at_path(exception.data, ("spec", "exceptions")))
-        )
+        for exception in context.by_kind[EXCEPTION_KIND]:
+            block = get_at_path(exception.data, ("spec", "match"))
+            for _, entry in enumerate_mappings(get_at_path(exception.data, ("spec", "exceptions"))):
+                # A namespaced policy is named as `namespace/name`.
+                policy_name = as_str(entry.get("policyName")).rpartition("/")[2]
+                if policy_name == obj.name and _match_block(block, request):
+                    return True
+        return False
 
     def match(request: AdmissionRequest) -> Match:
         if obj.kind == "Policy" and obj.namespace not in (None, request.namespace):

@@ -194,11 +194,11 @@ def match_operations(operations: list[str], request: AdmissionRequest) -> Match:
 
 def uses_namespace_labels(*parents: Fields) -> bool:
     """Return whether a `namespaceSelector` of the parents tests a label other than the name."""
-    return any(
-        requirement.key != _NAMESPACE_NAME_LABEL
-        for parent in parents
-        for requirement in parse_label_selector(parent.get("namespaceSelector")) or ()
-    )
+    for parent in parents:
+        requirements = parse_label_selector(parent.get("namespaceSelector")) or ()
+        if any(requirement.key != _NAMESPACE_NAME_LABEL for requirement in requirements):
+            return True
+    return False
 
 
 def enumerate_mappings(value: object) -> Iterator[tuple[int, Fields]]:
@@ -211,4 +211,8 @@ def enumerate_mappings(value: object) -> Iterator[tuple[int, Fields]]:
 def get_strings(parent: Fields, *keys: str) -> list[str]:
     """Return the non-list string or the strings in the list at each key."""
     values = (parent.get(key) for key in keys)
-    return [s for value in values if value for s in as_list(value) or [value] if isinstance(s, str)]
+    strings: list[str] = []
+    for value in filter(None, values):
+        items = as_list(value) or [value]
+        strings.extend(item for item in items if isinstance(item, str))
+    return strings

@@ -82,13 +82,11 @@ def _get_labels(node: NodeProfile, pod: Pod) -> Mapping[str, str]:
     if not pod.node_selector and not pod.required_node_affinity:
         return {}
     labels = {OS_LABEL: node.os, **node.labels}
-    implied = {
-        alias: labels[key]
-        for aliases in _LABEL_ALIASES
-        for key in aliases
-        if key in labels
-        for alias in aliases
-    }
+    implied: dict[str, str] = {}
+    for aliases in _LABEL_ALIASES:
+        for key in aliases:
+            if key in labels:
+                implied.update(dict.fromkeys(aliases, labels[key]))
     return implied | labels
 
 

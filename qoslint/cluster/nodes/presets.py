@@ -194,11 +194,11 @@ def load_instance_types(provider: str) -> Mapping[str, InstanceType]:
         return InstanceType(family, size, gpus)
 
     families = [(name, family) for family in data["families"] for name in family["names"]]
-    return {
-        name.replace("*", size): parse(family, *numbers)
-        for name, family in sorted(families, key=lambda pair: pair[0])
-        for size, numbers in family["sizes"].items()
-    }
+    instance_types = {}
+    for name, family in sorted(families, key=lambda pair: pair[0]):
+        for size_name, numbers in family["sizes"].items():
+            instance_types[name.replace("*", size_name)] = parse(family, *numbers)
+    return instance_types
 
 
 def _build_aliases(presets: Collection[str]) -> dict[str, str]:

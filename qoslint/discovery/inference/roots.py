@@ -92,7 +92,11 @@ def _find_rival_paths(entries: Entries) -> set[str]:
                 key = (name, index, *segments[:index], *segments[index + 1 :])
                 is_overlay = index > 0 and segments[index - 1] == "overlays"
                 siblings[key]["/".join(segments[: index + 1])] = segment if is_overlay else source
-    return {path for group in siblings.values() if len({*group.values()}) > 1 for path in group}
+    rivals: set[str] = set()
+    for by_path in siblings.values():
+        if len(set(by_path.values())) > 1:
+            rivals.update(by_path)
+    return rivals
 
 
 def _iter_definitions(targets: Sequence[Target]) -> Iterator[tuple[str, str]]:

@@ -386,7 +386,8 @@ class Builds:
             for index, outline in enumerate(outlines):
                 # A redacted text does not show an edit to data, and a ResourceSet has the inputs.
                 needs_part = outline.kind in DATA_KINDS or outline.kind == "ResourceSet"
-                key = f"{parent} {name} {outline.digest} {part.digest if needs_part else ''}"
+                part_digest = part.digest if needs_part else ""
+                key = f"{parent} {name} {outline.digest} {part_digest}"
                 namespace = outline.namespace or target.namespace or None
                 load = partial(self._load_object, parse, outline, index)
                 yield ObjectHandle(outline, place, namespace, key, load)

@@ -241,12 +241,10 @@ def drop_overridden_objects(results: Sequence[RenderResult]) -> list[RenderResul
             for file in result.parsed_files
             for document in file.documents
         }
-        files = (
-            file._replace(
-                documents=tuple(item for item in file.documents if keys[item] not in overridden)
-            )
-            for file in result.parsed_files
-        )
+        files = []
+        for file in result.parsed_files:
+            documents = tuple(item for item in file.documents if keys[item] not in overridden)
+            files.append(file._replace(documents=documents))
         kept[index] = result._replace(parsed_files=tuple(files))
         overridden.update(keys.values())
     return kept

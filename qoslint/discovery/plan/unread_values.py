@@ -310,12 +310,12 @@ class UnreadValueSearch:
     ) -> LocationQuery | Location:
         """Find the entry that names a parameter in the object that declares the release."""
         document = self._declarations.get(target.declared_by)
-        paths = [
-            (*path, "value" if "value" in entry else "targetPath")
-            for path, entry in walk_fields(document.data if document else None)
-            if isinstance(entry, dict)
-            and parameter.name in (get_str(entry, "name"), get_str(entry, "targetPath"))
-        ]
+        paths = []
+        for path, entry in walk_fields(document.data if document else None):
+            if not isinstance(entry, dict):
+                continue
+            if parameter.name in (get_str(entry, "name"), get_str(entry, "targetPath")):
+                paths.append((*path, "value" if "value" in entry else "targetPath"))
         if target.application.source_number:
             # Other sources may have the same parameter. A path ends in `parameters[N].value`.
             own_paths = [path for path in paths if target.application.source_index in path[:-3]]

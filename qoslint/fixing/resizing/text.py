@@ -114,7 +114,8 @@ def _format_usage(usage: MeasuredRange | None, resource: UsageResource) -> str:
     if usage is None or not usage.peak:
         return _UNKNOWN
     statistic = "p95" if usage.is_percentile(resource) else "peak"
-    return f"{format_rounded(usage.peak, resource)} {statistic if usage.has_history else 'sample'}"
+    basis = statistic if usage.has_history else "sample"
+    return f"{format_rounded(usage.peak, resource)} {basis}"
 
 
 def _format_container(evaluated: EvaluatedWorkload, container: str | None) -> str:

@@ -41,7 +41,12 @@ def find_plugin_commands(texts: Iterable[str]) -> Mapping[str, str]:
         is_plain = _INIT.fullmatch(_join_command(spec.get("init")))
         full_name = "-".join(filter(None, (name, get_str(spec, "version"))))
         commands[full_name].add(command if is_plain else "")
-    return {name: min(found) if len(found) == 1 else "" for name, found in commands.items() if name}
+    by_name = {}
+    for plugin, found in commands.items():
+        if plugin:
+            # With conflicting definitions, the command is unknown.
+            by_name[plugin] = min(found) if len(found) == 1 else ""
+    return by_name
 
 
 def has_plugin_definition(text: str) -> bool:

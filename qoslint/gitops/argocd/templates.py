@@ -49,7 +49,7 @@ def _format_go_float(value: float) -> str:
     if -5 < exponent < 6:
         return f"{shortest:f}"
     mantissa, _, _ = f"{shortest.scaleb(-exponent):f}".partition("e")
-    return f"{mantissa}e{'-' if exponent < 0 else '+'}{abs(exponent):02d}"
+    return f"{mantissa}e{exponent:+03d}"
 
 
 _MAX_DEPTH = 100

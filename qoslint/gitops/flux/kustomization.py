@@ -76,12 +76,11 @@ def translate_patches(options: Fields) -> dict[str, object]:
 
     Flux takes the two older kinds of patch as objects, and Kustomize as text.
     """
-    operations = [
-        {**entry, "patch": json.dumps(entry["patch"])}
-        if isinstance(entry.get("patch"), list)
-        else entry
-        for entry in iter_mappings(options.get("patchesJson6902"))
-    ]
+    operations = []
+    for entry in iter_mappings(options.get("patchesJson6902")):
+        if isinstance(entry.get("patch"), list):
+            entry = {**entry, "patch": json.dumps(entry["patch"])}
+        operations.append(entry)
     objects = iter_mappings(options.get("patchesStrategicMerge"))
     fields = {
         "patches": list(iter_mappings(options.get("patches"))),

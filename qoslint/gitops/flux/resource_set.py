@@ -158,20 +158,20 @@ def _combine_inputs(obj: GitOpsObject, providers: Sequence[GitOpsObject]) -> lis
     strategy = get_field(obj.data, "spec", "inputStrategy")
     if get_str(strategy, "name") != "Permute":
         return [item for provider in providers for item in _list_inputs(provider)] or [{}]
-    factors = [
-        [(re.sub("[^a-z0-9]+", "_", provider.name), *pair) for pair in enumerate(inputs)]
-        for provider in providers
-        if (inputs := _list_inputs(provider)) or is_true(strategy, "includeEmptyProviders")
-    ]
+    factors = []
+    for provider in providers:
+        inputs = _list_inputs(provider)
+        if inputs or is_true(strategy, "includeEmptyProviders"):
+            key = re.sub("[^a-z0-9]+", "_", provider.name)
+            factors.append([(key, number, item) for number, item in enumerate(inputs)])
     if math.prod(map(len, factors)) > _MAX_INPUTS:
         raise LimitError(f"the inputs have more than {_MAX_INPUTS:,} permutations")
-    return [
-        {
-            **{name: item for name, _, item in choice},
-            "id": _compute_id("/".join(f"{name}={number}" for name, number, _ in choice)),
-        }
-        for choice in itertools.product(*factors)
-    ]
+    combinations: list[Fields] = []
+    for choice in itertools.product(*factors):
+        by_provider = {name: item for name, _, item in choice}
+        identity = "/".join(f"{name}={number}" for name, number, _ in choice)
+        combinations.append({**by_provider, "id": _compute_id(identity)})
+    return combinations
 
 
 def _compute_id(text: str) -> str:

@@ -147,16 +147,17 @@ def trace_values(template: str, values: Fields) -> str:
     paths = _find_key_lines(template)
     counts = Counter(paths.values())
     # A key that occurs twice is in two branches, and either may have been taken.
-    traced = {
-        index: path
-        for index, path in paths.items()
-        if get_field(values, *path) is not None
-        if all(counts[path[: depth + 1]] == 1 for depth in range(len(path)))
-    }
+    traced = {}
+    for index, path in paths.items():
+        if get_field(values, *path) is None:
+            continue
+        if all(counts[path[: depth + 1]] == 1 for depth in range(len(path))):
+            traced[index] = path
     parents = {path[:-1] for path in traced.values()}
     lines = []
     for index, line in enumerate(template.split("\n")):
-        if path := traced.get(index):
+        if index in traced:
+            path = traced[index]
             value = "" if path in parents else json.dumps(get_field(values, *path))
             lines.append(f"{line.partition(':')[0]}: {value}")
         else:

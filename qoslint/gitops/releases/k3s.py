@@ -31,9 +31,9 @@ def resolve_k3s_targets(
 ) -> Iterator[TargetResolution]:
     """Yield an outline for each HelmChart, and each HelmChartConfig of a chart that k3s ships."""
     objects = [obj for obj in objects if obj.outline.group == "helm.cattle.io"]
-    charts, configs = (
-        ProximityIndex((obj.name, obj, obj) for obj in objects if obj.kind == kind)
-        for kind in ("HelmChart", "HelmChartConfig")
+    charts = ProximityIndex((obj.name, obj, obj) for obj in objects if obj.kind == "HelmChart")
+    configs = ProximityIndex(
+        (obj.name, obj, obj) for obj in objects if obj.kind == "HelmChartConfig"
     )
     jobs: list[Job] = []
     for obj in objects:

@@ -336,10 +336,10 @@ def _check_required_keys(
             and (containers := list(_find_containers_without(pod, *_REQUIRED_KEYS[key])))
         }
         if missing:
-            parts = (
-                f"{key} for: {','.join(sorted({item.name for _, item in containers}))}"
-                for key, containers in missing.items()
-            )
+            parts = []
+            for key, containers in missing.items():
+                names = sorted({item.name for _, item in containers})
+                parts.append(f"{key} for: {','.join(names)}")
             message = f"failed quota: {quota.name}: must specify {'; '.join(parts)}"
             key, containers = next(iter(missing.items()))
             path = (*containers[0][0], "resources", *_REQUIRED_KEYS[key])

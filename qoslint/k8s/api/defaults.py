@@ -72,7 +72,9 @@ def _default_hugepage_limits(pod: Pod, resources: Resources, features: Features)
 
     Since v1.34, page sizes with a pod-level request are skipped.
     """
-    declared = {*resources.limits, *(resources.requests if features.since(34) else ())}
+    declared = set(resources.limits)
+    if features.since(34):
+        declared.update(resources.requests)
     defaults = {
         name: limit
         for name, limit in aggregate_container_limits(pod).items()
@@ -98,13 +100,13 @@ def _default_pod_requests(pod: Pod, resources: Resources) -> Resources:
 def _sum_common_limits(pod: Pod, resources: Resources) -> dict[str, Quantity]:
     """Sum the limits that every container has and the pod level lacks."""
     totals = aggregate_container_limits(pod)
-    return {
-        name: totals[name]
-        for name in (CPU, MEMORY)
-        if name not in resources.limits
-        and all(name in container.resources.limits for _, container in pod.containers_with_paths())
-        and name in totals
-    }
+    common = {}
+    for name in (CPU, MEMORY):
+        if name in resources.limits or name not in totals:
+            continue
+        if all(name in container.resources.limits for _, container in pod.containers_with_paths()):
+            common[name] = totals[name]
+    return common
 
 
 _DEFAULT_GRACE_PERIOD_SECONDS = 30

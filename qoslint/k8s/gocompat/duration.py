@@ -111,7 +111,9 @@ def format_duration(nanos: int) -> str:
     if not minutes:
         return sign + seconds
     hours, minutes = divmod(minutes, 60)
-    return f"{sign}{f'{hours}h' if hours else ''}{minutes}m{seconds}"
+    if hours:
+        return f"{sign}{hours}h{minutes}m{seconds}"
+    return f"{sign}{minutes}m{seconds}"
 
 
 def _format_decimal(nanos: int, unit: int) -> str:

@@ -442,4 +442,5 @@ def _format_float(value: float) -> str:
         return f"{Decimal(text):f}".removesuffix(".0")
     digits = "".join(map(str, number.as_tuple().digits))
     fraction = f".{digits[1:]}" if digits[1:] else ""
-    return f"{'-' if value < 0 else ''}{digits[0]}{fraction}e{exponent:+03d}"
+    sign = "-" if value < 0 else ""
+    return f"{sign}{digits[0]}{fraction}e{exponent:+03d}"

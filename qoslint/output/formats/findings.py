@@ -162,12 +162,11 @@ def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Fi
     findings = _sort_findings(report)
     show_clusters = keep_clusters or _has_multiple_clusters(report)
     fingerprints = compute_fingerprints(findings, len(report.clusters) > 1)
-    return tuple(
-        replace(
-            finding, fingerprint=fingerprint, clusters=finding.clusters if show_clusters else ()
-        )
-        for finding, fingerprint in zip(findings, fingerprints, strict=True)
-    )
+    prepared = []
+    for finding, fingerprint in zip(findings, fingerprints, strict=True):
+        clusters = finding.clusters if show_clusters else ()
+        prepared.append(replace(finding, fingerprint=fingerprint, clusters=clusters))
+    return tuple(prepared)
 
 
 def prepare_findings_by_severity(report: Report) -> tuple[Finding, ...]:
@@ -204,9 +203,8 @@ _CLUSTER_NOUNS = ("cluster", "clusters")
 def join_sentences(*sentences: str) -> str:
     """Join sentences, adding a period between them where one is missing."""
     *leading, last = sentences or [""]
-    return " ".join(
-        [*(text if text.endswith((".", "?")) else f"{text}." for text in leading), last]
-    )
+    complete = [text if text.endswith((".", "?")) else f"{text}." for text in leading]
+    return " ".join([*complete, last])
 
 
 def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterator[str]:

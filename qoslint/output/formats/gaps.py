@@ -142,11 +142,11 @@ def _describe_group(group: GapGroup) -> str:
     if len(group.gaps) == 1:
         return _describe_single_gap(first, group.wording)
     text = f"{_count_subjects(len(group.gaps), group.kind)} ({group.wording})"
-    files = list(
-        dict.fromkeys(
-            gap.subject if group.kind == "file" else gap.file or gap.subject for gap in group.gaps
-        )
-    )
+    if group.kind == "file":
+        places = [gap.subject for gap in group.gaps]
+    else:
+        places = [gap.file or gap.subject for gap in group.gaps]
+    files = list(dict.fromkeys(places))
     if first.is_broken:
         return f"{text}: {join_truncated(files, limit=_MAX_NAMED_FILES)}"
     directory = posixpath.commonpath([posixpath.dirname(file).lstrip("/") for file in files])

@@ -270,7 +270,8 @@ def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> st
         parts.append(_name_clusters(finding.clusters, _MAX_CLUSTERS))
     if others:
         listed = join_truncated(others, limit=1 if is_shortened else len(others))
-        parts.append(f"{'also affects' if named else 'affects'} {listed}")
+        verb = "also affects" if named else "affects"
+        parts.append(f"{verb} {listed}")
     return f"({'; '.join(parts)})" if parts else ""
 
 
@@ -304,6 +305,7 @@ def _describe_subjects(findings: Sequence[Finding]) -> str:
     places = [join_truncated(subjects, limit=1)] if subjects else []
     if defaults:
         charts = {target for finding in defaults for target in finding.targets}
-        pods = format_count(len({name for item in defaults for name in item.objects}), "pod")
+        pod_labels = {name for item in defaults for name in item.objects}
+        pods = format_count(len(pod_labels), "pod")
         places.append(f"{pods} with the default values of {format_count(len(charts), 'chart')}")
     return ", as well as ".join(places)

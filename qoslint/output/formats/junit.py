@@ -17,15 +17,10 @@ _TOOL_NAME = "qoslint"
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render JUnit XML. A clean run has one passing test, as some consumers require one."""
     help_by_rule = {rule.code: rule.help for rule in report.rules}
-    suites = [
-        _build_suite(
-            file,
-            [_build_failure_case(finding, help_by_rule.get(finding.rule, "")) for finding in group],
-        )
-        for file, group in groupby(
-            prepare_findings(report), key=lambda finding: finding.location.file
-        )
-    ]
+    suites = []
+    for file, group in groupby(prepare_findings(report), key=lambda finding: finding.location.file):
+        cases = [_build_failure_case(item, help_by_rule.get(item.rule, "")) for item in group]
+        suites.append(_build_suite(file, cases))
     if report.failed_checks or not suites:
         suites.append(
             _build_suite(

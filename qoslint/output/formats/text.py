@@ -294,8 +294,9 @@ def _build_pod_table(pods: Sequence[PodSummary], style: Style) -> Table:
 
 
 def _format_scores(pod: PodSummary) -> str:
-    text = ", ".join(
-        f"{max(score.oom_score_adj for score in scores)} on {node}"
-        for node, scores in pod.scores.items()
-    )
+    parts = []
+    for node, scores in pod.scores.items():
+        highest = max(score.oom_score_adj for score in scores)
+        parts.append(f"{highest} on {node}")
+    text = ", ".join(parts)
     return f"oom_score_adj {text}" if text else ""

@@ -159,8 +159,9 @@ def _run_git(job: Job, *arguments: str) -> bytes:
         config.append("http.extraHeader=")
         variables["GIT_ASKPASS"] = ""
     seconds = math.ceil(options.deadline)
+    config_options = [word for item in config for word in ("-c", item)]
     result = run_as_user(
-        ["git", *(word for item in config for word in ("-c", item)), *arguments],
+        ["git", *config_options, *arguments],
         job.root,
         ProcessLimits(seconds, seconds, 4096 * MIB, MAX_REPOSITORY_BYTES),
         variables=variables,

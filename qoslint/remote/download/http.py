@@ -174,7 +174,9 @@ def read_no_proxy() -> str:
     """Return NO_PROXY without the wildcards that Go understands, but requests and curl do not."""
     text = os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")
     entries = [entry.strip().lower() for entry in text.split(",")]
-    return "*" if "*" in entries else ",".join(entry.removeprefix("*") for entry in entries)
+    if "*" in entries:
+        return "*"
+    return ",".join(entry.removeprefix("*") for entry in entries)
 
 
 def find_proxies(url: str) -> dict[str, str]:

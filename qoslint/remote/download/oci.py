@@ -44,7 +44,8 @@ class _Repository:
         scheme, host, path = match.groups()
         self._job = job
         self._host = "registry-1.docker.io" if host in ("docker.io", "index.docker.io") else host
-        self._base = f"{'http' if scheme == 'http' else 'https'}://{self._host}/v2{path}/"
+        protocol = "http" if scheme == "http" else "https"
+        self._base = f"{protocol}://{self._host}/v2{path}/"
         self._scope = f"repository:{path[1:]}:pull"
         self._authorizations: dict[Origin | None, str] = {}
 

@@ -31,14 +31,14 @@ def list_builtin_apis(kubernetes: str) -> tuple[str, ...]:
     Argo CD and Flux pass these from the cluster. On its own, `helm template` knows no kinds.
     """
     releases = load_yaml((find_data_dir("apis") / "kubernetes.yaml").read_text("utf-8"))
-    apis = {
-        api
-        for since, groups in as_mapping(releases).items()
-        if is_version_in_range(kubernetes, f">={since}.0-0")
-        for group_version, kinds in as_mapping(groups).items()
-        for kind in iter_strings(kinds)
-        for api in (group_version, f"{group_version}/{kind}")
-    }
+    apis = set()
+    for since, groups in as_mapping(releases).items():
+        if not is_version_in_range(kubernetes, f">={since}.0-0"):
+            continue
+        for group_version, kinds in as_mapping(groups).items():
+            for kind in iter_strings(kinds):
+                apis.add(group_version)
+                apis.add(f"{group_version}/{kind}")
     return tuple(sorted(apis))
 
 
@@ -58,13 +58,12 @@ def iter_crd_apis(crd: object) -> Iterator[str]:
 
 def find_tested_groups(tree: ChartTree) -> frozenset[str]:
     """Return the API groups that templates may test for, directly or through a helper."""
-    return frozenset(
-        group.decode()
-        for node in walk_charts(tree)
-        for name, content in node.files.items()
-        if name.startswith("templates/") and b"apiversions" in content.lower()
-        for group in _API_GROUP.findall(content)
-    )
+    groups: set[str] = set()
+    for node in walk_charts(tree):
+        for name, content in node.files.items():
+            if name.startswith("templates/") and b"apiversions" in content.lower():
+                groups.update(group.decode() for group in _API_GROUP.findall(content))
+    return frozenset(groups)
 
 
 def find_absent_apis(template: bytes, chart: ChartSpec) -> dict[str, int]:

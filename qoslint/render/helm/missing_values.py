@@ -230,10 +230,12 @@ def _is_set(values: HelmValues, key: FieldPath) -> bool:
 
 def _format_name(key: FieldPath) -> str:
     """Format a key as the name of a `--set` parameter."""
-    parts = (
-        f"[{name}]" if isinstance(name, int) else "." + re.sub(r"([.,=\[\\])", r"\\\1", name)
-        for name in key
-    )
+    parts = []
+    for name in key:
+        if isinstance(name, int):
+            parts.append(f"[{name}]")
+        else:
+            parts.append("." + re.sub(r"([.,=\[\\])", r"\\\1", name))
     return "".join(parts)[1:]
 
 

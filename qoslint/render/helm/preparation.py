@@ -87,9 +87,8 @@ def prepare_chart(tree: ChartTree, chart: ChartSpec) -> PreparedChart:
     omitted = tuple(_check_dependencies(tree, release_values))
     if omitted:
         omitted[0].siblings = omitted[1:]
-    if omitted and not any(
-        name.startswith("templates/") for node in walk_charts(tree) for name in node.files
-    ):
+    file_names = (name for node in walk_charts(tree) for name in node.files)
+    if omitted and not any(name.startswith("templates/") for name in file_names):
         raise omitted[0]
     return PreparedChart(
         chart,
@@ -246,19 +245,16 @@ _INT64_TEMPLATE = "templates/" + "first/" * 30 + "numbers.yaml"
 
 def is_copy_needed(prepared: PreparedChart) -> bool:
     """Return whether the chart must be modified before it can be rendered."""
-    return bool(
-        prepared.missing_subcharts
-        or prepared.has_hidden_files
-        or (prepared.chart.skip_schema and _has_schema(prepared.tree))
-        or any(
-            node.is_local_dependency
-            or _has_external_schema(node)
-            or any(pin_random_names(name, text) != text for name, text in node.files.items())
-            for node in walk_charts(prepared.tree)
-        )
-        or prepared.chart.skip_default_values
-        or _build_int64_actions(prepared.values)
-    )
+    if prepared.missing_subcharts or prepared.has_hidden_files:
+        return True
+    if prepared.chart.skip_schema and _has_schema(prepared.tree):
+        return True
+    for node in walk_charts(prepared.tree):
+        if node.is_local_dependency or _has_external_schema(node):
+            return True
+        if any(pin_random_names(name, text) != text for name, text in node.files.items()):
+            return True
+    return bool(prepared.chart.skip_default_values or _build_int64_actions(prepared.values))
 
 
 @contextmanager
@@ -364,4 +360,7 @@ def _build_int64_actions(values: object, path: tuple[str | int, ...] = ()) -> li
 
 
 def _format_values_lookup(path: tuple[str | int, ...]) -> str:
-    return f"(index .Values {' '.join(json.dumps(step) for step in path)})" if path else ".Values"
+    if not path:
+        return ".Values"
+    arguments = " ".join(json.dumps(step) for step in path)
+    return f"(index .Values {arguments})"

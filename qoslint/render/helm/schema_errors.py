@@ -100,7 +100,9 @@ class UnknownValues:
         excuses = [self.excuse(child) for child in complaint.children]
         if _ALTERNATIVES.match(complaint.text):
             return min(filter(None, excuses), key=_count_missing_keys, default=[])
-        return [inner for excuse in excuses for inner in excuse] if all(excuses) else []
+        if not all(excuses):
+            return []
+        return [inner for excuse in excuses for inner in excuse]
 
     def iter_unexcused_lines(self, complaint: Complaint) -> Iterator[str]:
         """Yield the lines of the error that the real values would not remove."""

@@ -41,12 +41,13 @@ class MissingGeneratorFiles(NamedTuple):
     def find_affected_documents(self, stream: str) -> frozenset[int]:
         """Return the indexes of the built documents generated from the missing files."""
         identities = (scan_built_id(item.text) for item in split_build_output(stream))
-        return frozenset(
-            index
-            for index, identity in enumerate(identities)
-            if identity.kind in GENERATED_KINDS.values()
-            and any(name in identity.name for name in self.names)
-        )
+        affected = set()
+        for index, identity in enumerate(identities):
+            is_generated = identity.kind in GENERATED_KINDS.values()
+            # Kustomize may have added a prefix, a suffix and a hash to the generator's name.
+            if is_generated and any(name in identity.name for name in self.names):
+                affected.add(index)
+        return frozenset(affected)
 
 
 def find_stubbable_files(

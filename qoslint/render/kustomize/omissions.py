@@ -21,12 +21,13 @@ def remove_entries(
 ) -> dict[str, object]:
     """Return a kustomization without the list entries that `omissions` name."""
     fields = {omission.field[:2] for omission in omissions}
-    return {
-        key: [item for index, item in enumerate(value) if (key, index) not in fields]
-        if isinstance(value, list)
-        else value
-        for key, value in content.items()
-    }
+    remaining = dict(content)
+    for key, value in content.items():
+        if isinstance(value, list):
+            remaining[key] = [
+                item for index, item in enumerate(value) if (key, index) not in fields
+            ]
+    return remaining
 
 
 def build_placeholders(inputs: BuildInputs, read: TextReader) -> list[object]:

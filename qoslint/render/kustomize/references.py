@@ -138,14 +138,10 @@ def find_root_kustomizations(
     One member of each unreachable cycle is also returned, so that the cycle gets reported.
     `resolve` follows the symlinks in a path.
     """
-    includes = {
-        directory: [
-            real
-            for path in _iter_includes(directory, kustomizations, _ALL_INCLUDE_FIELDS)
-            if (real := resolve(path)) is not None
-        ]
-        for directory in sorted(kustomizations)
-    }
+    includes = {}
+    for directory in sorted(kustomizations):
+        resolved = map(resolve, _iter_includes(directory, kustomizations, _ALL_INCLUDE_FIELDS))
+        includes[directory] = [path for path in resolved if path is not None]
     included = {path for paths in includes.values() for path in paths}
     roots = [
         directory

@@ -230,7 +230,9 @@ def _replace_in_field(value: object, field: FieldPath, old: str, new: str) -> ob
 
     if isinstance(value, dict):
         return {key: visit(key, item) for key, item in value.items()}
-    return [visit(*pair) for pair in enumerate(value)] if isinstance(value, list) else value
+    if isinstance(value, list):
+        return [visit(index, item) for index, item in enumerate(value)]
+    return value
 
 
 _ANCHOR = re.compile(r"&([\w-]+|\S)", re.ASCII)

@@ -297,19 +297,21 @@ def _format_totals(document: DiffDocument) -> str:
             "No QoS, admission, resource or eviction changes in "
             f"{format_count(unchanged, 'workload')}"
         )
+    differences = [item for workload in workloads for item in workload["differences"]]
     counts = {
         "rejected": sum(map(_is_newly_rejected, workloads)),
         "with a new QoS class": sum(
             item["field"] == "qosClass" and None not in (item["before"], item["after"])
-            for workload in workloads
-            for item in workload["differences"]
+            for item in differences
         ),
     }
     text = f"{format_count(len(workloads), 'workload')} changed"
     if major := ", ".join(f"{count} {label}" for label, count in counts.items() if count):
         text += f" ({major})"
     nodes = f"{format_count(len(document['nodes']), 'node profile')} changed; "
-    text = f"{nodes if document['nodes'] else ''}{text}, {unchanged} unchanged"
+    if document["nodes"]:
+        text = f"{nodes}{text}"
+    text += f", {unchanged} unchanged"
     return f"{text}; {uncompared} not compared" if document["notCompared"] else text
 
 
@@ -388,7 +390,8 @@ def _format_names(copies: _Copies, show_cluster: bool) -> str:
 
 def _format_clusters(names: Iterable[str]) -> str:
     unique = sorted(set(names))
-    return f"{'clusters' if len(unique) > 1 else 'cluster'} {join_with_and(unique)}"
+    noun = "clusters" if len(unique) > 1 else "cluster"
+    return f"{noun} {join_with_and(unique)}"
 
 
 def _describe_copies(copies: _Copies, verbose: bool) -> Iterator[str]:
@@ -487,14 +490,15 @@ def _format_difference(difference: DifferenceJson) -> str:
         return f"{_MAJOR_FIELDS.get(field, field)}: {values}"
     owner = format_container_label(difference["container"], difference["containerType"] or "")
     if field == "container" and None in (before, after):
-        return f"{owner} {'added' if before is None else 'removed'}"
+        return f"{owner} added" if before is None else f"{owner} removed"
     labels = {"container": "type", "oomScoreAdj": f"oom_score_adj on {difference['node']}"}
     return f"{owner} {labels.get(field, field)}: {values}"
 
 
 def _describe_resize(resize: ResizeJson, verbose: bool) -> Iterator[str]:
     if not resize["rollout"]:
-        yield f"running pods: unchanged until replaced{' or resized' if resize['inPlace'] else ''}"
+        until = "replaced or resized" if resize["inPlace"] else "replaced"
+        yield f"running pods: unchanged until {until}"
     elif verbose:
         yield "running pods: replaced by the rollout"
     if verbose and resize["inPlace"]:

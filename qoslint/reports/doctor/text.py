@@ -19,10 +19,10 @@ def render_doctor(document: DoctorDocument, style: Style) -> str:
         status = styled(
             format_count(count, "problem"), "warning" if is_healthy(document) else "error"
         )
-    lines = [
-        join("  - ", styled(f"{label}: ", "strong"), styled(problem, "error") if problem else text)
-        for label, text, problem in entries
-    ]
+    lines = []
+    for label, text, problem in entries:
+        description = styled(problem, "error") if problem else text
+        lines.append(join("  - ", styled(f"{label}: ", "strong"), description))
     return render([join(f"qoslint {document['version']}: ", status), *lines], style)
 
 

@@ -783,6 +783,9 @@ def _serialize_field(path: FieldPath, value: str, workload: Workload) -> FieldJs
 def _serialize_result(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> AdmissionJson:
     effective, created = evaluated.effective, get_created_pod(evaluated)
     classes = [str(qos) for qos in created.possible_classes] if created else []
+    outcomes = []
+    if effective and len(effective.outcomes) > 1:
+        outcomes = [serialize_outcome(outcome, effective) for outcome in effective.outcomes]
     return {
         "admitted": evaluated.admitted,
         "rejections": list(_serialize_rejections(evaluated)),
@@ -790,9 +793,7 @@ def _serialize_result(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -
         "warnings": list(_iter_warning_messages(created)) if created else [],
         "qosClass": classes[0] if len(classes) == 1 else None,
         "qosClasses": classes,
-        "outcomes": [serialize_outcome(outcome, effective) for outcome in effective.outcomes]
-        if effective and len(effective.outcomes) > 1
-        else [],
+        "outcomes": outcomes,
         "evaluation": serialize_evaluation(created, cluster) if created else None,
     }
 

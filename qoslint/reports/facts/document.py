@@ -324,6 +324,15 @@ def serialize_evaluation(effective: EffectivePod, cluster: EvaluatedCluster) -> 
     eviction_requests = next(iter(by_node.values()), None) or _serialize_eviction_requests(
         pod, features
     )
+    cgroups = {}
+    for kubelet in cluster.kubelets:
+        if not qos or not kubelet.has_pod_cgroups(pod):
+            continue
+        cgroup = compute_pod_cgroup(pod, qos, kubelet.features, kubelet.cfs_period)
+        memory_qos = MemoryQoS()
+        if config := kubelet.memory_qos:
+            memory_qos = compute_pod_memory_qos(pod, qos, config, kubelet.features)
+        cgroups[kubelet.node.name] = _serialize_cgroup(cgroup, memory_qos)
     evaluation: EvaluationJson = {
         "priority": pod.priority,
         "priorityClassName": pod.priority_class_name or None,
@@ -337,16 +346,7 @@ def serialize_evaluation(effective: EffectivePod, cluster: EvaluatedCluster) -> 
         "requests": serialize_quantities(pod_requests(pod, features)),
         "limits": serialize_quantities(pod_limits(pod, features)),
         "evictionRequests": eviction_requests,
-        "cgroup": {
-            kubelet.node.name: _serialize_cgroup(
-                compute_pod_cgroup(pod, qos, kubelet.features, kubelet.cfs_period),
-                compute_pod_memory_qos(pod, qos, config, kubelet.features)
-                if (config := kubelet.memory_qos)
-                else MemoryQoS(),
-            )
-            for kubelet in cluster.kubelets
-            if qos and kubelet.has_pod_cgroups(pod)
-        },
+        "cgroup": cgroups,
         "containers": [
             _serialize_container(container, effective, cluster.kubelets)
             for _, container in pod.containers_with_paths()

@@ -182,6 +182,8 @@ def _serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> N
     allocatable, approximation = resources.allocatable, node.approximate
     thresholds = resources.thresholds or ()
     watched = {str(threshold.signal) for threshold in thresholds}
+    rows = list(_serialize_resources(kubelet, allocatable, serialize_ref)) if allocatable else []
+    startup_errors = [text for failure in resources.failures for text in failure.messages]
     return {
         "name": node.name,
         "version": str(node.version),
@@ -193,16 +195,14 @@ def _serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> N
         "at": serialize_ref(node.ref),
         "approximate": approximation
         and {"source": approximation.source, "maxMemory": approximation.max_memory.canonical()},
-        "resources": list(_serialize_resources(kubelet, allocatable, serialize_ref))
-        if allocatable
-        else [],
+        "resources": rows,
         "unknown": [name for name in _EXPECTED_CAPACITIES if name not in node.capacity],
         "thresholds": [_serialize_threshold(entry, kubelet, serialize_ref) for entry in thresholds],
         "missingThresholds": [
             name for name in get_default_eviction_hard(node.os) if name not in watched
         ],
         "kubepods": _serialize_kubepods(kubelet),
-        "startupErrors": [text for failure in resources.failures for text in failure.messages],
+        "startupErrors": startup_errors,
         "daemons": serialize_quantities(node.daemons),
     }
 

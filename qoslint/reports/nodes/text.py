@@ -30,7 +30,8 @@ def render_nodes(document: NodesDocument, style: Style) -> str:
 def _build_blocks(document: NodesDocument, verbosity: int) -> Iterator[Block]:
     nodes = document["nodes"]
     profiles: list[NodeProfileJson] = [*nodes, *document["presets"]]
-    if len({name for node in nodes for name in node["clusters"]}) > 1:
+    cluster_names = {name for node in nodes for name in node["clusters"]}
+    if len(cluster_names) > 1:
         rows = [(*_build_row(node), ",".join(node["clusters"])) for node in nodes]
         yield Table((*_COLUMNS, Column("CLUSTERS", shrink=1)), rows)
     else:

@@ -196,13 +196,16 @@ def describe_witnesses(ranking: RankingJson) -> Iterator[Cell]:
     """Yield example usage for the extreme ranks of the pods selected with --pod."""
     has_critical = not all(row["evictable"] for row in ranking["rows"])
     for row in ranking["rows"]:
-        lines = [
-            f"  - {_BOUNDS[witness['bound']]} {witness['rank']}"
-            f"{'' if witness['feasible'] else ' (not feasible)'}: "
-            f"{_format_witness(witness, witness['usages'], ranking['signal'])}."
-            for witness in row["witnesses"]
-            if witness["usages"] and (has_critical or witness["bound"] in ("earliest", "latest"))
-        ]
+        lines = []
+        for witness in row["witnesses"]:
+            if not witness["usages"]:
+                continue
+            if has_critical or witness["bound"] in ("earliest", "latest"):
+                caveat = "" if witness["feasible"] else " (not feasible)"
+                example = _format_witness(witness, witness["usages"], ranking["signal"])
+                lines.append(
+                    f"  - {_BOUNDS[witness['bound']]} {witness['rank']}{caveat}: {example}."
+                )
         if lines:
             yield from ("", styled(f"Usage that produces the ranks of {row['pod']}", "strong"))
             yield from lines
@@ -215,7 +218,8 @@ def _format_witness(witness: WitnessJson, usages: WitnessUsagesJson, signal: str
     defaults = {"min": "minimum", "max": "maximum"}
     if len(usages["set"]) <= MAX_LISTED_PODS:
         parts = [f"{name} at {amount(usage)}" for name, usage in usages["set"].items()]
-        rest = f"{'other' if parts else 'all'} pods at their {defaults[usages['others']]}"
+        subject = "other pods" if parts else "all pods"
+        rest = f"{subject} at their {defaults[usages['others']]}"
         return ", ".join([*parts, rest])
     verb, side = ("raise", "before") if witness["others"] == "min" else ("lower", "after")
     parts = [

@@ -343,6 +343,9 @@ def _serialize_ranking(
     allocatable = node_ranking.kubelet.resources.allocatable
     signal, usages = ranking.signal, [entry.usage for entry in ranking.candidates]
     total = sum(row.usage for row in ranking.rows)
+    capacity = None
+    if pressure.capacity is not None:
+        capacity = usage_to_quantity(signal, pressure.capacity).canonical()
     return {
         "cluster": node_ranking.cluster.cluster.name,
         "standalone": node_ranking.cluster.cluster.variant is not None,
@@ -358,9 +361,7 @@ def _serialize_ranking(
         "signal": str(signal),
         "capacity": {
             "name": get_capacity_key(signal, node.filesystems),
-            "quantity": None
-            if pressure.capacity is None
-            else usage_to_quantity(signal, pressure.capacity).canonical(),
+            "quantity": capacity,
         },
         "reclaimed": [str(entry) for entry in get_reclaimable_garbage(signal, node.filesystems)],
         "thresholds": serialize_thresholds(node_ranking),

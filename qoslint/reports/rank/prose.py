@@ -48,9 +48,11 @@ def shorten_pod_names(names: Sequence[str]) -> list[str]:
     Custom kinds stay, because names such as `main` say little without them.
     """
     parts = [name.split("/", 2) for name in names]
-    short = [
-        "/".join(part[::2] if _BUILTIN_KINDS.issuperset(part[1:2]) else part) for part in parts
-    ]
+    short = []
+    for segments in parts:
+        # The second of three segments is the kind. A custom kind is always shown.
+        has_builtin_kind = _BUILTIN_KINDS.issuperset(segments[1:2])
+        short.append("/".join(segments[::2] if has_builtin_kind else segments))
     counts = Counter(short)
     return [new if counts[new] == 1 else old for old, new in zip(names, short, strict=True)]
 
@@ -58,11 +60,14 @@ def shorten_pod_names(names: Sequence[str]) -> list[str]:
 def format_scenario(name: str, *, measured: bool) -> str:
     """Return a phrase for the usage that a scenario assumes."""
     steady = "measured usage" if measured else "request"
-    return {
-        "peak": f"every pod at its {'measured ' if measured else ''}maximum",
-        "requests": "every pod at its request",
-        "usage": f"every pod at its {steady}",
-    }.get(name, f"{name.partition(':')[2]} at its maximum, every other pod at its {steady}")
+    if name == "peak":
+        return "every pod at its measured maximum" if measured else "every pod at its maximum"
+    if name == "requests":
+        return "every pod at its request"
+    if name == "usage":
+        return f"every pod at its {steady}"
+    leaking_pod = name.partition(":")[2]
+    return f"{leaking_pod} at its maximum, every other pod at its {steady}"
 
 
 def describe_scenario(name: str, pressure: SignalPressureJson) -> str:
@@ -159,12 +164,13 @@ def describe_deciding_key(
     """Return a clause that explains why `first` is evicted before `second`."""
     inodes = signal.endswith("inodesFree")
     if first["exceedsRequest"] != second["exceedsRequest"]:
-        return f"it {'uses inodes' if inodes else 'exceeds its request'} and the other pod does not"
+        behavior = "uses inodes" if inodes else "exceeds its request"
+        return f"it {behavior} and the other pod does not"
     if first["priority"] != second["priority"]:
         return f"its priority {first['priority']} is below {second['priority']}"
     key = "inode count minus ephemeral-storage request" if inodes else "usage minus request"
+    measure = "process count" if signal.startswith("pid") else key
     return (
-        f"both have priority {first['priority']}, and its "
-        f"{'process count' if signal.startswith('pid') else key} is larger "
+        f"both have priority {first['priority']}, and its {measure} is larger "
         f"({format_value(first['overage'])} > {format_value(second['overage'])})"
     )

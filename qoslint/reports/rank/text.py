@@ -135,7 +135,8 @@ def _format_title(ranking: RankingJson, document: RankDocument) -> str:
     elif not node["generic"] and "memory" in node["allocatable"]:
         name += f" ({format_size(node['allocatable']['memory'])} allocatable)"
     if document["scenario"] == "peak":
-        return f"Eviction order on {name}{', at measured usage' if ranking['measured'] else ''}"
+        basis = ", at measured usage" if ranking["measured"] else ""
+        return f"Eviction order on {name}{basis}"
     usage = format_scenario(document["scenario"], measured=bool(ranking["measured"]))
     return f"Eviction order on {name}, {usage}"
 
@@ -213,7 +214,9 @@ def _format_section_title(section: _Section, ranking: RankingJson, scenario: str
         return "Within the request"
     running = sum(row["hasStats"] for row in ranking["rows"])
     is_usage_known = scenario != "peak" or ranking["measured"] == running
-    return f"Over the request{'' if is_usage_known else ' or able to be'}, evicted first"
+    if is_usage_known:
+        return "Over the request, evicted first"
+    return "Over the request or able to be, evicted first"
 
 
 def _format_section_counts(rows: Sequence[RankingRowJson], signal: str) -> str:
@@ -254,7 +257,8 @@ def _build_cells(row: RankingRowJson, name: str, signal: str) -> list[Cell]:
         request = f"{request} (VPA)"
     elif row["request"] == "0":
         request = "-" if is_count_signal(signal) else styled("none", "warning")
-    position = f"{row['position']}{'=' if row['tie'] else ''}"
+    tie_marker = "=" if row["tie"] else ""
+    position = f"{row['position']}{tie_marker}"
     return [
         # The kubelet sorts critical pods among the others, but then skips them.
         position if row["evictable"] else "-",

@@ -92,10 +92,10 @@ def render_rule_table(document: RulesDocument, style: Style) -> str:
     """Render one row per rule. A narrow terminal gets the summaries only if verbose."""
     rules = document["rules"]
     if style.verbosity > 0:
-        return render(
-            (line for rule in rules for line in (_format_heading(rule), f"  {rule['summary']}")),
-            style,
-        )
+        lines = []
+        for rule in rules:
+            lines += [_format_heading(rule), f"  {rule['summary']}"]
+        return render(lines, style)
     has_room = not style.is_terminal or style.width >= _MIN_WIDTH_FOR_SUMMARY
     columns: list[Column | str] = [
         "CODE",
@@ -119,7 +119,10 @@ def render_rule_table(document: RulesDocument, style: Style) -> str:
         "Enable more rules with --preset pedantic or --extend CODE.",
         "Full summaries: -v. Documentation: qoslint explain CODE",
     )
-    return render([Table(columns, rows), *(footer if style.verbosity == 0 else ())], style)
+    table = Table(columns, rows)
+    if style.verbosity == 0:
+        return render([table, *footer], style)
+    return render([table], style)
 
 
 def render_rule_page(document: RulesDocument, style: Style) -> str:

@@ -426,8 +426,9 @@ def _format_met_threshold(signal: ObservationJson) -> str:
 
 
 def _format_ranking_row(row: PassRowJson, names: Sequence[str]) -> tuple[str, ...]:
+    tie_marker = "=" if row["tie"] else ""
     return (
-        f"{row['rank']}{'=' if row['tie'] else ''}",
+        f"{row['rank']}{tie_marker}",
         names[row["pod"]],
         str(row["priority"]),
         format_mebibytes(row["usage"]) if row["hasStats"] else "not running",

@@ -108,7 +108,10 @@ def require_own_cluster(
 
 def _suggest_selector(names: list[str], known_pods: Counter[tuple[str, ...]]) -> str:
     """Name the values of the cluster labels `names` that match the most running pods."""
-    differing = [n for n in range(len(names)) if len({values[n] for values in known_pods}) > 1]
+    differing = []
+    for position in range(len(names)):
+        if len({labels[position] for labels in known_pods}) > 1:
+            differing.append(position)
     selectors = {}
     for values, count in known_pods.most_common():
         matchers = ",".join(f'{names[n]}="{values[n]}"' for n in differing)

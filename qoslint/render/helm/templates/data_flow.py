@@ -184,7 +184,8 @@ def trace_steps(tree: ChartTree, merged: HelmValues) -> Sequence[Step]:
     steps = reads.steps if reads else ()
     own = [step for step in steps if is_template(tree, step.template)]
     # Only `tpl` evaluates values and other files.
-    return steps if any("tpl" in step.functions for step in walk_steps(own)) else own
+    calls_tpl = any("tpl" in step.functions for step in walk_steps(own))
+    return steps if calls_tpl else own
 
 
 def is_template(tree: ChartTree, name: str) -> bool:

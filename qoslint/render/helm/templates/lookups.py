@@ -42,11 +42,11 @@ def may_depend_on_lookup(tree: ChartTree, merged: HelmValues, position: FileLine
     snippets = [by_template[name] for name in by_template if not is_template(tree, name)]
     callers = {"lookup", "tpl"} if "lookup" in _list_functions(*snippets) else {"lookup"}
     if position.file not in by_template:  # Helm does not name the caller of a `template` action.
-        return any(
-            callers & _list_functions(steps)
-            for steps in by_template.values()
-            if any(step.is_at(*position) for step in walk_steps(steps))
-        )
+        for template_steps in by_template.values():
+            has_failing_step = any(step.is_at(*position) for step in walk_steps(template_steps))
+            if has_failing_step and callers & _list_functions(template_steps):
+                return True
+        return False
 
     steps = by_template[position.file]
     if not _list_functions(steps) & callers:

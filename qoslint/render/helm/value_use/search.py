@@ -270,10 +270,11 @@ class _Suggester:
 
     def describe_keys(self, effective: Sequence[FieldPath]) -> list[UnreadKey]:
         """Return each key with its suggestions."""
-        return [
-            self._describe_key(key, effective if number < _MAX_SUGGESTED_KEYS else ())
-            for number, key in enumerate(self._keys)
-        ]
+        described = []
+        for number, key in enumerate(self._keys):
+            candidates = effective if number < _MAX_SUGGESTED_KEYS else ()
+            described.append(self._describe_key(key, candidates))
+        return described
 
     def _describe_key(self, key: FieldPath, effective: Sequence[FieldPath]) -> UnreadKey:
         scope, chart = find_scope(self._tree, key)

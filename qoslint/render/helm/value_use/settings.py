@@ -81,11 +81,12 @@ def rank_keys(chart: ChartSpec) -> dict[FieldPath, int]:
     """
     layers = split_layers(chart.layers)
     numbers: dict[object, int] = {layer: number for number, layer in enumerate(layers, 1)}
-    return {
-        setting.key[: end + 1]: numbers.get(setting.source, len(layers) + 1)
-        for setting in iter_release_settings(chart)
-        for end in range(len(setting.key))
-    }
+    ranks = {}
+    for setting in iter_release_settings(chart):
+        rank = numbers.get(setting.source, len(layers) + 1)
+        for end in range(len(setting.key)):
+            ranks[setting.key[: end + 1]] = rank
+    return ranks
 
 
 def list_dropped_nulls(

@@ -199,11 +199,13 @@ def _may_drop_settings(patches: Sequence[Patch], inputs: BuildInputs, read: Text
     for file, role in inputs.files.items():
         if role is InputRole.BASE and has_setting(read(file) or ""):
             texts.append(read(file) or "")
-    return any(
-        all(step.startswith("[") or step in text for step in path)
-        for path in paths
-        for text in texts
-    )
+    for path in paths:
+        # A step in brackets selects a list item, and is not written as a key.
+        keys = [step for step in path if not step.startswith("[")]
+        for text in texts:
+            if all(key in text for key in keys):
+                return True
+    return False
 
 
 def _may_change_settings(patch: Patch) -> bool:
@@ -235,7 +237,8 @@ def may_lose_markers(
         if is_whole and ("" in kinds or patch.kind in {"", *kinds}):
             return True
     # Other transformers and remote patches are not among `patches`.
-    others = [read(file) for file in (*inputs.plugin_files, *(i.path for i in inputs.fetched))]
+    fetched_files = [item.path for item in inputs.fetched]
+    others = [read(file) for file in (*inputs.plugin_files, *fetched_files)]
     inline = [get_field(item.data, "transformers") for item in inputs.kustomizations.values()]
     if "$patch" in f"{others} {inline}":
         return True

@@ -71,15 +71,12 @@ def describe_unknowns(result: AdmissionJson, verbose: bool) -> Iterator[str]:
     if outcomes := result["outcomes"]:
         shown = next((entry for entry in outcomes if entry["admitted"] is not False), outcomes[0])
         yield "The result depends on an order that Kubernetes does not define:"
-        yield from abridge(
-            (
-                f"{outcome['when']}: "
-                f"{'rejected' if outcome['admitted'] is False else outcome['qosClass'] or '?'}"
-                f"{' (shown here)' if outcome is shown else ''}"
-                for outcome in sorted(outcomes, key=lambda outcome: outcome is not shown)
-            ),
-            verbose,
-        )
+        lines = []
+        for outcome in sorted(outcomes, key=lambda outcome: outcome is not shown):
+            status = "rejected" if outcome["admitted"] is False else outcome["qosClass"] or "?"
+            marker = " (shown here)" if outcome is shown else ""
+            lines.append(f"{outcome['when']}: {status}{marker}")
+        yield from abridge(lines, verbose)
 
 
 def describe_scaling(scaled: list[ScaledJson], verbose: bool) -> Iterator[str]:

@@ -346,13 +346,11 @@ def _describe_pressure(document: NodeLowDocument) -> Iterator[Block]:
                 f"{available} was available, which meets the threshold of {threshold}, but the "
                 "kubelet was still reclaiming evictionMinimumReclaim."
             )
-    rows = [
-        (
-            f"(pod {usage['name']})" if usage["podLevel"] else usage["name"],
-            *map(format_mebibytes, (usage["usage"], usage["request"], usage["overage"])),
-        )
-        for usage in document["usages"]
-    ]
+    rows = []
+    for usage in document["usages"]:
+        label = f"(pod {usage['name']})" if usage["podLevel"] else usage["name"]
+        sizes = (usage["usage"], usage["request"], usage["overage"])
+        rows.append((label, *map(format_mebibytes, sizes)))
     if rows:
         yield Table(("CONTAINER", "USAGE", "REQUEST", "OVER REQUEST"), rows)
     if document["truncated"]:
@@ -396,7 +394,8 @@ def _name_volumes(document: NodeLowDocument) -> str:
             names.update(dict.fromkeys(workload["pod"]["emptyDirs"]))
     if not names:
         return "an emptyDir volume"
-    return f"the emptyDir volume{'s' if len(names) > 1 else ''} {join_with_and(names)}"
+    noun = "volumes" if len(names) > 1 else "volume"
+    return f"the emptyDir {noun} {join_with_and(names)}"
 
 
 def _format_title(workload: WorkloadIdJson) -> str:

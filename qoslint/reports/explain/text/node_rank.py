@@ -64,7 +64,7 @@ def list_rank_values(rank: WorkloadRankJson | None, verbose: bool) -> Iterator[t
 
 
 def _format_position(rank: RankingRowJson) -> str:
-    return f"{rank['position']}{' (tied)' if rank['tie'] else ''}"
+    return f"{rank['position']} (tied)" if rank["tie"] else str(rank["position"])
 
 
 def _format_ranks(ranking: SignalRankJson) -> tuple[str, str, str]:
@@ -93,7 +93,7 @@ def _compare_with_neighbors(ranking: SignalRankJson) -> Iterator[str]:
         elif neighbor["decidedBy"] == "priority":
             reason = f"has priority {other['priority']}"
         elif neighbor["decidedBy"] == "aboveRequest":
-            reason = f"is {'over' if other['exceedsRequest'] else 'within'} its request"
+            reason = "is over its request" if other["exceedsRequest"] else "is within its request"
         elif not signal.startswith("pid"):
             theirs, ours = format_value(other["overage"]), format_value(row["overage"])
             reason = f"has usage minus request {theirs} (this pod: {ours})"

@@ -40,15 +40,11 @@ def describe_node(
     ]
     if pod_cgroup := evaluation["cgroup"].get(name):
         cgroups.append((label_container(pod, None), pod_cgroup))
-    rows = [
-        (
-            label,
-            str(values["cpu.shares"]),
-            f"{values['cpu.quota']} / {period} µs" if values["cpu.quota"] else "-",
-            format_bytes(values["memory.max"]) if values["memory.max"] else "-",
-        )
-        for label, values in cgroups
-    ]
+    rows = []
+    for label, values in cgroups:
+        quota = f"{values['cpu.quota']} / {period} µs" if values["cpu.quota"] else "-"
+        memory_max = format_bytes(values["memory.max"]) if values["memory.max"] else "-"
+        rows.append((label, str(values["cpu.shares"]), quota, memory_max))
     yield Table(("CGROUP", "CPU SHARES", "CPU QUOTA", "MEMORY LIMIT"), rows, indent=2)
     yield from (
         f"  {label}: {text}" for label, values in cgroups if (text := format_memory_qos(values))

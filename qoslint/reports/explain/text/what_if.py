@@ -47,18 +47,16 @@ def describe_what_if(pod: PodExplanation, what_if: WhatIfJson, verbose: bool) ->
         known = {rejection["message"] for rejection in before["rejections"]}
         verb = "rejects" if after["admitted"] is False else "may reject"
         yield f"The API server {verb} the pods:"
-        yield from abridge(
-            (
-                f"{'(as before) ' if entry['message'] in known else ''}{format_rejection(entry)}"
-                for entry in sorted(
-                    after["rejections"], key=lambda entry: entry["message"] in known
-                )
-            ),
-            verbose,
-        )
+        rejections = []
+        # New rejections come first, so that they are not the ones that are cut.
+        for entry in sorted(after["rejections"], key=lambda entry: entry["message"] in known):
+            prefix = "(as before) " if entry["message"] in known else ""
+            rejections.append(f"{prefix}{format_rejection(entry)}")
+        yield from abridge(rejections, verbose)
     yield from describe_unknowns(after, verbose)
     for warning in after["warnings"]:
-        yield f"Warning{' (as before)' if warning in before['warnings'] else ''}: {warning}"
+        title = "Warning (as before)" if warning in before["warnings"] else "Warning"
+        yield f"{title}: {warning}"
     if pod["rank"] and (rank := what_if["rank"]):
         if verbose:
             yield from build_section("Before the change", describe_rank(pod["rank"], verbose))

@@ -63,14 +63,11 @@ def render_explanation(document: ExplainDocument, style: Style) -> str:
     for pod in document["pods"]:
         body = render(_describe_pod(pod, style.verbosity > 0), style)
         groups.setdefault((render([_format_headline(pod, "")], style), body), []).append(pod)
-    text = "\n".join(
-        render(
-            [_format_headline(pods[0], ", ".join(dict.fromkeys(pod["cluster"] for pod in pods)))],
-            style,
-        )
-        + body
-        for (_, body), pods in groups.items()
-    )
+    sections = []
+    for (_, body), pods in groups.items():
+        clusters = ", ".join(dict.fromkeys(pod["cluster"] for pod in pods))
+        sections.append(render([_format_headline(pods[0], clusters)], style) + body)
+    text = "\n".join(sections)
     footer: list[Block] = [
         f"note: {file} is shared with {join_truncated(targets)}."
         for file, targets in document["sharedFiles"].items()
@@ -81,22 +78,16 @@ def render_explanation(document: ExplainDocument, style: Style) -> str:
 
 
 def _format_headline(pod: PodExplanation, clusters: str) -> Block:
-    results = [pod["result"], *([pod["whatIf"]["result"]] if pod["whatIf"] else [])]
-    statuses = [
-        " or ".join(
-            [
-                *result["qosClasses"],
-                *(
-                    ["rejected"]
-                    if result["rejections"]
-                    and (result["qosClasses"] or result["admitted"] is False)
-                    else []
-                ),
-            ]
-        )
-        or "unknown"
-        for result in results
-    ]
+    results = [pod["result"]]
+    if pod["whatIf"]:
+        results.append(pod["whatIf"]["result"])
+    statuses = []
+    for result in results:
+        possible = list(result["qosClasses"])
+        # A rejection that is only possible does not replace "unknown".
+        if result["rejections"] and (possible or result["admitted"] is False):
+            possible.append("rejected")
+        statuses.append(" or ".join(possible) or "unknown")
     priorities = [
         format_optional(result["evaluation"]["priority"])
         for result in results
@@ -222,29 +213,25 @@ def _tabulate_resources(
     if not verbose and len(owners) > _MAX_ROWS:
         failing = {entry["container"] for entry in qos["resources"] if not entry["equal"]}
         shown = sorted(owners, key=lambda owner: owner[0] not in failing)[: _MAX_ROWS - 1]
-    rows = [
-        (
-            label_container(pod, name),
-            *(
-                f"{format_value(name, f'requests.{key}', resources['requests'].get(key))} / "
-                f"{format_value(name, f'limits.{key}', resources['limits'].get(key))}"
-                for key in (CPU, MEMORY)
-            ),
-            *([_format_usage(pod["usage"].get(name or ""))] if pod["usage"] else []),
-            scores,
-        )
-        for name, resources, scores in shown
+    rows = []
+    for name, resources, scores in shown:
+        cells = [label_container(pod, name)]
+        for key in (CPU, MEMORY):
+            request = format_value(name, f"requests.{key}", resources["requests"].get(key))
+            limit = format_value(name, f"limits.{key}", resources["limits"].get(key))
+            cells.append(f"{request} / {limit}")
+        if pod["usage"]:
+            cells.append(_format_usage(pod["usage"].get(name or "")))
+        rows.append((*cells, scores))
+    columns: list[Column | str] = [
+        Column("CONTAINER", shrink=1),
+        "CPU REQ/LIMIT",
+        "MEMORY REQ/LIMIT",
     ]
-    yield Table(
-        (
-            Column("CONTAINER", shrink=1),
-            "CPU REQ/LIMIT",
-            "MEMORY REQ/LIMIT",
-            *(["USAGE CPU/MEMORY"] if pod["usage"] else []),
-            "OOM_SCORE_ADJ" if nodes else "",
-        ),
-        rows,
-    )
+    if pod["usage"]:
+        columns.append("USAGE CPU/MEMORY")
+    columns.append("OOM_SCORE_ADJ" if nodes else "")
+    yield Table(tuple(columns), rows)
     if shown is not owners:
         yield f"and {len(owners) - len(shown)} more containers"
     for count, (source, location) in enumerate(footnotes.items(), start=1):
@@ -267,12 +254,13 @@ def _format_usage(usage: ContainerUsageJson | None) -> str:
 def _describe_memory_qos(
     pod: PodExplanation, evaluation: EvaluationJson, verbose: bool
 ) -> list[str]:
-    lines = [
-        f"{label_container(pod, container['name'])} on {node['name']}: {text}"
-        for node in pod["nodes"]
-        for container in evaluation["containers"]
-        if node["scores"] and (text := format_memory_qos(container["cgroup"][node["name"]]))
-    ]
+    lines = []
+    for node in pod["nodes"]:
+        if not node["scores"]:
+            continue
+        for container in evaluation["containers"]:
+            if text := format_memory_qos(container["cgroup"][node["name"]]):
+                lines.append(f"{label_container(pod, container['name'])} on {node['name']}: {text}")
     # The derivation lists these values under each node.
     return ["Memory QoS:", *abridge(lines, verbose)] if lines and not verbose else []
 

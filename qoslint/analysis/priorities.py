@@ -20,7 +20,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import BATCH_KINDS
 from qoslint.cluster.assembly.cluster import get_default_priority
-from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem
+from qoslint.core.findings import OBJECT, BuiltinProblem, FieldPart, FieldRef, Problem
 from qoslint.k8s.api.qos import QOSClass
 
 PRIORITY_CLASS_PATH = ("priorityClassName",)
@@ -138,7 +138,7 @@ def report_low_priority(evaluated: EvaluatedWorkload, consequence: str) -> Itera
         name = effective.authored.priority_class_name
         source = f"PriorityClass {name}" if name else "no PriorityClass"
         comparison = "the default" if priority == default else f"below the default {default}"
-        yield Problem(
+        yield BuiltinProblem(
             evaluated.workload.field_ref(PRIORITY_CLASS_PATH, FieldPart.KEY),
             f"{OBJECT} has {source} (priority {priority}, {comparison}), {consequence}.",
             heading=f"Each of these workloads has at most the default priority, {consequence}.",

@@ -9,7 +9,7 @@ from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import format_container_clause, locate_defaults
 from qoslint.core.errors import correct_typo, find_closest_match
-from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import RejectionReason
@@ -31,7 +31,7 @@ def report_rejection(
     has_pods = evaluated.effective or evaluated.workload.unknown_pods
     subject = evaluated.pods_phrase if has_pods else OBJECT
     container = format_container_clause(evaluated.workload, rejection.path)
-    return Problem(
+    return BuiltinProblem(
         evaluated.workload.data_ref(rejection.path),
         f"{rejection.rejecter} rejects {subject}{container}: {rejection.message.rstrip('.')}.",
         related=(*rejection.related, *locate_defaults(defaults)),
@@ -90,7 +90,7 @@ def report_missing_class(
     if kind == PRIORITY_CLASS_KIND and name.startswith(SYSTEM_PREFIX) and not match:
         suggestion = f"Use a class of your own; its name cannot start with `{SYSTEM_PREFIX}`."
     ref = evaluated.workload.field_ref((field,))
-    yield Problem(
+    yield BuiltinProblem(
         ref,
         message,
         severity=severity,

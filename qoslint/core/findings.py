@@ -132,22 +132,36 @@ class Problem:
     """Edits that together fix the problem; set only if the fix is unambiguous."""
     help: str = ""
     """A fix specific to this problem, shown instead of the rule's advice; may use `OBJECT`."""
-    size: SuggestedSize | None = None
-    """Internal: the amounts that `--unsafe-fixes` writes; only for `check_usage`."""
     contributors: tuple[ObjectId, ...] = ()
     """Other objects that cause the problem. A PATH that selects one also selects the problem."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BuiltinProblem(Problem):
+    """A problem with the fields that only built-in rules can set. Plugins do not see this class."""
+
+    size: SuggestedSize | None = None
+    """The amounts that `--unsafe-fixes` writes; only for `check_usage`."""
     is_pedantic: bool = False
-    """Internal: whether to report it only where a rule of the pedantic preset would be."""
+    """Whether to report it only where a rule of the pedantic preset would be."""
     details: tuple[str, ...] = ()
-    """Internal: a list that continues the message, without final periods. It is never shortened."""
+    """A list that continues the message, without final periods. It is never shortened."""
     heading: str = ""
-    """Internal: a sentence for a list of problems with this consequence. Default: the summary."""
+    """A sentence for a list of problems with this consequence. Default: the summary."""
     entry_text: str = ""
-    """Internal: what the list says instead of the message, such as `OBJECT, volume 'tmp'`."""
+    """What the list says instead of the message, such as `OBJECT, volume 'tmp'`."""
     gap: GapKey | None = None
-    """Internal: the gap that the problem reports, if it reports one."""
+    """The gap that the problem reports, if it reports one."""
     doubts: Doubts = ()
-    """Internal: why the problem may not happen in the cluster."""
+    """Why the problem may not happen in the cluster."""
+
+    @classmethod
+    def from_problem(cls, problem: Problem) -> BuiltinProblem:
+        """Return the problem itself if it has these fields, or else a copy with their defaults."""
+        if isinstance(problem, BuiltinProblem):
+            return problem
+        names = (item.name for item in dataclasses.fields(Problem))
+        return cls(**{name: getattr(problem, name) for name in names})
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -297,7 +311,7 @@ class Finding:
     fingerprint: str = ""
     """The finding's identity across runs; assigned when a report is formatted."""
     details: tuple[str, ...] = ()
-    """See `Problem.details`."""
+    """See `BuiltinProblem.details`."""
     gaps: frozenset[GapKey] = frozenset()
     """The gaps that the finding reports."""
     causing_edit: CausingEdit | None = None

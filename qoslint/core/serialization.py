@@ -39,6 +39,10 @@ def register_constant(name: str, value: object) -> None:
 
 
 def _build_decoder(record_type: type) -> Callable[[list[Any]], object]:
+    if is_dataclass(record_type):
+        # A field can be keyword-only.
+        names = [item.name for item in fields(record_type)]
+        return lambda values: record_type(**dict(zip(names, values, strict=True)))
     return lambda values: record_type(*values)
 
 

@@ -24,6 +24,7 @@ from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.findings import (
     HERE,
     OBJECT,
+    BuiltinProblem,
     Edit,
     FieldRef,
     Location,
@@ -253,8 +254,10 @@ def _adapt_to_operators(
 
 def _mark_fragment(rule: Rule, problem: Problem) -> Problem:
     """Record that nothing is known to read the field of an error, which is then not edited."""
-    is_error = (problem.severity or rule.severity) is Severity.ERROR
-    return replace(problem, doubts=(*problem.doubts, _FRAGMENT), edits=()) if is_error else problem
+    if (problem.severity or rule.severity) is not Severity.ERROR:
+        return problem
+    problem = BuiltinProblem.from_problem(problem)
+    return replace(problem, doubts=(*problem.doubts, _FRAGMENT), edits=())
 
 
 def _call_checks(
@@ -275,7 +278,8 @@ def _call_checks(
                     on_failure(f"{rule.page.code} on {label}: {type(error).__name__}: {error}")
                     continue
                 for problem in problems:
-                    is_enabled = rule.reports_pedantic or not problem.is_pedantic
+                    is_pedantic = isinstance(problem, BuiltinProblem) and problem.is_pedantic
+                    is_enabled = rule.reports_pedantic or not is_pedantic
                     if is_enabled and _is_selected(subject, problem):
                         yield rule, subject, problem
 
@@ -317,6 +321,7 @@ def _build_violation(
     origin: FieldRef | Location,
     locations: Mapping[FieldRef, Location],
 ) -> Violation:
+    problem = BuiltinProblem.from_problem(problem)
     if problem.object_label:
         affected = affected._replace(label=problem.object_label)
     location = locations[origin] if isinstance(origin, FieldRef) else origin

@@ -20,6 +20,7 @@ one round, and the last step reads a file.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from functools import cache
 from typing import Any, TypeAlias, TypeVar
 
@@ -110,7 +111,8 @@ def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
         # The version and the APIs depend on the cluster, and are set after resolution.
         kubernetes, apis = outline.spec.kubernetes, outline.spec.api_versions
         spec = spec._replace(kubernetes=kubernetes, api_versions=apis)
-    return outline._replace(
+    return replace(
+        outline,
         spec=spec,
         post_renderers=full.post_renderers,
         substitution=full.substitution,
@@ -121,7 +123,8 @@ def _restore_target(outline: RenderTarget, full: RenderTarget) -> RenderTarget:
 
 
 def _restore_unresolved(outline: UnresolvedTarget, full: UnresolvedTarget) -> UnresolvedTarget:
-    return outline._replace(
+    return replace(
+        outline,
         message=full.message,
         remote=full.remote,
         release=full.release,
@@ -140,7 +143,8 @@ def _to_outline(item: object) -> object:
         spec, data = _outline_spec(item.spec)
         digest = compute_digest(spec, data, item.post_renderers, item.substitution.variables)
         post_renderers: tuple[PostRenderer, ...] = ({},) * len(item.post_renderers)
-        return item._replace(
+        return replace(
+            item,
             spec=spec,
             post_renderers=post_renderers,
             substitution=item.substitution._replace(variables=None),
@@ -155,7 +159,8 @@ def _to_outline(item: object) -> object:
             item.release.parameters,
             item.release.unread_after,
         )
-        return item._replace(
+        return replace(
+            item,
             message="",
             remote=item.remote and RemoteDependency(""),
             release=item.release._replace(layers=layers, parameters=()),

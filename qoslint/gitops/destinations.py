@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from qoslint.core.fields import Fields, get_field, get_str
 from qoslint.core.findings import Remark
 from qoslint.gitops.applying import find_default_method
@@ -39,8 +41,9 @@ def add_destination(
         or _name_remote_cluster(get_field(spec, "kubeConfig"), owner.namespace)
     )
     if isinstance(resolution, RenderTarget) and resolution.apply_method is ApplyMethod.UNKNOWN:
-        resolution = resolution._replace(apply_method=find_default_method(owner.kind, spec))
-    return resolution._replace(
+        resolution = replace(resolution, apply_method=find_default_method(owner.kind, spec))
+    return replace(
+        resolution,
         deployer=owner.kind,
         deployer_name=owner.name,
         declared_by=(owner.document.source.id, owner.document.number),

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cache
 from itertools import islice
 from typing import TypeAlias
@@ -86,7 +87,7 @@ def check_fields(
     schema = _load_schemas().get(kind)
     for path, expected in islice(_iter_malformed_fields(value, schema, ()), 1):
         error = owner.build_error(f"{format_field_path(path)} must be {expected}", *root, *path)
-        yield error._replace(name=title or owner.title)
+        yield replace(error, name=title or owner.title)
     for path in islice(_iter_unknown_fields(value, schema, ()), _MAX_GAPS):
         names = tuple(key for key in path if isinstance(key, str))
         field = ".".join(names)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Generic, NamedTuple, NoReturn, Protocol, TypeAlias, TypeVar
 
 from qoslint.core.doubts import Doubt, Doubts
@@ -60,7 +61,7 @@ def collect_layers(items: Iterable[ValuesLayer | UnresolvedTarget]) -> tuple[Val
         missing = tuple(path for failure in failures for path in failure.missing_paths)
         found = tuple(layer.file for layer in layers if layer.is_file)
         first = max(failures, key=lambda failure: failure.certainty)
-        raise UnresolvedTargetError(first._replace(missing_paths=missing, found_paths=found))
+        raise UnresolvedTargetError(replace(first, missing_paths=missing, found_paths=found))
     return tuple(layers)
 
 
@@ -186,8 +187,8 @@ class GitOpsObject(NamedTuple):
         line = line if file == self.file else 1
         rendered = self.document.source.rendered
         fleet_reason = self.fleet_reason or (rendered.fleet_reason if rendered else "")
-        target = RenderTarget(self.title, self.file, spec, line, declaration=declaration)
-        return target._replace(doubts=self._list_doubts(spec), fleet_reason=fleet_reason)
+        target = RenderTarget(self.title, self.file, spec, line=line, declaration=declaration)
+        return replace(target, doubts=self._list_doubts(spec), fleet_reason=fleet_reason)
 
     def _list_doubts(self, spec: TargetSpec) -> Doubts:
         rendered = self.document.source.rendered
@@ -212,9 +213,9 @@ class GitOpsObject(NamedTuple):
         return UnresolvedTarget(
             self.title,
             file,
-            line,
             message,
             remote,
+            line=line,
             parent_file=parent_file,
             field=field,
             failure_kind=kind,
@@ -228,7 +229,7 @@ class GitOpsObject(NamedTuple):
         unresolved = self.add_doubts(*doubts).build_unresolved(message, *path)
         if UNKNOWN_INPUT in doubts:  # Nothing shows that there is a mistake at all.
             return unresolved
-        return unresolved._replace(failure_kind=Cause.RENDER_FAILED)
+        return replace(unresolved, failure_kind=Cause.RENDER_FAILED)
 
     def reject(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None

@@ -12,6 +12,7 @@ import posixpath
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
@@ -79,7 +80,7 @@ def limit_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetRes
             count += 1
         else:
             message = f"this and all later targets exceed the limit of {MAX_TARGETS:,} targets"
-            yield UnresolvedTarget(item.name, item.file, item.line, message)
+            yield UnresolvedTarget(item.name, item.file, message, line=item.line)
             return
         yield item
 
@@ -436,7 +437,7 @@ def report_revision_mismatch(
     if not is_checked and not repository.is_checked_revision(name):
         message = f"deploys revision '{revision}', but the working tree was checked instead"
         unresolved = owner.build_unresolved(message, *path)
-        yield unresolved._replace(failure_kind=Cause.OTHER_REVISION, revision=name)
+        yield replace(unresolved, failure_kind=Cause.OTHER_REVISION, revision=name)
 
 
 def _get_repo_name(key: str) -> str:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -186,7 +187,7 @@ def _identify_template(obj: KubeObject) -> tuple[str, str]:
 
 def _render_with_sentinel(chart: RenderTarget, state: ProjectState) -> list[KubeObject]:
     assert isinstance(chart.spec, ChartSpec)
-    trial = chart._replace(spec=chart.spec._replace(release=_SENTINEL))
+    trial = replace(chart, spec=chart.spec._replace(release=_SENTINEL))
     documents = state.loader.scanner.render_trial(trial)
     return [obj for document in documents for obj in iter_objects(document)]
 

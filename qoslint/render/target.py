@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import dataclasses
 import posixpath
 import re
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import KW_ONLY, dataclass, replace
 from enum import StrEnum
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
@@ -117,53 +118,58 @@ class ApplicationPart(NamedTuple):
         return max(0, self.source_number - 1)
 
 
-class RenderTarget(NamedTuple):
-    """A chart, kustomization or directory to render.
-
-    `file` and `line` locate its declaration: its own Chart.yaml or kustomization file, or the
-    GitOps object that deploys it.
-    """
+@dataclass(frozen=True)
+class TargetDeclaration:
+    """What the repository declares about a target, whether or not the target can be rendered."""
 
     name: str
     """The display name, such as `overlays/prod` or `Application argocd/web`."""
     file: str
-    spec: TargetSpec
+    """The target's own Chart.yaml or kustomization file, or the file of its GitOps object."""
+    _: KW_ONLY
     line: int = 1
-    namespace: str | None = None
-    """The namespace of objects that declare none."""
     variant: str = ""
     """The name of the environment, if the chart has environments."""
-    post_renderers: tuple[PostRenderer, ...] = ()
-    """The kustomizations to apply to the output, in order."""
-    substitution: Substitution = Substitution()
-    has_values_from: bool = False
-    """Whether values come from ConfigMaps or Secrets."""
-    doubts: Doubts = ()
-    """Why the deployer may render it differently."""
     deployer: str = ""
     """The kind of the GitOps object that deploys the target; "" for a standalone target."""
     deployer_name: str = ""
     destination: str = ""
+    declared_by: DocumentKey | None = None
+    """The GitOps object that deploys the target."""
+    is_configured: bool = False
+    """Whether it is a chart environment or command that the user defined."""
+    doubts: Doubts = ()
+    """Why the deployer may get another output, or may succeed where qoslint fails."""
+    digest: str = ""
+    """Set if it is only an outline, which lacks its data; see `gitops.deployer_rows`."""
+
+
+@dataclass(frozen=True)
+class RenderTarget(TargetDeclaration):
+    """A chart, kustomization or directory to render."""
+
+    spec: TargetSpec
+    namespace: str | None = None
+    """The namespace of objects that declare none."""
+    post_renderers: tuple[PostRenderer, ...] = ()
+    """The kustomizations to apply to the output, in order."""
+    substitution: Substitution = dataclasses.field(default_factory=Substitution)
+    has_values_from: bool = False
+    """Whether values come from ConfigMaps or Secrets."""
     apply_method: ApplyMethod = ApplyMethod.UNKNOWN
     assumed_release: str = ""
     """The name of the Helm release, if it is only derived from the name of the chart."""
-    is_configured: bool = False
-    """Whether it is a chart environment or command that the user defined."""
     declaration: FileLine | None = None
     """The source line of the GitOps object, which is not in `file` if the object was rendered."""
     version_field: LocationQuery | None = None
     """The field that selects the version of a remote source."""
     patch_fields: tuple[LocationQuery, ...] = ()
     """The mapping with the deployer's `patches`: one for a build, or one for each post renderer."""
-    application: ApplicationPart = ApplicationPart()
-    declared_by: DocumentKey | None = None
-    """The GitOps object that deploys the target."""
+    application: ApplicationPart = dataclasses.field(default_factory=ApplicationPart)
     is_chart_copy: bool = False
     """Whether its chart is one that Kustomize downloads into the repository."""
     fleet_reason: str = ""
     """As `RenderInfo.fleet_reason`."""
-    digest: str = ""
-    """Set if it is only an outline, which lacks its data; see `gitops.deployer_rows`."""
 
     @property
     def is_standalone_chart(self) -> bool:
@@ -241,22 +247,16 @@ class UnresolvedRelease(NamedTuple):
     """As `ChartSpec.unread_after`."""
 
 
-class UnresolvedTarget(NamedTuple):
+@dataclass(frozen=True)
+class UnresolvedTarget(TargetDeclaration):
     """A deployment that cannot be turned into a target. `message` has no final period."""
 
-    name: str
-    file: str
-    line: int
     message: str
     remote: RemoteDependency | None = None
     """The dependency that the repository lacks; None for any other problem."""
-    release: UnresolvedRelease = UnresolvedRelease()
+    release: UnresolvedRelease = dataclasses.field(default_factory=UnresolvedRelease)
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
-    deployer: str = ""
-    variant: str = ""
-    deployer_name: str = ""
-    destination: str = ""
     directory: str | None = None
     """The local directory that would have been rendered, if it is known."""
     failure_kind: Cause = Cause.UNSUPPORTED
@@ -267,16 +267,10 @@ class UnresolvedTarget(NamedTuple):
     """Whether an empty value seems to stand in a missing path, as in `values-.yaml`."""
     found_paths: tuple[str, ...] = ()
     """The other values files that it needs."""
-    doubts: Doubts = ()
-    """Why the deployer may not fail."""
     path_patterns: tuple[str, ...] = ()
     """For an ApplicationSet that cannot be evaluated, globs for the paths that it deploys."""
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
-    declared_by: DocumentKey | None = None
-    is_configured: bool = False
-    digest: str = ""
-    """See `RenderTarget.digest`."""
     needs_program: bool = False
     """Whether resolving it, or fetching `remote`, takes a program that needs --allow-exec."""
     revision: str = ""
@@ -306,7 +300,7 @@ class UnresolvedTarget(NamedTuple):
     def with_missing_path(self, missing: str, written: str) -> UnresolvedTarget:
         """Record a path that the repository lacks, and that the object has as `written`."""
         path = MissingPath(missing, self.line, self.field.path if self.field else ())
-        return self._replace(missing_paths=(path,), has_blank_path=has_blank_word(written))
+        return replace(self, missing_paths=(path,), has_blank_path=has_blank_word(written))
 
 
 class RenderedText(NamedTuple):

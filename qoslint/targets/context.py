@@ -174,7 +174,7 @@ class RenderContext(NamedTuple):
         elif unavailable := self._explain_unavailable_paths(target):
             message, remote = unavailable.message, None
             reason, facts = Cause.UNSUPPORTED, Facts(Fault.UNAVAILABLE)
-            target = target._replace(missing_paths=(), advice=unavailable.advice)
+            target = replace(target, missing_paths=(), advice=unavailable.advice)
         elif remote:
             reason, facts = self._classify_remote(target, remote)
             if target.release.layers:

@@ -24,7 +24,7 @@ from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkl
 from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.core.findings import OBJECT, FieldRef, Problem, SuggestedSize
+from qoslint.core.findings import OBJECT, BuiltinProblem, FieldRef, Problem, SuggestedSize
 from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
@@ -188,7 +188,7 @@ class MeasuredRequest:
                     f"{self.describe_size(size)} If others share this line, override it only for "
                     f"{OBJECT} in {self.evaluated.cluster}."
                 )
-            yield Problem(
+            yield BuiltinProblem(
                 self.ref("requests"),
                 f"{self.subject} requests {self.format_amount(self.request)} of "
                 f"{format_resource_name(self.resource)} but needs only "

@@ -3,6 +3,7 @@
 import json
 import re
 import shlex
+from dataclasses import replace
 
 import pytest
 
@@ -40,7 +41,7 @@ def find(repository):
         spec = ChartSpec("charts/web", "web", "default", "1.36")
         default = RenderTarget("web", "charts/web/Chart.yaml", spec)
         layers = (ValuesLayer("env/prod.yaml", ""),)
-        prod = default._replace(spec=spec._replace(layers=layers), variant="prod")
+        prod = replace(default, spec=spec._replace(layers=layers), variant="prod")
         overlay = RenderTarget("top", "top/kustomization.yaml", Overlay("top"))
         tree, targets = (
             RecordingTree(WorkTree(repository.root), Recorder()),

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.cluster.manifests.api_types import suggest_served_type
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import OBJECT, Problem, RejectionReason
 
 _TYPE_FIELDS = (("apiVersion",), ("kind",))
@@ -28,7 +29,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     for error in by_field.values():
         message = f"The API server rejects {OBJECT}: {error.message.rstrip('.')}."
         advice = suggest_served_type(declared.object) if error.path in _TYPE_FIELDS else ""
-        yield Problem(
+        yield BuiltinProblem(
             declared.ref(*error.path),
             message,
             help=advice,

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import format_container_clause
+from qoslint.core.findings import BuiltinProblem
 from qoslint.k8s.api.quantity import quantity_from_json
 from qoslint.plugin import CPU, FieldPath, Problem, RejectionReason, RelatedField, WorkloadView
 
@@ -20,7 +21,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         name = "CPU" if resource == CPU else resource
         step = _find_step(workload.evaluated, (*block, "limits", resource))
         source = f" {step.after} from {step.actor}" if step else ""
-        yield Problem(
+        yield BuiltinProblem(
             workload.ref(*rejection.path),
             f"The API server rejects {workload.pods_phrase}{owner}: "
             f"{name} request {request} exceeds the default limit{source}{rejection.condition}.",

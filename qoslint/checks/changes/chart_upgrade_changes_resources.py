@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.findings import OBJECT, BuiltinProblem, Problem
 from qoslint.diff.upgrades import Upgrade
 
 _MAX_OTHER_LINES = 12
@@ -16,7 +16,7 @@ def check_upgrade(upgrade: Upgrade) -> Iterator[Problem]:
     if len(others) > _MAX_OTHER_LINES + 1:
         omitted = len(others) - _MAX_OTHER_LINES
         others = [*others[:_MAX_OTHER_LINES], f"and {omitted} more, which `qoslint diff` lists"]
-    yield Problem(
+    yield BuiltinProblem(
         upgrade.ref,
         f"Upgrading {upgrade.title} changes the pods of {OBJECT}.",
         details=(*memory_limits, *others, upgrade.total),

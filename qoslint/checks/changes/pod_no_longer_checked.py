@@ -8,7 +8,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import explain_status
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import PARTIAL_APPLY, Workload
-from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
+from qoslint.core.findings import OBJECT, BuiltinProblem, FieldPart, Problem, Severity
 from qoslint.core.gaps import Cause
 from qoslint.core.text import join_truncated
 from qoslint.diff.coverage import CoverageLoss
@@ -17,14 +17,14 @@ from qoslint.diff.coverage import CoverageLoss
 def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
     """Report the object. Objects with the same entry point or mutator share a finding."""
     if loss.location and not loss.location.exact:
-        yield Problem(
+        yield BuiltinProblem(
             loss.before.field_ref(("kind",)),
             f"{OBJECT} is no longer checked, because its file can no longer be read.",
             help="Keep the file out of git-crypt and Git LFS, or check a clone that can read it.",
             gap=(Cause.LOST, loss.label),
         )
     elif loss.after is None:
-        yield Problem(
+        yield BuiltinProblem(
             loss.before.field_ref(("kind",)),
             f"{OBJECT} is still in this file, but is no longer checked.",
             help="Deploy it as a manifest again, or delete it. A file that is excluded, or is the "
@@ -32,7 +32,7 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             gap=(Cause.LOST, loss.label),
         )
     elif loss.entry_point:
-        yield Problem(
+        yield BuiltinProblem(
             loss.after.field_ref(("metadata", "name")),
             f"{OBJECT} is no longer checked in cluster {loss.old_cluster}, which it reached "
             f"through {loss.entry_point}.",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import CPU, Problem
 from qoslint.usage.sizing import MeasuredRequest
 
@@ -15,7 +16,7 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
     needed = max(measured.usage.peak, measured.usage.recommended)
     if needed > measured.request:
         size = measured.fit_request()
-        yield Problem(
+        yield BuiltinProblem(
             measured.ref("requests"),
             f"{measured.subject} needs {measured.format_need(needed)} of CPU but requests "
             f"{measured.format_amount(measured.request)}.",

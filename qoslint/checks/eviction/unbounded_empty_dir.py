@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.priorities import infer_importance
 from qoslint.analysis.volumes import find_scratch_disks
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import EPHEMERAL_STORAGE, OBJECT, Problem, RuleOptions, Severity
 from qoslint.plugin.workloads import AdmittedWorkload
 
@@ -24,7 +25,7 @@ def check_class(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Pr
         # Zero means no limit (`eviction_manager.go emptyDirLimitEviction`).
         if size is None or size.sign <= 0:
             if limit is None and is_selected:
-                yield Problem(
+                yield BuiltinProblem(
                     ref,
                     f"{volume} can fill the node's disk: it has no sizeLimit and the pod has no "
                     f"{EPHEMERAL_STORAGE} limit.",
@@ -32,7 +33,7 @@ def check_class(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Pr
                     is_pedantic=True,
                 )
         elif limit is not None and size.exceeds(limit):
-            yield Problem(
+            yield BuiltinProblem(
                 ref,
                 f"{volume} has sizeLimit {size}, but the pod is evicted at its "
                 f"{EPHEMERAL_STORAGE} limit of {limit}.",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import MEMORY, Problem, Severity
 from qoslint.usage.sizing import MeasuredRequest
 
@@ -18,7 +19,7 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
     is_at_risk = measured.risks_eviction and measured.evaluated.evictable is not None
     effect = ", so the pod can be among the first evicted" if is_at_risk else ""
     size = measured.fit_request()
-    yield Problem(
+    yield BuiltinProblem(
         measured.ref("requests"),
         f"{measured.subject} used {measured.format_amount(peak)} of memory but requests "
         f"{measured.format_amount(request)}{effect}.",

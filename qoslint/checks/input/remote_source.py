@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import FieldRef, ObjectId, Problem, Severity
+from qoslint.core.findings import BuiltinProblem, FieldRef, ObjectId, Problem, Severity
 from qoslint.core.gaps import Cause
 from qoslint.remote.references import is_fetchable
 from qoslint.render.parsing import MISSING_VERSION_HELP
@@ -39,7 +39,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
             "version. Set the variable under `postBuild.substitute`, or configure `remotes`."
         )
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
-    yield Problem(
+    yield BuiltinProblem(
         ref,
         f"{document.message}.",
         severity=severity,

@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterator
 
 from qoslint.core.doubts import DoubtKind, select_doubts
-from qoslint.core.findings import FieldRef, ObjectId, Problem
+from qoslint.core.findings import BuiltinProblem, FieldRef, ObjectId, Problem
 from qoslint.core.gaps import Cause
 from qoslint.core.span import FILE_START
 from qoslint.core.verdicts import Fault
@@ -46,7 +46,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         advice = _get_help(document)
     ref = FieldRef(ObjectId(document.source.id, document.number, ()), ())
     period = "" if message.endswith(("!", "?")) else "."
-    yield Problem(
+    yield BuiltinProblem(
         ref,
         message + period,
         help=advice,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.nodes.configuration import NodeConfiguration, SoftThreshold
-from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
 
 _MAX_PLAUSIBLE_FRACTION = 0.5
 
@@ -14,7 +14,7 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     """Report each kubelet validation error or, without any, each implausible threshold."""
     version = node.features.version
     for rejection in node.rejections:
-        yield Problem(
+        yield BuiltinProblem(
             rejection.ref,
             f"Kubelet {version} fails to start with {OBJECT}: {rejection.message}",
             doubts=rejection.doubts,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import MEMORY, Problem
 from qoslint.usage.sizing import MeasuredRequest
 
@@ -18,7 +19,7 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
     else:
         section, actual = "requests", f"requests {measured.format_amount(measured.request)}"
     size = measured.fit_request()
-    yield Problem(
+    yield BuiltinProblem(
         measured.ref(section),
         f"{measured.subject} needs {measured.format_amount(recommended)} of memory according to "
         f"KRR, but {actual}.",

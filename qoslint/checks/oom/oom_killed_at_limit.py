@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import Problem
 from qoslint.usage.sizing import MeasuredRequest
 
@@ -16,7 +17,7 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
     oom_limit = measured.format_amount(measured.usage.oom_limit or 0)
     now = "" if limit == oom_limit else f", and now has only {limit}"
     size = measured.fit_limit()
-    yield Problem(
+    yield BuiltinProblem(
         measured.ref("limits"),
         f"{measured.subject} was OOM-killed with a memory limit of {oom_limit}{now}.",
         help=measured.describe_size(size),

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from qoslint.analysis.volumes import find_data_writers
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import MEMORY, OBJECT, ContainerView, FieldRef, Problem, Severity, WorkloadView
 
 
@@ -34,7 +35,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             yield replace(_report_unbounded(ref, subject, writers), entry_text=entry)
         elif all(0 < _get_limit_nanos(writer) <= size.nanos for writer in writers):
             largest = max(writers, key=_get_limit_nanos)
-            yield Problem(
+            yield BuiltinProblem(
                 pod.ref("volumes", index, "emptyDir", "sizeLimit"),
                 f"{subject} has sizeLimit {size}, but container {largest.name!r} is OOM-killed at "
                 f"its limit {largest.limit(MEMORY)}.",
@@ -44,17 +45,17 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             )
 
 
-def _report_unbounded(ref: FieldRef, subject: str, writers: list[ContainerView]) -> Problem:
+def _report_unbounded(ref: FieldRef, subject: str, writers: list[ContainerView]) -> BuiltinProblem:
     smallest = min(writers, key=_get_limit_nanos)
     if _get_limit_nanos(smallest) == 0:
-        return Problem(
+        return BuiltinProblem(
             ref,
             f"{subject} has no sizeLimit, and container {smallest.name!r} writes to it without a "
             "memory limit.",
             heading="These memory-backed volumes can use up the node's memory: they have no "
             "sizeLimit, and a container without a memory limit writes to them.",
         )
-    return Problem(
+    return BuiltinProblem(
         ref,
         f"{subject} has no sizeLimit and counts toward the {smallest.limit(MEMORY)} memory limit "
         f"of container {smallest.name!r}.",

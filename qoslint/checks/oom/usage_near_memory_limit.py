@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import MEMORY, Problem, Severity
 from qoslint.usage.guards import OOM_RISK_PERCENT
 from qoslint.usage.sizing import MeasuredRequest
@@ -19,7 +20,7 @@ def check_usage(measured: MeasuredRequest) -> Iterator[Problem]:
         resident = measured.format_amount(measured.guards.need)
         effect = f"but only {resident} is resident" if is_cache else "and risks an OOM kill"
         size = measured.fit_limit()
-        yield Problem(
+        yield BuiltinProblem(
             measured.ref("limits"),
             f"{measured.subject} used {measured.format_amount(peak)}, {peak * 100 // limit}% of "
             f"its {measured.format_amount(limit)} memory limit, {effect}.",

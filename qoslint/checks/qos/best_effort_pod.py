@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
 from qoslint.cluster.admission.wording import describe_best_effort
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import OBJECT, ContainerView, FieldPart, Problem, QOSClass, Severity
 from qoslint.plugin.workloads import AdmittedWorkload
 
@@ -34,7 +35,7 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
         consequence = "They are never evicted, but are among the first to be OOM-killed."
     else:
         consequence = "They are among the first to be evicted."
-    yield Problem(
+    yield BuiltinProblem(
         ref,
         f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {reason}.",
         related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),

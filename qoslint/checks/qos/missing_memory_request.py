@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_significant_zeros
 from qoslint.cluster.admission.wording import capitalize_first
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import (
     MEMORY,
     OBJECT,
@@ -44,7 +45,7 @@ def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterat
     """Report only the main container, because an unknown sidecar may request memory."""
     if _has_main_container(pod, unsized):
         first, *others = unsized
-        yield Problem(
+        yield BuiltinProblem(
             first.ref(*_FIELD),
             f"{OBJECT} has no memory request for its main {first.label}.",
             related=tuple(item.report_unsized(*_FIELD) for item in others),
@@ -93,7 +94,7 @@ def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Prob
         return  # QOS102 asks for the same requests.
     else:
         message = f"{capitalize_first(first.label)} of {OBJECT} has no memory request."
-    yield Problem(
+    yield BuiltinProblem(
         first.ref(*_FIELD),
         message,
         related=tuple(item.report_unsized(*_FIELD) for item in others),

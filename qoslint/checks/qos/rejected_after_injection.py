@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import (
     Problem,
     RejectionReason,
@@ -36,7 +37,7 @@ def _build_problem(workload: WorkloadView, rejection: WorkloadRejection) -> Prob
     if rejection.injected_container:
         action += f" of container {rejection.injected_container!r}"
     names = join_with_and(dict.fromkeys(entry.name for entry in injections))
-    return Problem(
+    return BuiltinProblem(
         ref,
         f"{rejection.rejecter} rejects {workload.pods_phrase} after {action} by {names}: "
         f"{rejection.message.rstrip('.')}.",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from qoslint.core.findings import BuiltinProblem
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
 from qoslint.discovery.result import UnreadValue
@@ -46,7 +47,7 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     if is_volume_size(unread.key):
         advice = advice or "Move it to the key that the chart reads for the same volume."
     message = f"{key} has no effect on {OBJECT}{ending}"
-    yield Problem(value.ref, message, help=advice, heading=heading, entry_text=entry)
+    yield BuiltinProblem(value.ref, message, help=advice, heading=heading, entry_text=entry)
 
 
 def _suggest_fix(unread: UnreadKey) -> str:

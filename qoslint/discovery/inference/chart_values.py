@@ -247,7 +247,7 @@ class StandaloneCharts:
             kubernetes=self._options.cluster_versions.get(variant, chart.spec.kubernetes),
         )
         name = f"{chart.name} ({files[-1].removeprefix(f'{chart.directory}/')})"
-        return chart._replace(name=name, spec=spec, variant=variant)
+        return replace(chart, name=name, spec=spec, variant=variant)
 
     def _build_setting(self, chart: str) -> Fields:
         """Build a `charts` entry. An entry replaces detection, so every values file is listed."""

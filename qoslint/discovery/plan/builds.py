@@ -12,7 +12,7 @@ otherwise a cold and a warm run would have different plans.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import NamedTuple
 
@@ -277,7 +277,7 @@ class Builds:
             results = iter(self._runner.render(whole, digests))
             for part, target in zip(pending, targets, strict=True):
                 if isinstance(target.spec, DirectorySpec) and part.file:
-                    only_file = target._replace(spec=target.spec._replace(file=part.file))
+                    only_file = replace(target, spec=target.spec._replace(file=part.file))
                     [result] = self._runner.render([only_file])
                 else:
                     result = next(results)
@@ -377,7 +377,7 @@ class Builds:
     def _iter_handles(self, part: BuildPart, contents: Contents) -> Iterator[ObjectHandle]:
         target = part.build.target
         # The key omits the target's values, which affect an object only through its text.
-        parent = compute_digest(target._replace(spec=Overlay(target.directory), digest=""))
+        parent = compute_digest(replace(target, spec=Overlay(target.directory), digest=""))
         for name, outlines in contents.objects:
             source_id = target.get_source_id(name)
             self.declarers[source_id] = part.key

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Container, Iterator, Mapping
+from dataclasses import replace
 
 from qoslint.core.errors import UsageError
 from qoslint.core.gaps import Cause
@@ -75,7 +76,7 @@ def resolve_remote_releases(
         target = _build_environment_target(name, environment, spec, file, repository.read)
         if directory is None and isinstance(target, RenderTarget):
             target = _describe_missing_chart(release, target, repository)
-        yield target._replace(destination=destination)
+        yield replace(target, destination=destination)
 
 
 def _describe_missing_chart(
@@ -88,8 +89,8 @@ def _describe_missing_chart(
     return UnresolvedTarget(
         target.name,
         file,
-        line,
         f"chart {title} is not in the repository; {format_vendoring_advice(chart, repository)}",
+        line=line,
         remote=build_chart_remote(chart.url, chart.name, chart.source),
         release=UnresolvedRelease(chart.name, target.spec.layers, target.spec.parameters),
         parent_file="" if file == target.file else target.file,
@@ -112,7 +113,7 @@ def _build_environment_target(
         text = environment.external[values] if values in environment.external else read(values)
         if text is None:
             message = "the values file is not readable text"
-            return UnresolvedTarget(name, values, 1, message, missing_paths=(MissingPath(values),))
+            return UnresolvedTarget(name, values, message, missing_paths=(MissingPath(values),))
         layers.append(ValuesLayer(values, text))
     spec = chart._replace(
         release=environment.release or chart.release,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import lru_cache
 
 from qoslint.discovery.inference.graph import DeploymentGraph
@@ -31,7 +32,7 @@ class CustomApis:
         if not apis or not isinstance(target.spec, ChartSpec):
             return target
         api_versions = (*target.spec.api_versions, *sorted(apis))
-        return target._replace(spec=target.spec._replace(api_versions=api_versions))
+        return replace(target, spec=target.spec._replace(api_versions=api_versions))
 
     def update(
         self,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from fnmatch import fnmatchcase
 from functools import cached_property, partial
 from itertools import chain
@@ -154,8 +155,8 @@ class GitOpsResolver:
         remote = (target.destination, names.get(target.destination, ""))
         versions = map(self._options.cluster_versions.get, remote if target.destination else local)
         version = next(filter(None, versions), self._options.kubernetes(target.file))
-        return target._replace(
-            spec=target.spec._replace(kubernetes=target.spec.kubernetes or version)
+        return replace(
+            target, spec=target.spec._replace(kubernetes=target.spec.kubernetes or version)
         )
 
     @cached_property

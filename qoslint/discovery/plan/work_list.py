@@ -18,6 +18,7 @@ from __future__ import annotations
 import posixpath
 from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from fnmatch import fnmatchcase
 from functools import cache, partial
 from itertools import chain
@@ -558,7 +559,7 @@ class WorkList:
     def render_trial(self, target: RenderTarget) -> list[Document]:
         """Return the documents of a changed target, or none if it does not render."""
         # Its own name keeps the source map of the original target intact.
-        [result] = self._runner.render([target._replace(name=f"trial of {target.name}")])
+        [result] = self._runner.render([replace(target, name=f"trial of {target.name}")])
         return [document for parsed in result.parsed_files for document in parsed.documents]
 
     def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
@@ -740,7 +741,7 @@ def _has_restriction_error(results: Iterable[RenderResult]) -> bool:
 def _lift_load_restriction(root: RenderTarget) -> RenderTarget:
     if not isinstance(root.spec, Overlay):
         return root
-    return root._replace(spec=root.spec._replace(load_restrictor_none=True))
+    return replace(root, spec=root.spec._replace(load_restrictor_none=True))
 
 
 def _collect_covered_files(
@@ -795,7 +796,7 @@ def _expand_inputs(command: RenderTarget, checkout: Checkout) -> RenderTarget:
     for path in command.spec.inputs:
         directory = "" if path == "." else path
         files += checkout.list_files(directory) or [path]
-    return command._replace(spec=command.spec._replace(inputs=tuple(dict.fromkeys(files))))
+    return replace(command, spec=command.spec._replace(inputs=tuple(dict.fromkeys(files))))
 
 
 def _deduplicate_targets(resolutions: Iterable[TargetResolution]) -> Iterator[TargetResolution]:
@@ -808,12 +809,12 @@ def _deduplicate_targets(resolutions: Iterable[TargetResolution]) -> Iterator[Ta
         first = by_id.setdefault(resolution.id, resolution)
         if first is resolution:
             yield resolution
-        elif first._replace(declared_by=resolution.declared_by) != resolution:
+        elif replace(first, declared_by=resolution.declared_by) != resolution:
             message = f"{first.declared_at.file} declares the same name in the same cluster"
             file, line = resolution.declared_at
             parent_file = "" if file == resolution.file else resolution.file
             yield UnresolvedTarget(
-                resolution.name, file, line, message, parent_file=parent_file, advice=_RENAME
+                resolution.name, file, message, line=line, parent_file=parent_file, advice=_RENAME
             )
 
 

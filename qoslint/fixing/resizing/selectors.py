@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import NamedTuple, TypeAlias
 
@@ -101,7 +101,7 @@ def build_outer_overlay(base: RenderTarget) -> RenderTarget:
     assert isinstance(base.spec, Overlay), "only an overlay can be a base"
     additions = {"resources": [f"../{base.directory}"]}
     spec = base.spec._replace(directory="qoslint-new-overlay", additions=additions)
-    return base._replace(name=f"{base.name} (new overlay)", spec=spec)
+    return replace(base, name=f"{base.name} (new overlay)", spec=spec)
 
 
 def _build_selections(
@@ -115,12 +115,12 @@ def _build_selections(
         patches.append({"target": selector.to_fields(), "patch": json.dumps([operation])})
     if isinstance(target.spec, Overlay):
         additions = merge_additions(target.spec.additions, {"patches": patches})
-        marked = target._replace(
-            spec=target.spec._replace(additions=additions, needs_origins=False)
+        marked = replace(
+            target, spec=target.spec._replace(additions=additions, needs_origins=False)
         )
     else:
-        marked = target._replace(post_renderers=(*target.post_renderers, {"patches": patches}))
-    [result] = source_map.render([marked._replace(name=f"{target.name} (selectors)")])
+        marked = replace(target, post_renderers=(*target.post_renderers, {"patches": patches}))
+    [result] = source_map.render([replace(marked, name=f"{target.name} (selectors)")])
     if result.errors:
         return {}
 

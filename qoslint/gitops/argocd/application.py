@@ -6,6 +6,7 @@ import hashlib
 import json
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import NamedTuple, NoReturn
 
 from qoslint.core.doubts import Doubts
@@ -122,7 +123,7 @@ class ApplicationSource(NamedTuple):
         """Describe why the source cannot be rendered, pointing at the field `path`."""
         owner = self.application.object
         unresolved = owner.build_unresolved(message, *self.path, *path, remote=remote)
-        return unresolved._replace(name=self.title)
+        return replace(unresolved, name=self.title)
 
     def reject(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None
@@ -138,7 +139,7 @@ class ApplicationSource(NamedTuple):
         elif not doubts:  # The mistake does not depend on the cluster that a generator assumes.
             owner = owner._replace(own_doubts=())
         error = owner.build_error(message, *self.path, *path, doubts=doubts)
-        return error._replace(name=self.title)
+        return replace(error, name=self.title)
 
     def fail(self, message: str, *path: str | int, doubts: Doubts = ()) -> NoReturn:
         """Raise UnresolvedTargetError with the result of `build_error`."""
@@ -157,7 +158,7 @@ class ApplicationSource(NamedTuple):
             owner, path = self.application.object, (*self.path, "targetRevision")
             revision = get_str(self.data, "targetRevision")
             for item in report_revision_mismatch(owner, path, revision, context.repository):
-                yield item._replace(name=self.title)
+                yield replace(item, name=self.title)
 
     def find_doubts(self, context: ArgoContext) -> Doubts:
         """Return a doubt unless the source is this repository at the checked revision."""

@@ -6,7 +6,7 @@ import json
 import posixpath
 import re
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import NamedTuple
 
@@ -222,7 +222,7 @@ class Expander:
         if context.assumed:
             obj = obj.add_doubts(_ASSUMED_CLUSTER)
         unresolved = obj.build_unresolved(message, *path, remote=remote)
-        return [add_destination(unresolved._replace(path_patterns=_list_path_patterns(obj)), obj)]
+        return [add_destination(replace(unresolved, path_patterns=_list_path_patterns(obj)), obj)]
 
     def _list_applications(
         self, obj: GitOpsObject, number: int, generator: Fields, context: GeneratorContext

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 
 from qoslint.core.fields import as_string_map, get_field, get_str, iter_strings
 from qoslint.gitops.argocd.application import Application
@@ -30,6 +31,6 @@ def iter_namespace_targets(application: Application) -> Iterator[RenderTarget]:
     path = (*application.root, *_FIELD)
     manifest = InlineManifest(json.dumps(namespace), (*owner.root, *path), ("metadata",))
     target = owner.build_target(InlineSpec(owner.file, owner.document, (manifest,)), *path)
-    yield target._replace(
-        name=f"{application.title}, namespace", apply_method=ApplyMethod.NAMESPACE_METADATA
+    yield replace(
+        target, name=f"{application.title}, namespace", apply_method=ApplyMethod.NAMESPACE_METADATA
     )

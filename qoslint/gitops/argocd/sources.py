@@ -17,6 +17,7 @@ import contextlib
 import posixpath
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from itertools import chain, islice
 from typing import NamedTuple
 
@@ -206,7 +207,8 @@ def _add_available_layers(
         unread_after = len(layers)
     missing = dict.fromkeys(path for failure in failures for path in failure.missing_paths)
     cause = max(failures, key=lambda failure: failure.certainty)
-    return cause._replace(
+    return replace(
+        cause,
         release=UnresolvedRelease(
             layers=tuple(layers),
             chart=_name_chart(source),
@@ -629,7 +631,7 @@ def _resolve_sources(application: Application, context: ArgoContext) -> Iterator
             target = _build_target(source, spec)
             holders = (source, *ref_sources.values()) if isinstance(spec, ChartSpec) else (source,)
             if any(OTHER_REVISION in holder.find_doubts(context) for holder in holders):
-                target = target._replace(doubts=(*target.doubts, OTHER_REVISION))
+                target = replace(target, doubts=(*target.doubts, OTHER_REVISION))
             yield target
 
 
@@ -644,7 +646,7 @@ def _check_override(
         file = GitOpsObject(document, override.data, ())
         for item in check_fields(file, "ApplicationSource", override.data, title=source.title):
             if isinstance(item, UnresolvedTarget):
-                item = item._replace(parent_file=owner.file, doubts=doubts)
+                item = replace(item, parent_file=owner.file, doubts=doubts)
             yield item
 
 
@@ -679,7 +681,7 @@ def _add_known_inputs(
     if not has_unknown_input(source.application.object.doubts):
         with contextlib.suppress(UnresolvedTargetError):
             _, directory = _locate_source(source, context)
-    return unresolved._replace(directory=directory)
+    return replace(unresolved, directory=directory)
 
 
 def _build_target(
@@ -690,11 +692,12 @@ def _build_target(
     target = application.object.build_target(spec, *source.path, field)
     if is_mounted(target.directory):
         version_field = application.object.build_query(*source.path, "targetRevision")
-        target = target._replace(version_field=version_field)
+        target = replace(target, version_field=version_field)
     if isinstance(spec, Overlay) and "patches" in spec.additions:
         options = application.object.build_query(*source.path, "kustomize")
-        target = target._replace(patch_fields=(options,))
-    return target._replace(
+        target = replace(target, patch_fields=(options,))
+    return replace(
+        target,
         name=source.title,
         namespace=_get_destination_namespace(source) or None,
         application=ApplicationPart(application.title if source.number else "", source.number),

@@ -17,6 +17,7 @@ import contextlib
 import hashlib
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.doubts import Doubt, Doubts
@@ -311,7 +312,7 @@ def resolve_release(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
                     release = release._replace(unread_after=values.unread_after or 0)
                 directory = _resolve_chart_directory(obj, chart_ref, context)
         raise UnresolvedTargetError(
-            error.unresolved._replace(release=release, directory=directory)
+            replace(error.unresolved, release=release, directory=directory)
         ) from error
 
 
@@ -344,7 +345,8 @@ def _resolve_target(obj: GitOpsObject, context: FluxContext) -> Iterator[RenderT
     field_path = chart_ref.field_path if chart_ref.owner is obj else ("spec",)
     source = find_source(chart_ref.source, chart_ref.owner, context.objects)
     obj = obj.add_doubts(*values.doubts, *find_revision_doubts(source, context))
-    yield obj.build_target(release, *field_path)._replace(
+    yield replace(
+        obj.build_target(release, *field_path),
         namespace=release.namespace,
         version_field=_find_version_field(chart_ref, context) if is_mounted(directory) else None,
         post_renderers=tuple(_iter_post_renderers(spec)),

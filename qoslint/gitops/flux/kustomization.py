@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import posixpath
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import (
@@ -167,7 +168,8 @@ def resolve_kustomization(
         directory, additions, origins, load_restrictor_none=True, drops_unknown_fields=True
     )
     obj = obj.add_doubts(*find_revision_doubts(source, context))
-    yield obj.build_target(overlay, "spec", "path")._replace(
+    yield replace(
+        obj.build_target(overlay, "spec", "path"),
         namespace=get_str(spec, "targetNamespace") or None,
         substitution=variables.substitution,
         patch_fields=(obj.build_query("spec"),) if additions.keys() & PATCH_FIELDS else (),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true, iter_strings
@@ -120,10 +121,10 @@ def _resolve_options(
         if _get_option(options, "yaml", "overlays"):
             owner.reject(f"yaml.overlays is not supported; {COMMAND_ADVICE}", "yaml")
         if overlay is not None:
-            yield owner.build_target(Overlay(overlay))._replace(namespace=namespace or None)
+            yield replace(owner.build_target(Overlay(overlay)), namespace=namespace or None)
         elif not owner.own_doubts or not _has_custom_sources(owner):
             spec = _select_manifests(owner, repository)
-            yield owner.build_target(spec)._replace(namespace=namespace or None)
+            yield replace(owner.build_target(spec), namespace=namespace or None)
         return
     if overlay is not None:
         owner.reject(f"Kustomize on top of a chart is not supported; {COMMAND_ADVICE}", "kustomize")

@@ -14,6 +14,7 @@ import json
 import posixpath
 import re
 from collections.abc import Container, Iterator, Sequence
+from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from qoslint.core.doubts import Doubts
@@ -123,15 +124,15 @@ class HelmfileResolver:
                 else:
                     yield from self._resolve_plain(file, parts, pending)
             except LimitError as error:
-                yield UnresolvedTarget(f"helmfile {file}", file, 1, str(error))
+                yield UnresolvedTarget(f"helmfile {file}", file, str(error))
             except UnresolvedTargetError as error:
                 self._record_charts(file)
                 self.resolved_files.add(file)
-                yield error.unresolved._replace(name=f"helmfile {file}")
+                yield replace(error.unresolved, name=f"helmfile {file}")
             # A helmfile with the usual name gets the notice about other tools instead.
             if file not in self.resolved_files and not HELMFILE.search(file):
                 message = f"it is templated, invalid or has selectors; {_EXEC_ADVICE}"
-                yield UnresolvedTarget(f"helmfile {file}", file, 1, message, needs_program=True)
+                yield UnresolvedTarget(f"helmfile {file}", file, message, needs_program=True)
 
     def _find_entry_points(self, files: Sequence[str]) -> list[str]:
         """Omit the fragments that other helmfiles include, and put parents before children."""
@@ -179,7 +180,7 @@ class HelmfileResolver:
                 inherited = list_inherited_parts(entry, owners)
             except UnresolvedTargetError as error:
                 self._record_charts(file)
-                yield error.unresolved._replace(name=f"helmfile {file}")
+                yield replace(error.unresolved, name=f"helmfile {file}")
             else:
                 yield from self._resolve_entry(inherited, settings)
 
@@ -198,7 +199,7 @@ class HelmfileResolver:
             except HelmfileError as error:
                 self._record_charts(file)
                 name = f"helmfile {file} ({environment})"
-                yield UnresolvedTarget(name, file, 1, str(error), variant=variant)
+                yield UnresolvedTarget(name, file, str(error), variant=variant)
                 continue
             for built in helmfiles:
                 self.resolved_files.add(built.file)
@@ -318,7 +319,7 @@ class HelmfileResolver:
         entry = merge_parts(parts)
         for field in filter(fields.get, _EVALUATED_FIELDS):
             failure = entry.build_unresolved(f"{field} is not supported; {_EXEC_ADVICE}", field)
-            raise UnresolvedTargetError(failure._replace(needs_program=True))
+            raise UnresolvedTargetError(replace(failure, needs_program=True))
         for field in filter(fields.get, _REWRITING_FIELDS):
             entry.reject(f"{field} is not supported; {COMMAND_ADVICE}", field)
         if chart is None:
@@ -389,7 +390,7 @@ class HelmfileResolver:
                 advice = COMMAND_ADVICE if self._program else _EXEC_ADVICE
                 message = f"values file '{file}' is not plain YAML; {advice}"
                 failure = part.build_unresolved(message, "values", index)
-                yield failure._replace(needs_program=self._program is None)
+                yield replace(failure, needs_program=self._program is None)
 
     def _find_path_doubts(self, name: str, entry: GitOpsObject, fields: Fields) -> Doubts:
         if fields.get("hooks"):  # A hook may create the path.

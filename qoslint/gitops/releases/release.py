@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
@@ -74,7 +75,7 @@ def describe_syntax_error(name: str, document: InvalidDocument) -> UnresolvedTar
     """Describe a helmfile or `fleet.yaml` that does not parse. A template is only unsupported."""
     kind = Cause.UNSUPPORTED if document.reason else Cause.RENDER_FAILED
     file, line = document.source.path, document.span.start.line
-    return UnresolvedTarget(name, file, line, document.message, failure_kind=kind)
+    return UnresolvedTarget(name, file, document.message, line=line, failure_kind=kind)
 
 
 def format_scalar(value: object) -> str:
@@ -121,7 +122,8 @@ def resolve_release(
             )
             remote = build_chart_remote(chart.url, chart.name, chart.source)
             unresolved = owner.build_unresolved(message, *field, remote=remote)
-            yield unresolved._replace(
+            yield replace(
+                unresolved,
                 release=UnresolvedRelease(
                     layers=release.layers,
                     chart=chart.name,
@@ -150,7 +152,8 @@ def resolve_release(
         has_placeholders=any(UNKNOWN_VALUE in layer.text for layer in release.layers)
         or any(UNKNOWN_VALUE in parameter.value for parameter in release.parameters),
     )
-    yield owner.build_target(spec, *field)._replace(
+    yield replace(
+        owner.build_target(spec, *field),
         namespace=release.namespace,
         version_field=owner.build_query(*field[:-1], "version") if is_mounted(chart) else None,
     )
@@ -167,16 +170,16 @@ def label_targets(
     try:
         items = list(resolutions)
     except UnresolvedTargetError as error:
-        failed = error.unresolved._replace(directory=chart if isinstance(chart, str) else None)
+        failed = replace(error.unresolved, directory=chart if isinstance(chart, str) else None)
         if isinstance(chart, RemoteChart):
             known = failed.release
             known = known._replace(chart=chart.name, unread_after=len(known.layers))
-            failed = failed._replace(release=known)
+            failed = replace(failed, release=known)
         items = [failed]
     title = f"{deployer} {name} ({variant})" if variant else f"{deployer} {name}"
     for item in items:
         if isinstance(item, RenderTarget):
-            item = item._replace(apply_method=ApplyMethod.VERBATIM)
+            item = replace(item, apply_method=ApplyMethod.VERBATIM)
         if not isinstance(item, Remark):
-            item = item._replace(name=title, deployer=deployer, variant=variant)
+            item = replace(item, name=title, deployer=deployer, variant=variant)
         yield item

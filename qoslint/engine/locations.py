@@ -76,14 +76,12 @@ def _locate_declarations(
     commented: Collection[str],
 ) -> Iterator[tuple[Violation, Location]]:
     """Locate the object and container declarations, which needs no further render."""
-    queries = [
-        (item, ref)
-        for document, items in rendered.items()
-        if document.source.rendered
-        if any(file in commented for file in document.source.rendered.inputs)
-        for item in items
-        for ref in _build_declaration_refs(item.ref)
-    ]
+    queries = []
+    for document, items in rendered.items():
+        info = document.source.rendered
+        if info and any(file in commented for file in info.inputs):
+            for item in items:
+                queries += [(item, ref) for ref in _build_declaration_refs(item.ref)]
     if queries:
         locations = locate_refs((ref for _, ref in queries), documents)
         for item, ref in queries:

@@ -184,7 +184,8 @@ class Project:
 
         requirements = parse_selector_argument(selector or "")
         names = {name.lower(): name for name in QOS_VALUES}
-        classes = [names.get(name.lower(), name) for name in qos.split(",")] if qos else QOS_VALUES
+        written = qos.split(",") if qos else QOS_VALUES
+        classes = [names.get(name.lower(), name) for name in written]
         for name in classes:
             require_known("QoS class", name, QOS_VALUES)
         clusters = self._select_clusters(cluster, namespace)
@@ -428,5 +429,6 @@ def _build_query(
 
     require_known("signal", signal, SIGNALS)
     name = _parse_scenario(scenario)
-    leaking = tuple(workload for workload, _ in find_workload(name, clusters)) if name else ()
+    matches = find_workload(name, clusters) if name else ()
+    leaking = tuple(workload for workload, _ in matches)
     return RankingQuery(Signal(signal), scenario, leaking, measured.by_cluster), measured.notices

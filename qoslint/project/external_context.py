@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from typing import TypeVar
 
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
@@ -28,6 +29,8 @@ from qoslint.source.paths import PathSet, is_under_any
 from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import WorkTree
 from qoslint.targets.shared_renders import SharedRenders
+
+_Item = TypeVar("_Item", bound=Document | InvalidDocument)
 
 
 @dataclass
@@ -165,17 +168,12 @@ def replace_with_trusted_context(
             and all(context.contains(file) for own, context in scopes if own.contains(file))
         )
 
+    def replace_context(own: Iterable[_Item], base: Iterable[_Item]) -> tuple[_Item, ...]:
+        kept = [item for item in own if not is_context(item)]
+        return (*kept, *filter(is_context, base))
+
     return discovery._replace(
-        documents=(
-            *(item for item in discovery.documents if not is_context(item)),
-            *filter(is_context, trusted.documents),
-        ),
-        releases=(
-            *(item for item in discovery.releases if not is_context(item)),
-            *filter(is_context, trusted.releases),
-        ),
-        invalid=(
-            *(item for item in discovery.invalid if not is_context(item)),
-            *filter(is_context, trusted.invalid),
-        ),
+        documents=replace_context(discovery.documents, trusted.documents),
+        releases=replace_context(discovery.releases, trusted.releases),
+        invalid=replace_context(discovery.invalid, trusted.invalid),
     )

@@ -13,6 +13,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restr
 from qoslint.cluster.admission.summary import compute_coverage
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
 from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_gaps, select_notices
@@ -90,11 +91,13 @@ class ProjectState:
     @cached_property
     def clusters(self) -> tuple[EvaluatedCluster, ...]:
         """The selected clusters and variants, each with only its selected objects."""
-        clusters = tuple(
-            restrict_cluster(item, lambda obj: self.selector.has_document(obj.document))
-            for item in self.all_clusters
-            if self.selector.has_cluster(item.cluster.name)
-        )
+        selector = self.selector
+        selected = [item for item in self.all_clusters if selector.has_cluster(item.cluster.name)]
+
+        def is_selected(obj: KubeObject) -> bool:
+            return selector.has_document(obj.document)
+
+        clusters = tuple(restrict_cluster(item, is_selected) for item in selected)
         if self.request.has_all_paths and not self.config.is_release:
             return clusters
         routes = {target.route for target in self.selected.plan.targets}

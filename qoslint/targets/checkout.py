@@ -157,13 +157,13 @@ class Checkout:
         return self.filter_copied(self.list_chart_files(directory))
 
     def _list_chart_files(self, directory: str) -> tuple[str, ...]:
-        return tuple(
-            file
-            for chart in self._find_chart_directories(directory)
-            for file in self.list_files(chart)
-            if file.removeprefix(f"{chart}/").startswith(_CHART_PATHS)
-            and not _SUBCHART_ENVIRONMENT.fullmatch(file.removeprefix(f"{chart}/"))
-        )
+        files = []
+        for chart in self._find_chart_directories(directory):
+            for file in self.list_files(chart):
+                name = file.removeprefix(f"{chart}/")
+                if name.startswith(_CHART_PATHS) and not _SUBCHART_ENVIRONMENT.fullmatch(name):
+                    files.append(file)
+        return tuple(files)
 
     def list_chart_inputs(self, directory: str, hidden: Container[str] = ()) -> list[str]:
         """Return what Helm sees: all files under a chart and its dependencies, except `hidden`.

@@ -267,7 +267,8 @@ class FieldSources:
         """Return whether a values file sets the key, or an unshared file sets its block."""
         for layer in reversed(split_layers(chart.layers)):
             is_own = self._layer_readers[layer] == 1 and self._is_values_file(layer)
-            path = (*layer.path, *(key[:-2] if is_own and key[2:] else key))
+            block = key[:-2] or key  # `resources` for `resources.limits.memory`
+            path = layer.path + (block if is_own else key)
             if _get_nested(layer.text, path) is not None:
                 return self._is_values_file(layer) and not is_mounted(layer.file)
         return False
@@ -304,7 +305,10 @@ class FieldSources:
                 candidates.append(((*self._rank_layer(layer), -depth), layer))
             if depth == len(key):
                 break  # This layer overrides the remaining layers.
-        return min(candidates, key=lambda candidate: candidate[0])[1] if candidates else None
+        if not candidates:
+            return None
+        _, best = min(candidates, key=lambda candidate: candidate[0])
+        return best
 
     def _rank_layer(self, layer: ValuesLayer) -> tuple[bool, int]:
         is_editable = layer.document is not None or self._can_edit(layer.file)

@@ -159,7 +159,8 @@ def build_cache_entry(result: RenderResult, context: RenderContext) -> RenderOut
     if any(remote and remote.source and "?" in remote.source.url for remote in remotes):
         return None  # The query string can hold a token.
     if result.errors:
-        return result.output if all(error.cacheable for error in result.errors) else None
+        always_recurs = all(error.cacheable for error in result.errors)
+        return result.output if always_recurs else None
     redacted: list[Fields] = []
     kinds, heap_keys = context.kind_filter, _find_heap_keys(result)
     try:

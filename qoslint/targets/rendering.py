@@ -133,13 +133,12 @@ def _find_missing_generator_files(inputs: BuildInputs, context: RenderContext) -
 
 
 def _copy_overlay_inputs(inputs: BuildInputs, checkout: Checkout) -> tuple[str, ...]:
-    chart_files = [checkout.add_chart(directory) for directory in inputs.charts]
+    copied: set[str] = set()
+    for directory in inputs.charts:
+        copied.update(checkout.add_chart(directory))
     checkout.add(inputs.files)
-    return tuple(
-        sorted(
-            {*checkout.filter_copied(inputs.files), *(f for files in chart_files for f in files)}
-        )
-    )
+    copied.update(checkout.filter_copied(inputs.files))
+    return tuple(sorted(copied))
 
 
 def _try_build(

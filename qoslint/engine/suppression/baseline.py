@@ -164,9 +164,10 @@ def report_stale_entries(stale: Mapping[FindingKey, int]) -> Iterator[Notice]:
             first += f" at {key.field}"
         if key.cluster not in ("", "default"):
             first += f" in {key.cluster}"
+        separator = ": " if total == 1 else ", such as "
         yield Notice(
             f"{format_count(total, 'baseline finding')} no longer {verb}"
-            f"{': ' if total == 1 else ', such as '}{first}. To prune the file, pass it to both "
+            f"{separator}{first}. To prune the file, pass it to both "
             "--baseline and --write-baseline."
         )
 

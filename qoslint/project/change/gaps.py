@@ -119,9 +119,10 @@ def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[C
     plan = head.discovery.plan
     entry_points = {route.file for route in plan.graph.routes}
     # A target that is skipped or fails may still deploy its inputs.
-    unloaded = {
-        file for item in plan.targets if item.is_skipped or item.reason for file in item.inputs
-    }
+    unloaded: set[str] = set()
+    for target in plan.targets:
+        if target.is_skipped or target.reason:
+            unloaded.update(target.inputs)
     unloaded.update(part.file for part in plan.skipped)
 
     def locate(obj: KubeObject) -> Location | None:

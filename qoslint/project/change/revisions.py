@@ -202,7 +202,8 @@ def check_out_revisions(
         notices = (*_report_missing_config(checkouts), *_report_checkout_gaps(checkouts.copies))
         pairs[0] = RevisionPair(base, _replace_notices(head, (*head.config.notices, *notices)))
         # What equals one parent's configuration is not an edit of this change.
-        edited = [pair for pair in own_pairs if pair] if all(own_pairs) else []
+        differs_from_all = all(own_pairs)
+        edited = list(filter(None, own_pairs)) if differs_from_all else []
         yield Revisions(pairs, edited, arguments.config_from or "")
 
 

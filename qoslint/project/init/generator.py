@@ -167,7 +167,8 @@ def _iter_chart_lines(charts: Sequence[ChartEntry], directory: str) -> Iterator[
         return
     yield "\n# The values are guessed. An environment is deployed to the cluster of its name."
     yield "# Only these environments are checked, so add each new one."
-    yield "# charts:" if all(chart.doubt for chart in charts) else "charts:"
+    is_all_commented = all(chart.doubt for chart in charts)
+    yield "# charts:" if is_all_commented else "charts:"
     for chart in charts:
         home = posixpath.dirname(chart.file)
         path = format_flow_value(posixpath.relpath(home or ".", directory))
@@ -192,11 +193,13 @@ def _find_owners(hint: Hint, clusters: Sequence[Cluster]) -> list[Cluster]:
     words = _split_words(f"{hint.name}/{posixpath.splitext(hint.route.file)[0]}")
     named = [cluster for cluster in clusters if _split_words(cluster.name) <= words]
     # nodes/prod-eu.yaml belongs to prod-eu, and not also to prod.
-    owners = [
-        cluster
-        for cluster in named
-        if not any(_split_words(cluster.name) < _split_words(other.name) for other in named)
-    ] or [cluster for cluster in clusters if cluster.contains(hint.route)]
+    owners = []
+    for candidate in named:
+        words = _split_words(candidate.name)
+        if not any(words < _split_words(other.name) for other in named):
+            owners.append(candidate)
+    if not owners:
+        owners = [cluster for cluster in clusters if cluster.contains(hint.route)]
     return owners if len(owners) < len(clusters) else []
 
 

@@ -95,12 +95,10 @@ def _is_exported(item: InventoryItem) -> bool:
 
 def find_requested_injectors(clusters: Iterable[Cluster]) -> list[str]:
     """Return the names of the built-in injectors that some workload asks for."""
-    products = {
-        mutation.mutator
-        for cluster in clusters
-        for workload in cluster.workloads
-        for mutation in cluster.webhooks.plan_injection(
-            workload, cluster.resolve_namespace(workload.object)
-        ).unknown
-    }
+    products: set[str] = set()
+    for cluster in clusters:
+        for workload in cluster.workloads:
+            namespace = cluster.resolve_namespace(workload.object)
+            plan = cluster.webhooks.plan_injection(workload, namespace)
+            products.update(mutation.mutator for mutation in plan.unknown)
     return [item.name for item in load_injectors().values() if item.product in products]

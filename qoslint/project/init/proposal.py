@@ -174,7 +174,8 @@ def _add_paths(
         if not (cluster.is_guessed or is_leftover):
             continue
         # A cluster needs all of its objects, but a leftover needs only what affects pods.
-        candidates = sorted({route.file for route in (relevant if is_leftover else routes)})
+        needed = relevant if is_leftover else routes
+        candidates = sorted({route.file for route in needed})
         files = [file for file in candidates if cluster.name in groups[file]]
         paths = (leftovers if is_leftover else layout).find_paths(files, cluster.name)
         for path, file in paths.items():

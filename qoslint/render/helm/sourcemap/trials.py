@@ -107,11 +107,11 @@ def _render_rounds(
     rounds: Mapping[int, TrialRound], checkout: Path, renderer: HelmRenderer
 ) -> Mapping[int, Sequence[TrialOutput]]:
     outputs: dict[int, list[TrialOutput]] = {index: [] for index in rounds}
-    pending = [
-        (index, build_helm_request(trial_round.prepared, str(trial.directory), trial.values))
-        for index, trial_round in rounds.items()
-        for trial in trial_round.trials
-    ]
+    pending = []
+    for index, trial_round in rounds.items():
+        for trial in trial_round.trials:
+            request = build_helm_request(trial_round.prepared, str(trial.directory), trial.values)
+            pending.append((index, request))
     while pending := [
         (index, request) for index, request in pending if not rounds[index].budget.is_spent
     ]:

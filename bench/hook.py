@@ -10,9 +10,9 @@ The exit status is 1 if a run crashes, or if a result differs without a cache.
 
 import argparse
 import json
+import math
 import os
 import resource
-import shutil
 import statistics
 import subprocess
 import sys
@@ -35,6 +35,23 @@ def read_cpu_seconds() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
+def build_config(options: argparse.Namespace) -> str:
+    """Return the text of the configuration that the options ask for, or "" for none."""
+    sections = []
+    if options.fetch:
+        sections.append(options.fetch.read_text("utf-8"))
+    if options.node:
+        sections.append(f"nodes: {json.dumps(options.node)}\n")
+    if options.expect:
+        sections.append(f"expect: [{', '.join(options.expect)}]\n")
+    return "\n".join(sections)
+
+
+def find_90th_percentile(seconds: list[float]) -> float:
+    """Return the least of the times that at least 90% of the runs do not exceed."""
+    return sorted(seconds)[math.ceil(len(seconds) * 9 / 10) - 1]
+
+
 @dataclass
 class Result:
     """What a user sees of one run, and its CPU time."""
@@ -48,10 +65,11 @@ class Clone:
     """One version of qoslint, with its work tree and its cache."""
 
     def __init__(
-        self, program: list[str], repository: Path, start: str, directory: Path, config: Path | None
+        self, program: list[str], start: str, directory: Path, options: argparse.Namespace
     ) -> None:
+        repository, config = options.repository, build_config(options)
         self.tree, self.seconds = directory / "tree", []
-        self._command = [*program, "check", "--quiet", "--fetch" if config else "--no-fetch"]
+        self._command = [*program, "check", "--quiet", "--fetch" if options.fetch else "--no-fetch"]
         # The shipped hook has no --cache-dir, and so can skip a commit sooner.
         self._environment = {**os.environ, "QOSLINT_CACHE_DIR": str(directory / "cache")}
         self._report = directory / "report.json"
@@ -61,8 +79,8 @@ class Clone:
         run_git(self.tree, "reset", "--quiet", "--hard", start)
         if config:
             if (self.tree / CONFIG_NAME).exists():
-                sys.exit(f"--fetch would replace the repository's own {CONFIG_NAME}")
-            shutil.copy(config, self.tree / CONFIG_NAME)
+                sys.exit(f"the options would replace the repository's own {CONFIG_NAME}")
+            (self.tree / CONFIG_NAME).write_text(config, "utf-8")
             # --staged reads a configuration that is not in the index only if Git ignores it.
             (self.tree / ".git/info").mkdir(exist_ok=True)
             (self.tree / ".git/info/exclude").write_text(f"/{CONFIG_NAME}\n", "utf-8")
@@ -113,6 +131,18 @@ def parse_options() -> argparse.Namespace:
         type=Path,
         metavar="CONFIG",
         help=f"fetch in every run, as the shipped hook does, with CONFIG as {CONFIG_NAME}",
+    )
+    parser.add_argument(
+        "--node",
+        action="append",
+        metavar="PRESET",
+        help="declare a node profile, such as eks/m6i.xlarge; repeatable",
+    )
+    parser.add_argument(
+        "--expect",
+        action="append",
+        metavar="ENTRY",
+        help="add an expectation, such as '{pods: {namespace: db}, protected: true}'; repeatable",
     )
     parser.add_argument(
         "--verify", type=int, default=0, metavar="N", help="repeat the last N with --no-cache"
@@ -169,7 +199,13 @@ def replay_commit(commit: str, clones: list[Clone]) -> tuple[Result, list[str]]:
 
 
 def print_times(clones: list[Clone]) -> None:
-    for title, statistic in (("Median", statistics.median), ("Maximum", max), ("Total", sum)):
+    statistics_by_title = {
+        "Median": statistics.median,
+        "90th percentile": find_90th_percentile,
+        "Maximum": max,
+        "Total": sum,
+    }
+    for title, statistic in statistics_by_title.items():
         ours, *others = (statistic(clone.seconds) for clone in clones)
         ratios = (f" against {theirs:.2f} s, ratio {ours / theirs:.2f}" for theirs in others)
         print(f"{title}: {ours:.2f} s", *ratios, sep="")
@@ -185,7 +221,7 @@ def main() -> None:
     differences = 0
     with tempfile.TemporaryDirectory() as directory:
         clones = [
-            Clone(program, options.repository, start, Path(directory, name), options.fetch)
+            Clone(program, start, Path(directory, name), options)
             for name, program in programs.items()
         ]
         this = clones[0]

@@ -58,10 +58,8 @@ def _remember(patch, module, name, known_calls):
 def inspect_installation_once():
     """Spare in-process runs the probes of this environment, whose packages do not change."""
     directories = [(Path(entry),) for entry in sys.path]
-    helm = (renderers.find_embedded_command(), Path("/"))
     with pytest.MonkeyPatch.context() as patch:
         _remember(patch, plugin_loader, "_may_have_plugin", directories)
-        _remember(patch, renderers, "_query_embedded_version", [helm] if helm[0] else [])
         yield
 
 

@@ -116,6 +116,12 @@ class Part(NamedTuple):
     """The identity of the content."""
     summary: TargetSummary
     is_loaded: bool
+    tested_groups: frozenset[str] | None = frozenset()
+    """The API groups that a chart may test for; None if the chart was never rendered."""
+
+    def may_test_for(self, groups: Collection[str]) -> bool:
+        """Return whether the output may depend on the CRDs of one of the API groups."""
+        return self.tested_groups is None or not self.tested_groups.isdisjoint(groups)
 
     @property
     def file(self) -> str:

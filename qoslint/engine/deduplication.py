@@ -7,7 +7,7 @@ across clusters even if their messages differ, as do violations that share a `gr
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import chain
@@ -15,24 +15,21 @@ from typing import TypeAlias
 
 from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.core.findings import (
-    LISTED_MISSING_REQUESTS,
     OBJECT,
     Edit,
-    FieldRef,
     Finding,
     FindingKey,
     Listing,
     Location,
     RelatedLocation,
     Replacement,
-    Severity,
     Wording,
     describe_values_keys,
 )
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
 from qoslint.engine.advice import get_list_order
 from qoslint.engine.fixes import compute_fixes
-from qoslint.engine.runner import RefLocator, Violation, trace_violations
+from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
 
@@ -74,8 +71,14 @@ def group_violations(items: Iterable[Violation]) -> ViolationGroups:
     return sorted(_merge_across_clusters(groups.values()), key=_group_sort_key)
 
 
-def _identify_subject(item: Violation) -> tuple[str, FieldRef | None]:
-    return item.rule.page.code, item.ref if item.is_separate else None
+def _identify_subject(item: Violation) -> tuple[str, object]:
+    """Return what keeps violations apart, even if they have the same location and message."""
+    code = item.rule.page.code
+    if item.is_separate:
+        return code, item.ref
+    if item.untraced and not (item.is_chart_default or item.group_key):
+        return code, item.affected.label  # All objects of a release have the same declaration.
+    return code, None
 
 
 def build_findings(groups: ViolationGroups, documents: DocumentIndex) -> tuple[Finding, ...]:
@@ -84,38 +87,6 @@ def build_findings(groups: ViolationGroups, documents: DocumentIndex) -> tuple[F
     return tuple(
         _build_finding(items, fix, documents) for items, fix in zip(groups, fixes, strict=True)
     )
-
-
-def trace_listed(groups: ViolationGroups, locate: RefLocator) -> ViolationGroups:
-    """Locate the untraced violations that the default text lists.
-
-    Those are the warnings of a list's first releases, and a note that is its list's only one.
-    """
-    lists: dict[tuple[str, str, Severity], list[Sequence[Violation]]] = defaultdict(list)
-    for group in sorted(groups, key=_get_group_order):
-        if not _is_chart_default(group):
-            first = _pick_primary(group)
-            lists[first.rule.page.code, first.heading, first.severity].append(group)
-    listed: list[Violation] = []
-    for (_, _, severity), members in lists.items():
-        if severity is Severity.NOTE and len(members) > 1:
-            continue
-        entries = list(dict.fromkeys(map(_identify_entry, members)))[:LISTED_MISSING_REQUESTS]
-        for group in members:
-            if _identify_entry(group) in entries:
-                listed += group
-    traced = trace_violations(listed, locate)
-    if not traced:
-        return groups
-    return group_violations(traced.get(item, item) for item in chain(*groups))
-
-
-def _identify_entry(group: Sequence[Violation]) -> object:
-    """Return what the findings of one entry in a list share: a release, or else a line."""
-    evaluated = group[0].affected.evaluated
-    if evaluated and evaluated.workload.object.is_chart_output:
-        return evaluated.workload.object.target
-    return group[0].location
 
 
 def _merge_across_clusters(
@@ -144,7 +115,7 @@ def _merge_across_clusters(
 def _build_finding(
     items: Sequence[Violation], fix: tuple[Replacement, ...], documents: DocumentIndex
 ) -> Finding:
-    first = _pick_primary(items)
+    first = pick_primary(items)
     affected_objects = [item.affected for item in items]
     # A partial fix would leave the finding in place.
     edits: tuple[Edit, ...] = ()
@@ -171,7 +142,7 @@ def _build_finding(
         values_keys=first.values_keys,
         details=first.details,
         listing=Listing(
-            order=_get_group_order(items),
+            order=get_group_order(items),
             is_chart_default=_is_chart_default(items),
             is_traced=not first.untraced,
             is_missing_request=first.rule.page.advice == "sizing",
@@ -201,7 +172,8 @@ def _format_help(violation: Violation, values_keys: Sequence[FieldPath]) -> str:
     return advice
 
 
-def _get_group_order(items: Sequence[Violation]) -> tuple[int, ...]:
+def get_group_order(items: Sequence[Violation]) -> tuple[int, ...]:
+    """Return the key by which the default text orders a finding."""
     return min(
         get_list_order(item.rule.page, item.severity, item.affected.evaluated, item.location)
         for item in items
@@ -236,7 +208,7 @@ def _list_targets(items: Sequence[Violation], documents: DocumentIndex) -> tuple
     return tuple(sorted(names))
 
 
-def _pick_primary(items: Sequence[Violation]) -> Violation:
+def pick_primary(items: Sequence[Violation]) -> Violation:
     """Choose the violation that the message describes. At one line, production comes first."""
     return min(
         items,
@@ -249,7 +221,7 @@ def _pick_primary(items: Sequence[Violation]) -> Violation:
 
 
 def _group_sort_key(items: Sequence[Violation]) -> tuple[object, ...]:
-    first = _pick_primary(items)
+    first = pick_primary(items)
     return (
         *_location_sort_key(first.location),
         first.rule.page.code,

@@ -7,17 +7,17 @@ Deployments `api` and `web` have identical pods, `check_pod` runs once:
     Violation    api.yaml:14                     "Deployment shop/api is BestEffort"
     Violation    web.yaml:17                     "Deployment shop/web is BestEffort"
 
-Each problem is bound to its objects, adapted to what is known about them, and then located.
+`run_checks` binds each problem to its objects, and adapts it to what is known about them.
+`locate_problems` turns the problems into violations.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.assumptions import describe_assumptions
-from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
@@ -36,13 +36,12 @@ from qoslint.core.findings import (
 )
 from qoslint.core.gaps import GapKey
 from qoslint.core.progress import stage
-from qoslint.core.span import FieldPath, format_field_path, get_line_span
+from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.verdicts import Facts, Verdict, decide
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
 from qoslint.engine.kinds import CheckKind
 from qoslint.engine.registry import Rule
 from qoslint.engine.subjects import AffectedObject, CheckSubject
-from qoslint.engine.tracing import find_separate_refs
 
 _MAX_STATED_ASSUMPTIONS = 2
 _FRAGMENT = Doubt(
@@ -50,6 +49,16 @@ _FRAGMENT = Doubt(
     "qoslint does not know what reads this field",
     "configure its reader under `charts`, `kinds` or `nodes`",
 )
+
+
+class BoundProblem(NamedTuple):
+    """A problem of one affected object, which is not yet located."""
+
+    rule: Rule
+    problem: Problem
+    affected: AffectedObject
+    origin: FieldRef | Location
+    """Where to report it."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -79,8 +88,8 @@ class Violation:
     details: tuple[str, ...] = ()
     contributors: tuple[ObjectId, ...] = ()
     is_separate: bool = False
-    """Whether it is a finding of its own, wherever it is located; see `engine.tracing`."""
-    untraced: Problem | None = None
+    """Whether it is a finding of its own, wherever it is located; see `project.tracing`."""
+    untraced: BoundProblem | None = None
     """The problem, if `location` is only the declaration of its chart."""
 
     @property
@@ -105,14 +114,11 @@ class Violation:
 
 
 class CheckRun(NamedTuple):
-    """The violations, and one message for each check call that raised an exception."""
+    """The problems, and one message for each check call that raised an exception."""
 
-    violations: tuple[Violation, ...]
+    problems: tuple[BoundProblem, ...]
     failures: tuple[str, ...]
 
-
-_PendingViolation: TypeAlias = tuple[Rule, Problem, AffectedObject, FieldRef | Location]
-"""A violation that is not yet located. The last item is where to report it."""
 
 RefLocator: TypeAlias = Callable[[Iterable[FieldRef]], Mapping[FieldRef, Location]]
 
@@ -121,49 +127,28 @@ RefLocator: TypeAlias = Callable[[Iterable[FieldRef]], Mapping[FieldRef, Locatio
 def run_checks(
     rules: Sequence[Rule],
     collect: Callable[[CheckKind], Iterable[CheckSubject]],
-    locate: RefLocator,
     workloads: Sequence[Workload] = (),
-    needs_line: Callable[[Violation], bool] = lambda _: True,
 ) -> CheckRun:
     """Run each rule on the subjects that `collect` gives for its kind.
 
-    An exception in a check is recorded, and the run continues. `locate` is called once for all
-    fields, because it may render again. Unless `needs_line` holds, it is not asked about a missing
-    request that can be counted without its line. `trace_violations` locates such a one later.
+    An exception in a check is recorded, and the run continues.
     """
     failures: list[str] = []
     problems = _call_checks(rules, collect, failures.append)
     bound = _bind_to_objects(problems, workloads)
-    pending = list(_adapt_to_operators(bound, workloads))
-    separate = find_separate_refs(_iter_missing_requests(pending))
-    untraced = [_build_untraced(item, separate, needs_line) for item in pending]
-    locations = locate(
-        _iter_refs(item for item, built in zip(pending, untraced, strict=True) if not built)
-    )
-    violations = []
-    for item, built in zip(pending, untraced, strict=True):
-        violation = built or _build_violation(*item, locations)
-        if (violation.rule.page.code, violation.ref) in separate:
-            violation = replace(violation, is_separate=True)
-        violations.append(violation)
-    return CheckRun(tuple(violations), tuple(failures))
+    adapted = tuple(_adapt_to_operators(bound, workloads))
+    return CheckRun(adapted, tuple(failures))
 
 
-def trace_violations(items: Iterable[Violation], locate: RefLocator) -> dict[Violation, Violation]:
-    """Return a located violation for each of `items` that is untraced."""
-    pending: dict[Violation, _PendingViolation] = {
-        item: (item.rule, item.untraced, item.affected, item.ref) for item in items if item.untraced
-    }
-    locations = locate(_iter_refs(pending.values()))
-    return {
-        item: replace(_build_violation(*args, locations), is_separate=item.is_separate)
-        for item, args in pending.items()
-    }
+def locate_problems(problems: Sequence[BoundProblem], locate: RefLocator) -> list[Violation]:
+    """Return a violation for each problem. `locate` may render again, and so is called once."""
+    locations = locate(_iter_refs(problems))
+    return [build_violation(problem, locations) for problem in problems]
 
 
 def _bind_to_objects(
     problems: Iterable[tuple[Rule, CheckSubject, Problem]], workloads: Iterable[Workload]
-) -> Iterator[_PendingViolation]:
+) -> Iterator[BoundProblem]:
     """Repeat each problem for every object that its subject stands for."""
     test_hooks = {workload.object.id for workload in workloads if "test" in workload.tags}
     for rule, subject, problem in problems:
@@ -177,7 +162,7 @@ def _bind_to_objects(
                 continue
             # A Helm test runs for just a moment, so it only has to be admitted.
             if bound.ref.object not in test_hooks or RuleTrait.ADMISSION in rule.page.traits:
-                yield rule, bound, affected, subject.origin or bound.ref
+                yield BoundProblem(rule, bound, affected, subject.origin or bound.ref)
 
 
 def _is_repeated_warning(rule: Rule, problem: Problem, affected: AffectedObject) -> bool:
@@ -187,41 +172,7 @@ def _is_repeated_warning(rule: Rule, problem: Problem, affected: AffectedObject)
     return (problem.severity or rule.severity) is not Severity.ERROR
 
 
-def _iter_missing_requests(
-    pending: Iterable[_PendingViolation],
-) -> Iterator[tuple[str, FieldRef, KubeObject]]:
-    for rule, problem, affected, _ in pending:
-        if rule.page.advice == "sizing" and affected.evaluated and not problem.group_key:
-            yield rule.page.code, problem.ref, affected.evaluated.workload.object
-
-
-def _build_untraced(
-    pending: _PendingViolation,
-    separate: Container[tuple[str, FieldRef]],
-    needs_line: Callable[[Violation], bool],
-) -> Violation | None:
-    """Put a missing request at the declaration of its chart, or return None if it needs its line.
-
-    The notes on the defaults of charts count as one, so they need not be separate.
-    """
-    rule, problem, affected, _ = pending
-    evaluated = affected.evaluated
-    if evaluated is None or problem.edits:
-        return None
-    is_separate = (rule.page.code, problem.ref) in separate
-    if not (is_separate or is_left_to_chart_users(rule.page, evaluated)):
-        return None
-    source = evaluated.workload.object.document.source
-    file, line = (source.rendered and source.rendered.declared_at) or (source.path, 1)
-    declaration = Location(file, get_line_span("", line), exact=False)
-    violation = _build_violation(rule, replace(problem, related=()), affected, declaration, {})
-    is_countable = is_separate or violation.is_chart_default
-    if violation.severity is Severity.ERROR or not is_countable or needs_line(violation):
-        return None
-    return replace(violation, untraced=problem)
-
-
-def _iter_refs(pending: Iterable[_PendingViolation]) -> Iterator[FieldRef]:
+def _iter_refs(pending: Iterable[BoundProblem]) -> Iterator[FieldRef]:
     for _, problem, _, origin in pending:
         if isinstance(origin, FieldRef):
             yield origin
@@ -230,8 +181,8 @@ def _iter_refs(pending: Iterable[_PendingViolation]) -> Iterator[FieldRef]:
 
 
 def _adapt_to_operators(
-    pending: Iterable[_PendingViolation], workloads: Iterable[Workload]
-) -> Iterator[_PendingViolation]:
+    pending: Iterable[BoundProblem], workloads: Iterable[Workload]
+) -> Iterator[BoundProblem]:
     """Limit the problems of custom resources to what is known about their fields."""
     # In an unknown kind, a field named `resources` only probably sizes a container.
     guessed = set()
@@ -241,15 +192,15 @@ def _adapt_to_operators(
     seen = set()
     for rule, problem, affected, origin in pending:
         if problem.ref.object in guessed:
-            yield rule, _mark_fragment(rule, problem), affected, origin
+            yield BoundProblem(rule, _mark_fragment(rule, problem), affected, origin)
         elif not (affected.evaluated and affected.evaluated.workload.built):
-            yield rule, problem, affected, origin
+            yield BoundProblem(rule, problem, affected, origin)
         else:
             # One field can size several containers, and may not use the units of a PodSpec.
             key = (rule.page.code, problem.ref, affected)
             if key not in seen:
                 seen.add(key)
-                yield rule, replace(problem, edits=()), affected, origin
+                yield BoundProblem(rule, replace(problem, edits=()), affected, origin)
 
 
 def _mark_fragment(rule: Rule, problem: Problem) -> Problem:
@@ -314,14 +265,10 @@ def _bind_problem(problem: Problem, affected: AffectedObject) -> Problem:
     )
 
 
-def _build_violation(
-    rule: Rule,
-    problem: Problem,
-    affected: AffectedObject,
-    origin: FieldRef | Location,
-    locations: Mapping[FieldRef, Location],
-) -> Violation:
-    problem = BuiltinProblem.from_problem(problem)
+def build_violation(bound: BoundProblem, locations: Mapping[FieldRef, Location]) -> Violation:
+    """Return the violation for a problem. `locations` has each field that the problem refers to."""
+    rule, _, affected, origin = bound
+    problem = BuiltinProblem.from_problem(bound.problem)
     if problem.object_label:
         affected = affected._replace(label=problem.object_label)
     location = locations[origin] if isinstance(origin, FieldRef) else origin

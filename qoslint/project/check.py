@@ -9,15 +9,12 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.cluster.admission.summary import summarize_clusters, summarize_pods
-from qoslint.cluster.manifests.suppressions import SuppressionForm
 from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.findings import (
-    FieldRef,
     Finding,
-    Location,
     Notice,
     Remark,
     Report,
@@ -25,11 +22,10 @@ from qoslint.core.findings import (
     select_notices,
 )
 from qoslint.core.gaps import Cause, Gap
-from qoslint.core.span import FILE_START
 from qoslint.discovery.result import UnreadValue
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.consequences import drop_consequences
-from qoslint.engine.deduplication import build_findings, group_violations, trace_listed
+from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.kinds import Filter
 from qoslint.engine.locations import add_line_keys, annotate_stdin_findings
 from qoslint.engine.registry import Rule
@@ -51,25 +47,14 @@ from qoslint.engine.suppression.filtering import (
 )
 from qoslint.project.error_facts import ErrorFacts
 from qoslint.project.exclusion_advice import suggest_error_exclusion
-from qoslint.project.selection.types import Selection, TargetName, get_route, name_target
+from qoslint.project.selection.types import Selection, TargetName, get_route
 from qoslint.project.state import ProjectState
+from qoslint.project.tracing import list_shown_violations, trace_for_filters, trace_reported
 from qoslint.project.undeployed_values import suggest_exclusion
 from qoslint.source.document import InvalidDocument
-from qoslint.source.locations import DocumentIndex, locate_refs
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
 
-
-class SkippedProbes(NamedTuple):
-    """The targets that a run does not render again, because nothing there is reported."""
-
-    values: frozenset[TargetName] = frozenset()
-    """The targets that are not searched for ineffective values."""
-    lines: frozenset[TargetName] = frozenset()
-    """The targets whose findings are only counted, and so are not traced to their lines."""
-
-
 _NO_CHANGE = ChangeInput()
-_NO_SKIPPED_PROBES = SkippedProbes()
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,8 +81,8 @@ class RuleRun(NamedTuple):
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
     run = run_rules(state, state.request.rules)
-    groups = trace_listed(run.baseline_match.new, partial(locate_refs, documents=state.documents))
-    run = run._replace(baseline_match=run.baseline_match._replace(new=groups))
+    run = trace_findings(run, list_shown_violations(run.baseline_match.new), state)
+    groups = run.baseline_match.new
     result = build_report(run, state)
     hints = suggest_exclusion(result.report.findings, state.discovery.plan.targets)
     report = replace(
@@ -113,32 +98,31 @@ def run_rules(
     state: ProjectState,
     rules: Sequence[Rule],
     change: ChangeInput = _NO_CHANGE,
-    skipped: SkippedProbes = _NO_SKIPPED_PROBES,
+    unchanged_releases: Container[TargetName] = (),
 ) -> RuleRun:
-    """Run the rules, apply suppressions and the baseline, and keep what is selected."""
+    """Run the rules, apply suppressions and the baseline, and keep what is selected.
+
+    Some violations are untraced, so pass those to report to `trace_findings`. The
+    `unchanged_releases` of an upgrade are not searched for ineffective values.
+    """
     config, documents = state.config, state.documents
     # What belongs to no cluster, such as an unused suppression, depends on all clusters.
     checked = state.with_cluster("") if state.selector.has_cluster("") else state
 
     measured, notices = load_measured_requests(checked)
-    unread = _iter_unread_values(checked, skipped.values, notices)
+    unread = _iter_unread_values(checked, unchanged_releases, notices)
     check_input = _build_check_input(checked, _assign_invalid(state), measured, change, unread)
     scanned = _scan_for_suppressions(checked)
     settings, config_name = config.rules, config.file.name if config.file else ""
     suppressions = tuple(collect_suppressions(scanned, settings.exceptions, config_name))
-    commented_codes = tuple(
-        item.suppression.code for item in suppressions if item.form is SuppressionForm.COMMENT
-    )
-    run = run_checks(
-        rules,
-        lambda kind: kind.iter_subjects(check_input),
-        partial(_locate_refs, documents=documents, skipped=skipped.lines),
-        [item.workload for cluster in checked.clusters for item in cluster.workloads],
-        partial(_is_line_needed, state, scanned.commented_sources, commented_codes),
+    workloads = [item.workload for cluster in checked.clusters for item in cluster.workloads]
+    run = run_checks(rules, lambda kind: kind.iter_subjects(check_input), workloads)
+    violations = trace_for_filters(
+        run.problems, state, suppressions, scanned.commented_sources, unchanged_releases
     )
 
     filtered = apply_suppressions(
-        tuple(map(ErrorFacts(state).apply, run.violations)),
+        tuple(map(ErrorFacts(state).apply, violations)),
         suppressions,
         scanned,
         RuleContext(rules, config.plugins.rule_packs, settings.strict),
@@ -151,6 +135,25 @@ def run_rules(
     failures = run.failures + filtered.failures
     return _keep_selected(
         RuleRun(tuple(rules), scanned, filtered, match, failures, tuple(notices)), state
+    )
+
+
+def trace_findings(run: RuleRun, reported: Iterable[Violation], state: ProjectState) -> RuleRun:
+    """Return the run with a line for each reported violation.
+
+    Only the default text leaves out the suppressed violations, so those can count as reported too.
+    """
+    suppressed = run.filtered.suppressed
+    if state.request.needs.all_lines:
+        reported = [*reported, *(item for item, _ in suppressed)]
+    traced = trace_reported(reported, state)
+    if not traced:
+        return run
+    new = group_violations(traced.get(item, item) for item in chain(*run.baseline_match.new))
+    suppressed = tuple((traced.get(item, item), matches) for item, matches in suppressed)
+    return run._replace(
+        baseline_match=run.baseline_match._replace(new=new),
+        filtered=run.filtered._replace(suppressed=suppressed),
     )
 
 
@@ -187,21 +190,6 @@ def _build_check_input(
     )
 
 
-def _locate_refs(
-    refs: Iterable[FieldRef], documents: DocumentIndex, skipped: Container[TargetName]
-) -> Mapping[FieldRef, Location]:
-    """Locate fields. A field of a skipped target gets no line, like a field of a remote chart."""
-    traced, untraced = [], {}
-    for ref in refs:
-        document = documents[ref.object.source, ref.object.document]
-        if name_target(document) in skipped:
-            source = document.source
-            untraced[ref] = Location(source.path, FILE_START, exact=False, remote_file=source.id)
-        else:
-            traced.append(ref)
-    return locate_refs(traced, documents) | untraced
-
-
 def _iter_unread_values(
     state: ProjectState, skipped: Container[TargetName], notices: list[Remark]
 ) -> Iterator[UnreadValue]:
@@ -215,30 +203,6 @@ def _iter_unread_values(
             yield item
         elif item not in notices:
             notices.append(item)
-
-
-def _is_line_needed(
-    state: ProjectState,
-    commented_sources: frozenset[str],
-    commented_codes: tuple[str, ...],
-    violation: Violation,
-) -> bool:
-    """Return whether the output or a filter can depend on the line of a missing request.
-
-    A comment suppresses by line, a change selects by line, and a baseline counts distinct lines.
-    """
-    if state.request.needs.all_lines or state.config.rules.baseline:
-        return True
-    owner, change = violation.ref.object, state.selection.change
-    document = state.documents[owner.source, owner.document]
-    is_changed = change is None or change.has_source_of(document)
-    # In a comparison, any other finding can turn out to be new, and is then listed.
-    if state.base and (is_changed or not violation.is_chart_default):
-        return True
-    rendered = document.source.rendered
-    if rendered is None or rendered.declared_by:  # A deployer's values can come from any file.
-        return violation.rule.page.code.startswith(commented_codes)
-    return not commented_sources.isdisjoint((document.source.id, *rendered.inputs))
 
 
 def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:

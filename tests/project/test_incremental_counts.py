@@ -1,5 +1,6 @@
 """With a warm cache, the work of the hook follows the change, and not the size of the project."""
 
+import itertools
 import json
 import subprocess
 import sys
@@ -18,9 +19,10 @@ import json, sys
 from qoslint.cli.main import run_command
 from qoslint.discovery.plan.work_list import WorkList
 from qoslint.git.blobs import BlobReader
+from qoslint.render.helm import renderers
 from qoslint.source import document
 
-counts = {"renders": [], "processes": 0, "blobs": set(), "rounds": 0}
+counts = {"renders": [], "processes": 0, "blobs": set(), "rounds": 0, "helm": 0}
 
 def count_process(event, arguments):
     if event == "subprocess.Popen" and not str(arguments[1][0]).endswith("git"):
@@ -35,6 +37,7 @@ renders = counts["renders"]
 spy(WorkList, "_render_by_kind", lambda _, items, __: renders.extend(item.name for item in items))
 spy(WorkList, "run_rounds", lambda _: counts.update(rounds=counts["rounds"] + 1))
 spy(BlobReader, "read_blob", lambda _, blob: counts["blobs"].add(blob.path))
+spy(renderers, "_parse_response", lambda _: counts.update(helm=counts["helm"] + 1))
 counts["status"] = run_command(sys.argv[1:])
 counts["parsed"] = document._index_chunks.cache_info().misses
 counts["blobs"] = len(counts["blobs"])
@@ -107,7 +110,8 @@ def check_edit(repository, before, after):
         ["git", "remote", "add", "origin", builders.URL], cwd=repository.root, check=True
     )
     command = [sys.executable, "-m", "qoslint", "check"]
-    subprocess.run(command, cwd=repository.root, capture_output=True, check=True)
+    full = subprocess.run(command, cwd=repository.root, capture_output=True, check=False)
+    assert full.returncode in (0, 1), full.stderr
     repository.write(after)
     subprocess.run(["git", "add", "-A"], cwd=repository.root, check=True)
     return run_counted(repository, "--staged")
@@ -302,11 +306,111 @@ spec:
 """
 
 
-@pytest.mark.parametrize(("old", "new", "pods"), [("1.0.0", "1.0.1", 0), ("v1alpha1", "v1", 2)])
-def test_a_crd_selects_its_cluster_only_if_its_apis_change(repository, old, new, pods):
-    before = generate_applications(2, "256Mi") | {"platform/crd.yaml": CRD}
-    _, report = check_edit(repository, before, {"platform/crd.yaml": CRD.replace(old, new)})
+def generate_api_testers(version):
+    """Return a CRD, and two charts whose pods need too much memory if an API exists."""
+    files = generate_applications(2, "256Mi")
+    files["platform/crd.yaml"] = CRD.replace("v1alpha1", version)
+    for name, group in (("queue", "example.com"), ("other", "example.org")):
+        test = f'.Capabilities.APIVersions.Has "{group}/v1"'
+        memory = f"{{{{ if {test} }}}}{REJECTED}{{{{ else }}}}256Mi{{{{ end }}}}"
+        template = sources.deployment(name, "MEMORY").replace("MEMORY", memory)
+        files |= sources.chart(f"charts/{name}")
+        files[f"charts/{name}/templates/deployment.yaml"] = template
+        files[f"argocd/{name}.yaml"] = sources.application(name, f"charts/{name}")
+    return files
+
+
+def test_a_new_api_selects_only_the_charts_that_test_for_it(repository):
+    before, after = generate_api_testers("v1alpha1"), generate_api_testers("v1")
+    counts, report = check_edit(repository, before, after)
+    assert [pod["name"] for pod in report["pods"]] == ["queue"]
+    assert counts["status"] == 1
+    assert not [name for name in counts["renders"] if "other" in name]
+    _, uncached = run_counted(repository, "--staged", "--no-cache")
+    assert (uncached["pods"], uncached["findings"]) == (report["pods"], report["findings"])
+
+
+POLICY = """\
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: limits
+  labels: {chart: queue-1.0.0}
+spec:
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+  validations: [{expression: "object.spec.containers.all(c, has(c.resources.limits))"}]
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "old", "new", "pods"),
+    [(CRD, "1.0.0", "1.0.1", 0), (POLICY, "1.0.0", "1.0.1", 0), (POLICY, "all(", "exists(", 2)],
+    ids=["label of a CRD", "label of a policy", "rule of a policy"],
+)
+def test_a_new_version_label_selects_no_cluster(repository, text, old, new, pods):
+    before = generate_applications(2, "256Mi") | {"platform/extra.yaml": text}
+    _, report = check_edit(repository, before, {"platform/extra.yaml": text.replace(old, new)})
     assert len(report["pods"]) == pods
+
+
+NODES = """\
+nodes: [eks/m6i.xlarge]
+expect: [{pods: {namespace: shop}, protected: true}]
+"""
+
+
+def generate_unsized_releases(count, memory):
+    """Return releases of one build. All but app002 are BestEffort, and so are not protected."""
+    files = sources.chart("charts/web")
+    template = json.loads(sources.deployment("{{ .Release.Name }}"))
+    template["spec"]["template"]["spec"]["containers"][0]["resources"] = "RESOURCES"
+    text = json.dumps(template).replace('"RESOURCES"', "{{ toJson .Values.resources }}")
+    files["charts/web/templates/deployment.yaml"] = text
+    files["charts/web/values.yaml"] = "resources: {}\n"
+    files["clusters/prod/source.yaml"] = sources.GIT_REPOSITORY
+    files["clusters/prod/apps.yaml"] = sources.flux_kustomization("apps", "apps")
+    names = list_names(count)
+    files["apps/kustomization.yaml"] = json.dumps({"resources": [f"{name}.yaml" for name in names]})
+    for name in names:
+        files[f"apps/{name}.yaml"] = sources.helm_release(name, memory if name == "app002" else "")
+    return files
+
+
+def test_nodes_and_expectations_add_no_runs_of_helm(tmp_path, monkeypatch):
+    runs = []
+    for count, config in itertools.product((3, 30), ({}, {".qoslint.yaml": NODES})):
+        directory = tmp_path / str(len(runs))
+        monkeypatch.setenv("QOSLINT_CACHE_DIR", str(directory / "cache"))
+        before = generate_unsized_releases(count, "512Mi") | config
+        after = generate_unsized_releases(count, "1Gi")
+        counts, report = check_edit(Repository(directory / "project"), before, after)
+        assert len(report["pods"]) == (count if config else 1)
+        assert counts["status"] == 0
+        runs.append(counts["helm"])
+    assert len(set(runs)) == 1
+    assert runs[0] > 0
+
+
+def test_new_finding_of_an_unchanged_release_is_traced(repository):
+    before = generate_releases(3, "512Mi")
+    _, report = check_edit(
+        repository, before, {"platform/limits.yaml": sources.limit_range("300Mi")}
+    )
+    errors = [item for item in report["findings"] if item["severity"] == "error"]
+    assert [item["at"]["file"] for item in errors] == ["apps/app002/release.yaml"]
+    full = run_counted(repository)[1]["findings"]
+    assert [item["at"] for item in full if item["severity"] == "error"] == [errors[0]["at"]]
+
+
+def test_helm_is_asked_for_its_version_once(repository):
+    before, after = generate_releases(3, "512Mi"), generate_releases(3, "1Gi")
+    repository.write(before).commit()
+    subprocess.run(["git", "remote", "add", "origin", sources.URL], cwd=repository.root, check=True)
+    repository.write(after)
+    command = [sys.executable, "-m", "qoslint", "check", "--since=HEAD", "--no-cache", "--debug"]
+    run = subprocess.run(command, cwd=repository.root, capture_output=True, text=True, check=True)
+    assert run.stderr.count("(embedded Helm) version") == 1
 
 
 @pytest.mark.parametrize(

@@ -300,15 +300,23 @@ def _read_sidecars(obj: KubeObject, _: PolicyContext) -> Iterator[MutatingPolicy
         )
 
 
+_VALIDATING_POLICY_KINDS = (
+    (_ADMISSION_GROUP, "ValidatingAdmissionPolicy"),
+    ("policies.kyverno.io", "ValidatingPolicy"),
+    ("policies.kyverno.io", "NamespacedValidatingPolicy"),
+)
+VALIDATING_KINDS = frozenset(
+    {"ValidatingAdmissionPolicyBinding", *(kind for _, kind in _VALIDATING_POLICY_KINDS)}
+)
+"""The kinds that never change a pod. Only their names and their `spec` are read."""
+
 _READERS: Mapping[
     tuple[str, str], Callable[[KubeObject, PolicyContext], Iterator[MutatingPolicy]]
 ] = {
     (_ADMISSION_GROUP, "MutatingAdmissionPolicy"): _read_admission_policy,
     ("policies.kyverno.io", "MutatingPolicy"): _read_admission_policy,
     ("policies.kyverno.io", "NamespacedMutatingPolicy"): _read_admission_policy,
-    (_ADMISSION_GROUP, "ValidatingAdmissionPolicy"): _read_admission_policy,
-    ("policies.kyverno.io", "ValidatingPolicy"): _read_admission_policy,
-    ("policies.kyverno.io", "NamespacedValidatingPolicy"): _read_admission_policy,
+    **dict.fromkeys(_VALIDATING_POLICY_KINDS, _read_admission_policy),
     ("templates.gatekeeper.sh", "ConstraintTemplate"): _read_constraint_template,
     **dict.fromkeys(KYVERNO_KINDS, read_kyverno_policy),
     _ASSIGN_KIND: _read_assign,

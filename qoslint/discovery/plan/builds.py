@@ -102,6 +102,13 @@ class BuildPart:
         """The contents of the part or, before its first render, an upper bound."""
         return self.contents.summary if self.contents else self.estimate or TargetSummary()
 
+    @property
+    def tested_groups(self) -> frozenset[str] | None:
+        """The API groups that a chart may test for; None before its first render."""
+        if not isinstance(self.build.target.spec, ChartSpec):
+            return frozenset()
+        return self.contents.tested_groups if self.contents else None
+
 
 @dataclass(eq=False)
 class Build:

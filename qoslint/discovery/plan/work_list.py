@@ -536,7 +536,7 @@ class WorkList:
             for part in self._builds.by_id[result.target.id].parts:
                 digest = part.digest if part.file else status.digest
                 summary = add_values_kinds(part.summary, part.build.inputs.charts, kind_filter)
-                yield Part(part.key, status, digest, summary, part.is_loaded)
+                yield Part(part.key, status, digest, summary, part.is_loaded, part.tested_groups)
         for target, status in zip(unresolved, statuses[len(results) :], strict=True):
             values = [layer.text for layer in target.release.layers]
             data: object = target.digest or (target.message, values)

@@ -16,7 +16,7 @@ from qoslint.engine.deduplication import ViolationGroups, build_findings, group_
 from qoslint.engine.kinds import SUPPRESSION_CHECK
 from qoslint.engine.locations import find_comment_anchors
 from qoslint.engine.registry import Rule, import_check
-from qoslint.engine.runner import RefLocator, Violation, run_checks
+from qoslint.engine.runner import RefLocator, Violation, locate_problems, run_checks
 from qoslint.engine.subjects import AffectedObject, CheckSubject
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.engine.suppression.matching import ScopedSuppression, match_suppressions
@@ -61,10 +61,9 @@ def apply_suppressions(
         CheckSubject(suppression, (AffectedObject(scoped.owner, ""),), scoped.origin)
         for scoped, suppression in _evaluate_suppressions(suppressions, matches.used, rules, today)
     ]
-    run = run_checks(suppression_rules, lambda _: subjects, locate)
-    return SuppressionResult(
-        (*matches.remaining, *run.violations), matches.suppressed, run.failures
-    )
+    run = run_checks(suppression_rules, lambda _: subjects)
+    violations = locate_problems(run.problems, locate)
+    return SuppressionResult((*matches.remaining, *violations), matches.suppressed, run.failures)
 
 
 def filter_suppression_rules(rules: Iterable[Rule]) -> Iterator[Rule]:

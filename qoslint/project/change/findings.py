@@ -27,6 +27,8 @@ def is_touched(group: Sequence[Violation], compared: ComparedRevisions) -> bool:
     """Return whether a change edits the line of a finding, or an input of its failed target."""
     head, files = compared.head, compared.files
     for violation in group:
+        if violation.untraced:
+            continue  # It would have been traced if its line could be edited.
         file, span = violation.location.file, violation.location.span
         is_error = violation.severity is Severity.ERROR
         if violation.location.remote_file and not is_error:

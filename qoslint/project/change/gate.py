@@ -38,12 +38,12 @@ from qoslint.project.change.history import BaseEvidence
 from qoslint.project.change.overlap import list_explained_groups
 from qoslint.project.change.revisions import RevisionPair, Revisions
 from qoslint.project.change.suppression_audit import AuditedChange, report_new_suppressions
-from qoslint.project.change.unchanged_releases import find_needless_probes
+from qoslint.project.change.unchanged_releases import find_unchanged_releases
 from qoslint.project.change.upgrades import report_uncompared_upgrades
-from qoslint.project.check import CheckResult, RuleRun, SkippedProbes, build_report, run_rules
+from qoslint.project.check import CheckResult, RuleRun, build_report, run_rules, trace_findings
 from qoslint.project.load import load_request
 from qoslint.project.request import Needs
-from qoslint.project.state import ProjectState
+from qoslint.project.selection.types import TargetName
 from qoslint.targets.shared_renders import SharedRenders
 
 
@@ -100,10 +100,16 @@ def _check_against(
     compared = compare_revisions(pair, load_request(pair.build_request(cluster, needs), shared))
     base, head = compared.base, compared.head
 
-    skipped = find_needless_probes(compared)
-    run = run_rules(head, head.request.rules, compared.build_check_input(), skipped)
+    unchanged = find_unchanged_releases(compared)
+    run = run_rules(head, head.request.rules, compared.build_check_input(), unchanged)
+    base_groups = _run_rules_at_base(run.baseline_match.new, compared, unchanged)
+    reported = _iter_possibly_reported(run.baseline_match.new, base_groups, compared)
+    run = trace_findings(run, reported, head)
     result = build_report(run, head)
-    selected, omissions = _select_findings(result.report.findings, run, compared, skipped)
+    compared_findings = _compare_findings(
+        result.report.findings, run.baseline_match.new, base_groups, compared
+    )
+    selected, omissions = _select_findings(compared_findings, compared)
     findings = [item.finding for item in selected]
     gaps = select_change_gaps(base, head, compared.losses)
     gaps += select_gaps(run.remarks)
@@ -160,12 +166,12 @@ def _add_causing_edits(
 
 
 def _select_findings(
-    findings: Sequence[Finding], run: RuleRun, compared: ComparedRevisions, skipped: SkippedProbes
+    findings: Iterable[_ComparedFinding], compared: ComparedRevisions
 ) -> tuple[list[_ComparedFinding], list[Notice]]:
     """Keep the findings that the change touches or the base lacks, and count the rest."""
     repaired = RepairedInput(compared)
     reported, existing, uncovered = [], [], []
-    for item in _compare_findings(findings, run.baseline_match.new, compared, skipped):
+    for item in findings:
         is_minor = item.finding.severity is not Severity.ERROR
         if not (item.is_edited or item.is_new):
             existing.append(item.finding)
@@ -197,23 +203,28 @@ def _select_findings(
     return selected, notices
 
 
+def _iter_possibly_reported(
+    groups: ViolationGroups, base_groups: ViolationGroups, compared: ComparedRevisions
+) -> Iterator[Violation]:
+    """Yield the violations of each finding that is new, edited, or no longer an error."""
+    is_new = list_new_groups(groups, base_groups, compared)
+    was_error = _list_former_errors(groups, base_groups, compared)
+    for index, group in enumerate(groups):
+        is_lowered = _is_lowered_by_change(group, was_error=was_error[index])
+        if is_new[index] or is_lowered or is_touched(group, compared):
+            yield from group
+
+
 def _compare_findings(
     findings: Sequence[Finding],
     groups: ViolationGroups,
+    base_groups: ViolationGroups,
     compared: ComparedRevisions,
-    skipped: SkippedProbes,
 ) -> Iterator[_ComparedFinding]:
     """Match the findings with those of the base. `groups` has the violations of each finding."""
     touched = [is_touched(group, compared) for group in groups]
-    codes = set()
-    for finding, group, is_edited in zip(findings, groups, touched, strict=True):
-        # An edited finding is always reported, so the base matters only for its severity.
-        if not is_edited or _is_lowered(group):
-            codes.add(finding.rule)
-    base_groups = _run_rules_at_base(compared.base, codes, skipped)
-    base_errors = [_select_errors(group) for group in base_groups]
     is_new = list_new_groups(groups, base_groups, compared)
-    was_error = [not is_absent for is_absent in list_new_groups(groups, base_errors, compared)]
+    was_error = _list_former_errors(groups, base_groups, compared)
 
     evidence = BaseEvidence(compared.base, compared.head, compared.files)
     for index, (finding, group) in enumerate(zip(findings, groups, strict=True)):
@@ -229,6 +240,14 @@ def _compare_findings(
             finding = replace(finding, gaps=finding.gaps | keys)
             touched[index] = True  # The edit is the doubt, wherever it is written.
         yield _ComparedFinding(finding, group, touched[index], is_new[index])
+
+
+def _list_former_errors(
+    groups: ViolationGroups, base_groups: ViolationGroups, compared: ComparedRevisions
+) -> list[bool]:
+    """Return, for each finding, whether the base has all its occurrences as errors."""
+    base_errors = [_select_errors(group) for group in base_groups]
+    return [not is_absent for is_absent in list_new_groups(groups, base_errors, compared)]
 
 
 def _select_errors(violations: Sequence[Violation]) -> list[Violation]:
@@ -264,9 +283,15 @@ def _iter_lowered_errors(findings: Sequence[Finding], gaps: Sequence[Gap]) -> It
 
 
 def _run_rules_at_base(
-    base: ProjectState, codes: Collection[str], skipped: SkippedProbes
+    groups: ViolationGroups, compared: ComparedRevisions, unchanged: Collection[TargetName]
 ) -> ViolationGroups:
-    """Run the rules in `codes` that the base revision's configuration selects."""
+    """Run the rules that have findings at the head, if the base's configuration selects them."""
+    codes = set()
+    for group in groups:
+        # An edited finding is always reported, so the base matters only for its severity.
+        if not is_touched(group, compared) or _is_lowered(group):
+            codes.add(group[0].rule.page.code)
+    base = compared.base
     all_rules = [
         rule for rule in base.request.rules if rule.check.kind.requires is not Input.CHANGE
     ]
@@ -274,7 +299,9 @@ def _run_rules_at_base(
     # Whether a suppression is used depends on the findings of all other rules.
     if any(filter_suppression_rules(rules)):
         rules = all_rules
-    return run_rules(base, rules, skipped=skipped).baseline_match.new if rules else ()
+    if not rules:
+        return ()
+    return run_rules(base, rules, unchanged_releases=unchanged).baseline_match.new
 
 
 def _list_change_rules(run: RuleRun) -> set[str]:

@@ -21,7 +21,7 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.engine.deduplication import build_findings, group_violations
 from qoslint.engine.kinds import NEW_SUPPRESSION_CHECK
 from qoslint.engine.registry import Rule, select_rules
-from qoslint.engine.runner import Violation, run_checks
+from qoslint.engine.runner import Violation, locate_problems, run_checks
 from qoslint.engine.subjects import AffectedObject, CheckSubject
 from qoslint.engine.suppression.changes import (
     SelectedRules,
@@ -166,8 +166,9 @@ def _add_findings(
 ) -> CheckResult:
     """Run `rule` on `subjects`, and merge its findings and their files into `result`."""
     locate = partial(locate_refs, documents=change.head_state.documents)
-    run = run_checks((rule,), lambda _: subjects, locate)
-    findings = build_findings(group_violations(run.violations), change.head_state.documents)
+    run = run_checks((rule,), lambda _: subjects)
+    violations = locate_problems(run.problems, locate)
+    findings = build_findings(group_violations(violations), change.head_state.documents)
     texts = dict(result.texts)
     for finding in findings:
         text = change.head_state.read_text(finding.location.file)

@@ -1,29 +1,16 @@
-"""The upgraded releases that have nothing new to report, and so need no probe.
+"""The upgraded releases whose pods and settings stay the same.
 
-Most upgrades only change labels and images. Two searches would still render each release again, at
-both revisions:
-
-    for ineffective values      not needed if no pod changes, and no setting is new or edited
-    for the lines of findings   not needed if, also, the rules find the same at both revisions
-
-The second condition is tested by running the rules without locating anything. Such findings are
-only counted. An error, a baseline or a suppression comment needs its line.
+Most upgrades only change labels and images. Such a release is not searched for ineffective values,
+and its warnings and notes are traced to their lines only if they are new.
 """
 
 from __future__ import annotations
 
 import posixpath
-from collections import Counter
 from collections.abc import Hashable, Iterator
-from itertools import chain
 
-from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
-from qoslint.core.findings import Severity
 from qoslint.discovery.targets import TargetStatus
-from qoslint.engine.deduplication import build_finding_key
-from qoslint.engine.subjects import ChangeInput
 from qoslint.project.change.comparison import ComparedRevisions
-from qoslint.project.check import SkippedProbes, run_rules
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.render.errors import RenderError
@@ -34,15 +21,15 @@ from qoslint.source.paths import is_under_templates
 from qoslint.source.remote import is_mounted
 
 
-def find_needless_probes(compared: ComparedRevisions) -> SkippedProbes:
-    """Return the releases that neither revision has to render again."""
+def find_unchanged_releases(compared: ComparedRevisions) -> set[TargetName]:
+    """Return the upgraded releases with the same pods, and no new or edited setting or template."""
     base, head = compared.base, compared.head
     if head.selection.change is None:  # The output may include the findings that are not new.
-        return SkippedProbes()
+        return set()
     changed = {
         name_target(item.subject.workload.object.document) for item in compared.comparison.workloads
     }
-    unchanged, unlocated = set(), set()
+    unchanged = set()
     for name, (before, after, _) in compared.upgraded.items():
         if name in changed or name != (before.name, before.route) or before.reason or after.reason:
             continue
@@ -52,15 +39,7 @@ def find_needless_probes(compared: ComparedRevisions) -> SkippedProbes:
         if old is None or new is None or new - old or any(map(compared.files.is_edited, templates)):
             continue
         unchanged.add(name)
-        texts = (state.read_text(file) or "" for state in (base, head) for file in own_files)
-        if not (head.config.rules.baseline or any(COMMENT_MARKER in text for text in texts)):
-            unlocated.add(name)
-    if unlocated:
-        old_findings = Counter(_iter_findings(base, ChangeInput()))
-        new_findings = Counter(_iter_findings(head, compared.build_check_input()))
-        unlocated -= {name for name, _, _ in new_findings - old_findings}
-        unlocated -= {name for name, severity, _ in new_findings if severity is Severity.ERROR}
-    return SkippedProbes(frozenset(unchanged), frozenset(unlocated))
+    return unchanged
 
 
 def _iter_own_files(target: TargetStatus) -> Iterator[str]:
@@ -85,18 +64,3 @@ def _collect_settings(target: TargetStatus, state: ProjectState) -> set[Hashable
     except RenderError:
         return None
     return {(item.key, item.value) for item in settings}
-
-
-def _iter_findings(
-    state: ProjectState, change: ChangeInput
-) -> Iterator[tuple[TargetName, Severity, Hashable]]:
-    """Yield the identity of each occurrence of a finding, once for each target involved."""
-    everything = frozenset((item.name, item.route) for item in state.discovery.plan.targets)
-    run = run_rules(state, state.request.rules, change, SkippedProbes(everything, everything))
-    targets = {item.source.id: name_target(item) for item in state.documents.values()}
-    for violation in chain.from_iterable(run.baseline_match.new):
-        identity = build_finding_key(violation, state.documents), violation.message
-        # The location of a field that is not traced has the id of its source as the remote file.
-        related = (item.location.remote_file for item in violation.related)
-        for source in {violation.ref.object.source, *related} & targets.keys():
-            yield targets[source], violation.severity, identity

@@ -9,7 +9,8 @@ directory that a glob now matches. Suppose that a commit edits one tag in an app
     footprints  their names in their namespaces, which the Deployment's autoscaler reads
 
 A new LimitRange would select its whole namespace, and a new PriorityClass its cluster. An
-operator's Deployment or configuration selects the custom resources whose model reads it.
+operator's Deployment or configuration selects the custom resources whose model reads it. A new CRD
+loads the charts that test for its API group, which then differ like any other changed part.
 """
 
 from __future__ import annotations
@@ -22,7 +23,9 @@ from typing import TypeAlias, TypeVar
 
 from qoslint.analysis.priorities import iter_priorities
 from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
+from qoslint.cluster.mutation.policies import VALIDATING_KINDS
 from qoslint.config.loader import Config
+from qoslint.core.fields import get_field, get_str
 from qoslint.core.gaps import Cause
 from qoslint.core.grouping import group_by
 from qoslint.core.progress import stage
@@ -46,7 +49,7 @@ from qoslint.project.selection.types import (
     name_target,
 )
 from qoslint.project.state import ProjectState
-from qoslint.render.parsing import UnreadReason
+from qoslint.render.parsing import UnreadReason, get_kind
 from qoslint.render.records import ChartSpec
 from qoslint.source.document import Document, Route, SkippedDocument
 from qoslint.source.encoding import read_text
@@ -254,8 +257,48 @@ def _load_changed_parts(before: RevisionLoader, after: RevisionLoader) -> set[_P
         plans = before.discovery.plan, after.discovery.plan
         _load_parts(before, parts)
         _load_parts(after, parts)
+        _load_api_testers((before, after), parts)
         if before.discovery.plan is plans[0] and after.discovery.plan is plans[1]:
             return parts
+
+
+def _load_api_testers(revisions: Sequence[RevisionLoader], parts: set[_PartName]) -> None:
+    """Load the charts that may test for an API that the changed parts add or remove.
+
+    Only a loaded chart is told about the CRDs of its cluster, which then changes its digest.
+    """
+    selectors = [*map(_build_selector, revisions)]
+    indexes = []
+    for revision, selector in zip(revisions, selectors, strict=True):
+        indexes.append(_index_apis(selector, _iter_documents(revision, parts)))
+    groups: set[str] = set()
+    clusters: frozenset[str] = frozenset()
+    for api, footprint in _iter_differences(*indexes):
+        groups.add(api.partition("/")[0])
+        clusters |= footprint.clusters
+    if not groups:
+        return
+    for revision, selector in zip(revisions, selectors, strict=True):
+        testers = []
+        for part in revision.discovery.plan.skipped:
+            is_in_clusters = may_overlap(clusters, selector.router.find_names(part.route))
+            if is_in_clusters and part.may_test_for(groups):
+                testers.append(part)
+        if testers:
+            revision.load_parts(testers)
+
+
+def _index_apis(
+    selector: Selector, documents: Iterable[Document | SkippedDocument]
+) -> dict[Hashable, tuple[str, Footprint]]:
+    """Index the APIs that CRDs add, with the footprints of the CRDs, by where the APIs exist."""
+    index: dict[Hashable, tuple[str, Footprint]] = {}
+    for document in documents:
+        if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
+            place = name_target(document), selector.locate_route(document.source.route)
+            for api in read_crd_apis(document.text):
+                index[place, api] = api, selector.reader.read_effect(document)
+    return index
 
 
 def _load_other_deployments(before: Plan, after: RevisionLoader) -> None:
@@ -428,12 +471,19 @@ def _index_objects(
         footprint, info = selector.reader.read_effect(document), document.source.rendered
         settings = info and (info.apply_method, info.doubts, info.is_partial)
         place = selector.locate_route(document.source.route), footprint.namespaces
-        identity = identify_document(document)
-        if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
-            # Every upgrade edits its labels, but other charts can test only for its APIs.
-            identity = name_target(document), read_crd_apis(document.text)
-        index[identity, place, settings] = document, footprint
+        index[_identify_effect(document), place, settings] = document, footprint
     return index
+
+
+def _identify_effect(document: Document | SkippedDocument) -> Hashable:
+    """Identify an object without the labels that every upgrade edits, if nothing reads them."""
+    if isinstance(document, SkippedDocument):
+        if document.kind == CRD_KIND:
+            return name_target(document), read_crd_apis(document.text)
+    elif (kind := get_kind(document.data)) in VALIDATING_KINDS:
+        name, spec = get_str(document.data, "metadata", "name"), get_field(document.data, "spec")
+        return name_target(document), kind, name, repr(spec)
+    return identify_document(document)
 
 
 def _iter_touched(

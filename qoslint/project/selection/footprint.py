@@ -31,7 +31,6 @@ from qoslint.render.summary import ANY, ANY_LINK, TargetSummary
 from qoslint.render.target import RenderTarget
 from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
 from qoslint.source.paths import PathSet
-from qoslint.source.stream import CRD_KIND
 
 _NAMESPACE_WIDE_KINDS = ("LimitRange", "ResourceQuota", "Namespace")
 _CHART_LOCAL_KINDS = frozenset({"MutatingWebhookConfiguration"})
@@ -85,8 +84,6 @@ class FootprintReader:
     def read_effect(self, document: Document | SkippedDocument) -> Footprint:
         """Return the footprint of a change to a document, which can reach other clusters."""
         footprint, route = self.read_document(document), document.source.route
-        if isinstance(document, SkippedDocument) and document.kind == CRD_KIND:
-            footprint = replace(footprint, is_cluster_wide=True)  # Charts test for CRDs.
         summary = _summarize(document, self._kind_filter)
         if self._context_paths.contains(route.file) or self.may_apply_anywhere(summary, route):
             return replace(footprint, clusters=frozenset([ANY]))

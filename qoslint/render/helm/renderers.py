@@ -6,7 +6,7 @@ import json
 import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
@@ -101,7 +101,8 @@ def find_embedded_command() -> tuple[str, ...]:
     return (sys.executable, "-I", "-S", str(EMBEDDED_SCRIPT), directory)
 
 
-def _query_embedded_version(command: Sequence[str], directory: Path) -> str:
+@cache
+def _query_embedded_version(command: tuple[str, ...], directory: Path) -> str:
     """Return the SDK's Helm version, such as `4.2.3`, or "" if it cannot be loaded."""
     result = process.run_process(
         command,
@@ -285,10 +286,12 @@ def find_helm_executables(root: Path) -> Iterator[HelmRenderer | RejectedProgram
         if isinstance(candidate, RejectedProgram):
             yield candidate
         else:
-            yield _probe_executable(str(candidate))
+            yield _probe_executable(str(candidate), candidate.stat().st_mtime_ns)
 
 
-def _probe_executable(path: str) -> HelmRenderer | RejectedProgram:
+@cache
+def _probe_executable(path: str, _modified: int) -> HelmRenderer | RejectedProgram:
+    """Ask a program for its version. Only a program that was replaced is asked again."""
     version = query_executable_version((path,), Path("/"))
     if not version:
         return RejectedProgram(path, "", NO_VERSION_REASON)

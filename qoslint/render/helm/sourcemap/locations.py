@@ -53,7 +53,6 @@ def trace_charts(
 
 
 def _trace(prober: Prober, queries: Sequence[LocationQuery]) -> TrialTask[list[HelmFieldOrigin]]:
-    yield from prober.narrow({query.document.source.name for query in queries})
     fields = yield from search_keys(prober, map(_descend_to_leaf, queries))
     origins = {field: _locate_key(prober, field) for field in fields}
     in_templates = [field for field in fields if _is_in_template(prober, field, origins[field])]
@@ -65,7 +64,7 @@ def _trace(prober: Prober, queries: Sequence[LocationQuery]) -> TrialTask[list[H
         if query.part is FieldPart.PLACEMENT
     }
     names = {field.query.document.source.name for field in (*in_templates, *placements)}
-    yield from line_map.build(prober.prepared, names, prober.blanks)
+    yield from line_map.build(prober.prepared, names)
     for field in in_templates:
         document, path, part = field.query
         if isinstance(document, Document):

@@ -7,9 +7,8 @@ The source map and the search for unread values share the probe of the resource 
 
 from __future__ import annotations
 
-import copy
 import json
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
@@ -21,11 +20,9 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.render.errors import RenderError
 from qoslint.render.helm.charts import ChartTree, load_chart
 from qoslint.render.helm.preparation import copy_chart, is_copy_needed, prepare_chart
-from qoslint.render.helm.rendering import collect_templates
 from qoslint.render.helm.resource_settings import find_block
 from qoslint.render.helm.scopes import iter_own_charts
 from qoslint.render.helm.sourcemap import sentinels
-from qoslint.render.helm.sourcemap.omissions import list_omittable
 from qoslint.render.helm.sourcemap.sentinels import ValueSentinel
 from qoslint.render.helm.sourcemap.trials import (
     TrialBudget,
@@ -79,8 +76,6 @@ class Prober:
         self.budget = TrialBudget()
         self._checkout = checkout
         self._cleanup = cleanup
-        self.blanks: Mapping[tuple[str, str], str] = {}
-        """An empty text for each template that trials leave out, as `copy_chart` takes it."""
 
     @cached_property
     def reads(self) -> ValueReads:
@@ -103,25 +98,6 @@ class Prober:
             if is_in_scope and get_at_path(load_chart_defaults(chart), inner) is not None:
                 return True
         return False
-
-    def narrow(self, names: Collection[str]) -> TrialTask[None]:
-        """Leave other templates out of later trials, if the named ones render the same alone."""
-        templates = self.release.rendered.templates
-        omitted = list_omittable(templates, names, self.reads)
-        if not omitted:
-            return
-        blanks = {(item.file, item.archive_path): "" for item in omitted}
-        directory = self._copy_chart(blanks)
-        trial = TrialRender(directory, self.prepared.values)
-        # With its own budget, the check cannot cost a search one of its renders.
-        [output] = yield from render_trials(TrialBudget(), self.prepared, [trial])
-        # `helm template` trims the end of its output, whichever template comes last.
-        alone = {item.name: item.text.rstrip() for item in collect_templates(self.prepared, output)}
-        if all(
-            alone.get(item.name) == item.text.rstrip() for item in templates if item.name in names
-        ):
-            self.blanks, self._directory = blanks, directory
-            self.release = copy.copy(self.release)  # Other searches need probes of all templates.
 
     def probe_resource_keys(self) -> TrialTask[Sequence[Probe]]:
         """Probe the resource keys that are declared or that templates name, once per release."""
@@ -183,11 +159,9 @@ class Prober:
     @cached_property
     def _directory(self) -> Path:
         if is_copy_needed(self.prepared):
-            return self._copy_chart({})
+            copied = copy_chart(self.prepared, {}, keep_schema=False)
+            return self._cleanup.enter_context(copied)
         return self._checkout / self.prepared.chart.directory
-
-    def _copy_chart(self, overrides: Mapping[tuple[str, str], str]) -> Path:
-        return self._cleanup.enter_context(copy_chart(self.prepared, overrides, keep_schema=False))
 
 
 def _halve(group: Sequence[ValueSentinel]) -> Sequence[Sequence[ValueSentinel]]:

@@ -204,20 +204,15 @@ class TemplateLineMap:
         self._texts = dict(zip(*sources, strict=True))
         self._line_origins: dict[str, Sequence[TemplateLine | None]] = {}
 
-    def build(
-        self, prepared: PreparedChart, names: set[str], blanks: Mapping[tuple[str, str], str]
-    ) -> TrialTask[None]:
-        """Map the named templates with a marked render. Retry if the markers change the output.
-
-        `blanks` replaces the templates that need not be rendered.
-        """
+    def build(self, prepared: PreparedChart, names: set[str]) -> TrialTask[None]:
+        """Map the named templates with a marked render. Retry if the markers change the output."""
         budget, previous = TrialBudget(), None
         for skip_trimmed in (False, True):
             if names <= self._line_origins.keys() or budget.is_spent:
                 return
             marked = _mark_templates(self._sources, skip_trimmed=skip_trimmed)
             if marked != previous:
-                with copy_chart(prepared, {**marked, **blanks}, keep_schema=False) as directory:
+                with copy_chart(prepared, marked, keep_schema=False) as directory:
                     trial = TrialRender(directory, prepared.values)
                     self._read_markers(*(yield from render_trials(budget, prepared, [trial])))
             previous = marked

@@ -58,8 +58,6 @@ _OPAQUE_FUNCTIONS = frozenset(
 _CHOICE_FUNCTIONS = frozenset({"default", "coalesce", "ternary", "or", "and", "required"})
 """The functions that return one of their arguments unchanged."""
 _COPYING_FUNCTIONS = frozenset({"dict", "deepCopy", "mustDeepCopy", "fromYaml", "fromJson"})
-_COPY_PREFIX = "copy:"
-"""With the name of a variable, a variable that is set if the first holds a new mapping."""
 MUTATING_FUNCTIONS = frozenset(
     {"set", "unset", "merge", "mergeOverwrite", "mustMerge", "mustMergeOverwrite"}
 )
@@ -97,13 +95,10 @@ class ValueReads:
         named: Collection[Key],
         written: Collection[Key],
         steps: Sequence[Step] = (),
-        defining_files: Collection[str] = (),
     ) -> None:
         """Index the patterns."""
         self.steps = steps
         """The top-level steps of all templates."""
-        self.defining_files = defining_files
-        """Helm's names for the files that define named templates."""
         self.named = named
         """The keys that an expression evaluates, if only in a condition or to get to a child."""
         self._written = written
@@ -228,7 +223,7 @@ def _trace_scopes(
     except (RecursionError, _TooComplexError):
         return None
     named, written = _normalize(tracer.named, prefixes), _normalize(tracer.written, prefixes)
-    return ValueReads(named, written, steps, tracer.defining_files)
+    return ValueReads(named, written, steps)
 
 
 def _list_entry_points(files: Mapping[str, bytes], chart: str) -> _Files:
@@ -276,7 +271,6 @@ class _Tracer:
     def __init__(self) -> None:
         self.named: set[Key] = set()
         self.written: set[Key] = set()
-        self.defining_files: set[str] = set()
         self._definitions: dict[str, list[tuple[str, Template]]] = {}
         self._results: dict[tuple[str, _Value], tuple[_Value, list[Step]]] = {}
         self._active: set[str] = set()
@@ -290,7 +284,6 @@ class _Tracer:
         """Make the named templates of a file available."""
         for name, definition in template.definitions.items():
             self._definitions.setdefault(name, []).append((file, definition))
-            self.defining_files.add(file)
 
     def run(self, file: str, template: Template, dot: _Value, steps: list[Step]) -> _Value:
         """Add a template's steps. Return its output, which a caller can parse with `fromYaml`."""
@@ -333,12 +326,8 @@ class _Tracer:
         for name, item in zip(reversed(action.variables), (value, _COMPUTED), strict=False):
             if action.is_reassignment:
                 _extend_variable(scope, name, item)
-                for outer in scope.maps:
-                    outer.pop(_COPY_PREFIX + name, None)
             else:
                 scope[name] = item
-                is_copy = action.keyword != "range" and is_new_mapping(action.expression)
-                scope[_COPY_PREFIX + name] = _COMPUTED if is_copy else _NOTHING
         if not action.keyword:
             if action.variables == ("$_",) and _is_hidden_mutation(action.expression):
                 self.write(value)
@@ -354,7 +343,7 @@ class _Tracer:
         if isinstance(expression, Call):
             arguments = [self._evaluate(item, variables, step) for item in expression.arguments]
             self._spend(sum(map(len, arguments)))
-            _record_call(step, expression, arguments, variables)
+            _record_call(step, expression, arguments)
             result = self._call(expression, arguments, step)
             self._spend(len(result))
             if name := _get_mutated_variable(expression):
@@ -415,7 +404,6 @@ class _Tracer:
         return _COMPUTED.union(item for item in result if not isinstance(item, str))
 
     def _include_unresolved(self, pattern: str, dot: _Value, step: Step) -> _Value:
-        step.unresolved = [*step.unresolved, pattern]
         return dot | _COMPUTED  # It may write any part of its argument.
 
     def _include(self, name: str, dot: _Value, step: Step) -> _Value:
@@ -486,9 +474,7 @@ def _build_name_pattern(name: Expression) -> str:
     return ANY
 
 
-def _record_call(
-    step: Step, call: Call, arguments: Sequence[_Value], variables: _Variables
-) -> None:
+def _record_call(step: Step, call: Call, arguments: Sequence[_Value]) -> None:
     """Note in a step what a function says about the keys among its arguments."""
     match call.function, arguments:
         case ("default", [fallback, *_]) | ("coalesce" | "or", [*_, fallback]):
@@ -496,19 +482,6 @@ def _record_call(
         case "required", [messages, subject]:
             message = _list_names(messages)[0]
             step.required = [*step.required, *((message, key) for key in _list_keys(subject))]
-        case function, [_, *_] if function in MUTATING_FUNCTIONS:
-            step.mutated = [*step.mutated, *_list_mutated_keys(call, arguments, variables)]
-
-
-def _list_mutated_keys(call: Call, arguments: Sequence[_Value], variables: _Variables) -> list[Key]:
-    """Return the keys that a call changes in the values themselves, rather than in a copy."""
-    holds_copy = variables.get(_COPY_PREFIX + _get_mutated_variable(call))
-    if holds_copy or is_new_mapping(call.arguments[0]):
-        return []
-    keys = _list_keys(arguments[0])
-    if call.function in ("set", "unset") and len(arguments) > 1:
-        return [(*key, name) for key in keys for name in _list_names(arguments[1])]
-    return keys
 
 
 def is_new_mapping(expression: Expression) -> bool:

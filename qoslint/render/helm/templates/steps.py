@@ -38,10 +38,6 @@ class Step:
     """The keys that it uses if all others are unset."""
     required: Sequence[tuple[str, Key]] = ()
     """The message and the subject of each `required` call. A computed message is `ANY`."""
-    mutated: Sequence[Key] = ()
-    """The keys that it may change for other templates, with a function such as `set`."""
-    unresolved: Sequence[str] = ()
-    """Glob patterns for the files and the computed names that it includes."""
     included: Sequence[Step] = ()
     body: Sequence[Step] = ()
     otherwise: Sequence[Step] = ()

@@ -186,7 +186,7 @@ def _is_chart_default(items: Sequence[Violation]) -> bool:
 
 def _collect_related(items: Sequence[Violation], primary: Violation) -> tuple[RelatedLocation, ...]:
     """Return the other members of a keyed group, then each violation's own related locations."""
-    own = [related for item in items for related in item.related]
+    own = list(chain.from_iterable(item.related for item in items))
     if not primary.group_key:
         return tuple(dict.fromkeys(own))
     described = {primary.location, *(related.location for related in own)}

@@ -115,7 +115,9 @@ def run_rules(
     scanned = _scan_for_suppressions(checked)
     settings, config_name = config.rules, config.file.name if config.file else ""
     suppressions = tuple(collect_suppressions(scanned, settings.exceptions, config_name))
-    workloads = [item.workload for cluster in checked.clusters for item in cluster.workloads]
+    workloads = []
+    for cluster in checked.clusters:
+        workloads += [item.workload for item in cluster.workloads]
     run = run_checks(rules, lambda kind: kind.iter_subjects(check_input), workloads)
     violations = trace_for_filters(
         run.problems, state, suppressions, scanned.commented_sources, unchanged_releases
@@ -296,7 +298,8 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
     """Convert the violations of a rule run into a report."""
     documents = state.documents
     # After a crash, a baseline entry may lack its finding only because of the crash.
-    codes = () if rule_run.failed_checks else tuple(rule.page.code for rule in rule_run.rules)
+    completed = () if rule_run.failed_checks else rule_run.rules
+    codes = {rule.page.code for rule in completed}
     stale = find_stale_entries(rule_run.baseline_match.missing, codes, rule_run.scanned)
     keyed = add_line_keys(build_findings(rule_run.baseline_match.new, documents), state.read_text)
     findings = tuple(_drop_secret_fixes(finding, state) for finding in keyed)

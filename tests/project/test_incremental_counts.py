@@ -313,10 +313,10 @@ def generate_api_testers(version):
     for name, group in (("queue", "example.com"), ("other", "example.org")):
         test = f'.Capabilities.APIVersions.Has "{group}/v1"'
         memory = f"{{{{ if {test} }}}}{REJECTED}{{{{ else }}}}256Mi{{{{ end }}}}"
-        template = sources.deployment(name, "MEMORY").replace("MEMORY", memory)
-        files |= sources.chart(f"charts/{name}")
+        template = builders.deployment(name, "MEMORY").replace("MEMORY", memory)
+        files |= builders.chart(f"charts/{name}")
         files[f"charts/{name}/templates/deployment.yaml"] = template
-        files[f"argocd/{name}.yaml"] = sources.application(name, f"charts/{name}")
+        files[f"argocd/{name}.yaml"] = builders.application(name, f"charts/{name}")
     return files
 
 
@@ -362,18 +362,18 @@ expect: [{pods: {namespace: shop}, protected: true}]
 
 def generate_unsized_releases(count, memory):
     """Return releases of one build. All but app002 are BestEffort, and so are not protected."""
-    files = sources.chart("charts/web")
-    template = json.loads(sources.deployment("{{ .Release.Name }}"))
+    files = builders.chart("charts/web")
+    template = json.loads(builders.deployment("{{ .Release.Name }}"))
     template["spec"]["template"]["spec"]["containers"][0]["resources"] = "RESOURCES"
     text = json.dumps(template).replace('"RESOURCES"', "{{ toJson .Values.resources }}")
     files["charts/web/templates/deployment.yaml"] = text
     files["charts/web/values.yaml"] = "resources: {}\n"
-    files["clusters/prod/source.yaml"] = sources.GIT_REPOSITORY
-    files["clusters/prod/apps.yaml"] = sources.flux_kustomization("apps", "apps")
+    files["clusters/prod/source.yaml"] = builders.GIT_REPOSITORY
+    files["clusters/prod/apps.yaml"] = builders.flux_kustomization("apps", "apps")
     names = list_names(count)
     files["apps/kustomization.yaml"] = json.dumps({"resources": [f"{name}.yaml" for name in names]})
     for name in names:
-        files[f"apps/{name}.yaml"] = sources.helm_release(name, memory if name == "app002" else "")
+        files[f"apps/{name}.yaml"] = builders.helm_release(name, memory if name == "app002" else "")
     return files
 
 
@@ -395,7 +395,7 @@ def test_nodes_and_expectations_add_no_runs_of_helm(tmp_path, monkeypatch):
 def test_new_finding_of_an_unchanged_release_is_traced(repository):
     before = generate_releases(3, "512Mi")
     _, report = check_edit(
-        repository, before, {"platform/limits.yaml": sources.limit_range("300Mi")}
+        repository, before, {"platform/limits.yaml": builders.limit_range("300Mi")}
     )
     errors = [item for item in report["findings"] if item["severity"] == "error"]
     assert [item["at"]["file"] for item in errors] == ["apps/app002/release.yaml"]
@@ -406,11 +406,14 @@ def test_new_finding_of_an_unchanged_release_is_traced(repository):
 def test_helm_is_asked_for_its_version_once(repository):
     before, after = generate_releases(3, "512Mi"), generate_releases(3, "1Gi")
     repository.write(before).commit()
-    subprocess.run(["git", "remote", "add", "origin", sources.URL], cwd=repository.root, check=True)
+    subprocess.run(
+        ["git", "remote", "add", "origin", builders.URL], cwd=repository.root, check=True
+    )
     repository.write(after)
     command = [sys.executable, "-m", "qoslint", "check", "--since=HEAD", "--no-cache", "--debug"]
     run = subprocess.run(command, cwd=repository.root, capture_output=True, text=True, check=True)
-    assert run.stderr.count("(embedded Helm) version") == 1
+    log = " ".join(run.stderr.split())  # Long lines are wrapped.
+    assert log.count("(embedded Helm) version") == 1
 
 
 @pytest.mark.parametrize(

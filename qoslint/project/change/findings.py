@@ -219,8 +219,8 @@ class _BaseOccurrences:
     @cached_property
     def _placed_files(self) -> set[tuple[str, str]]:
         """Each file of the base revision, with each cluster or variant that has its objects."""
-        return {
-            (obj.document.source.path, item.cluster.name)
-            for item in self._compared.base.all_clusters
-            for obj in item.cluster.objects
-        }
+        placed: set[tuple[str, str]] = set()
+        for item in self._compared.base.all_clusters:
+            name = item.cluster.name
+            placed.update((obj.document.source.path, name) for obj in item.cluster.objects)
+        return placed

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.errors import QoslintError
@@ -83,7 +84,7 @@ def _check_against_parents(
     first, *others = (_check_against(pair, cluster, needs, shared) for pair in pairs)
     report = first.result.report
     for other in (item.result.report for item in others):
-        keys = {key for finding in other.findings for key in finding.occurrences}
+        keys = set(chain.from_iterable(finding.occurrences for finding in other.findings))
         identities = {gap.identity for gap in other.coverage.gaps}
         gaps = [gap for gap in report.coverage.gaps if gap.identity in identities]
         report = replace(
@@ -334,7 +335,10 @@ def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tup
             dropped.append(finding)
         else:
             kept.append(finding)
-    return tuple(_inherit_gaps(item, dropped) if item.rule in codes else item for item in kept)
+    for index, finding in enumerate(kept):
+        if finding.rule in codes:
+            kept[index] = _inherit_gaps(finding, dropped)
+    return tuple(kept)
 
 
 def _inherit_gaps(finding: Finding, dropped: Iterable[Finding]) -> Finding:

@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
+from itertools import chain
 
 from qoslint.cluster.manifests.suppressions import NewSuppression, SuppressionForm
 from qoslint.config.loader import Config
@@ -104,7 +105,7 @@ def _describe_inline_suppressions(change: AuditedChange) -> Iterator[CheckSubjec
             by_line[location, scoped.suppression.reason, scoped.suppression.until].append(scoped)
 
     for (location, _, _), group in by_line.items():
-        violations = [violation for scoped in group for violation in hidden[scoped]]
+        violations = list(chain.from_iterable(hidden[scoped] for scoped in group))
         findings = build_findings(group_violations(violations), change.head_state.documents)
         first = group[0]
         new = NewSuppression(

@@ -222,7 +222,7 @@ def _narrow_to_readers(
     footprints = changed - operators
     footprints.update(replace(item, is_cluster_wide=False) for item in operators)
     for keywords, group in group_by(operators, lambda item: item.operator_keywords).items():
-        clusters = frozenset(name for item in group for name in item.clusters)
+        clusters = frozenset(chain.from_iterable(item.clusters for item in group))
         for revision in revisions:
             kinds = revision.request.config.plugins.kinds.find_readers(keywords)
             footprints.update(_load_kinds(revision, kinds, clusters))
@@ -305,10 +305,10 @@ def _load_other_deployments(before: Plan, after: RevisionLoader) -> None:
     """Load the targets that still read the inputs of a removed entry point; see `diff.coverage`."""
     plan = after.discovery.plan
     entry_points = {item.route.file for item in plan.targets}
-    removed = (item for item in before.targets if item.declared_by)
-    inputs = {
-        file for item in removed if item.route.file not in entry_points for file in item.inputs
-    }
+    inputs: set[str] = set()
+    for target in before.targets:
+        if target.declared_by and target.route.file not in entry_points:
+            inputs.update(target.inputs)
     if parts := [
         part for part in plan.skipped if part.target and not inputs.isdisjoint(part.target.inputs)
     ]:
@@ -341,11 +341,11 @@ def _index_unread_files(revision: RevisionLoader) -> dict[Hashable, str]:
         UnreadReason.CONFIG: discovery.skipped.get(UnreadReason.CONFIG, ()),
         Cause.UNSUPPORTED: discovery.tool_files,
     }
-    return {
-        (reason, file, revision.tree.identify(file)): file
-        for reason, files in unread.items()
-        for file in files
-    }
+    index: dict[Hashable, str] = {}
+    for reason, files in unread.items():
+        for file in files:
+            index[reason, file, revision.tree.identify(file)] = file
+    return index
 
 
 def _load_parts(revision: RevisionLoader, changed: set[_PartName]) -> None:
@@ -494,11 +494,10 @@ def _iter_touched(
     sources = (item.source for item in revision.discovery.documents)
     path_filter = PathFilter(edited, sources, plan.layout.kustomizations)
     # Values can come from other objects than the release's deployer.
-    releases = {
-        (target.name, target.route)
-        for target in plan.targets
-        if not all(layer.is_file for layer in target.values_layers)
-    }
+    releases = set()
+    for target in plan.targets:
+        if not all(layer.is_file for layer in target.values_layers):
+            releases.add((target.name, target.route))
     for document in documents:
         is_release = name_target(document) in releases
         if is_release or path_filter.has_document(document.source, document.number):

@@ -229,7 +229,9 @@ class FootprintReader:
         provides = set(hash_links(kinds - {""}))
         if not kinds.isdisjoint(_NAMESPACE_WIDE_KINDS):
             provides.add(ANY_LINK)
-        reads = hash_links(other for kind in kinds for other in lookups.get(kind, ()))
+        reads: set[int] = set()
+        for kind in kinds:
+            reads.update(hash_links(lookups.get(kind, ())))
         return frozenset(provides), frozenset(reads)
 
 

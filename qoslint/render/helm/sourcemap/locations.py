@@ -46,10 +46,11 @@ def trace_charts(
     traced = search_releases(
         checkout, renderer, [*queries], lambda prober: _trace(prober, queries[prober.release])
     )
-    return [
-        origins or [_locate_template(release, field) for field in fields]
-        for origins, (release, fields) in zip(traced, queries.items(), strict=True)
-    ]
+    results = []
+    for origins, (release, fields) in zip(traced, queries.items(), strict=True):
+        # If the search fails, the template is the nearest certain location.
+        results.append(origins or [_locate_template(release, field) for field in fields])
+    return results
 
 
 def _trace(prober: Prober, queries: Sequence[LocationQuery]) -> TrialTask[list[HelmFieldOrigin]]:

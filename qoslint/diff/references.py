@@ -81,10 +81,18 @@ _SOURCE_FIELDS = (
 class Provider(NamedTuple):
     """What satisfies a reference."""
 
-    file: str = ""
-    """Its file in the repository; "" if it is built in, or comes from outside."""
+    source: KubeObject | str = ""
+    """The object, or only its file."""
     target: str = ""
     """The name of the target that renders it, if there is one."""
+
+    @property
+    def file(self) -> str:
+        """Its file in the repository; "" if it is built in, or comes from outside.
+
+        Finding a template can render the chart again, so read this only for a broken reference.
+        """
+        return self.source if isinstance(self.source, str) else _locate_file(self.source)
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,7 +273,7 @@ class ReferenceReader:
                 return Provider()
             is_undeployed = graph.is_unreached(obj.route) and not obj.is_under(self.context)
             if not (is_undeployed and graph.find_clusters(user)):
-                return Provider(_locate_file(obj), obj.target.name)
+                return Provider(obj, obj.target.name)
         return None
 
     def _iter_source_references(
@@ -315,7 +323,7 @@ class ReferenceReader:
         sources, plan = defaultdict(list), self.discovery.plan
         for obj in self.inventory.non_workloads:
             if obj.group == "source.toolkit.fluxcd.io":
-                provider = Provider(_locate_file(obj), obj.target.name)
+                provider = Provider(obj, obj.target.name)
                 sources[obj.kind, obj.name].append((obj.namespace, obj.route, provider))
         routes = {str(target.route): target.route for target in plan.targets}
         for item in plan.gitops_objects:

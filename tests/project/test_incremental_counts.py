@@ -364,9 +364,11 @@ def generate_unsized_releases(count, memory):
     """Return releases of one build. All but app002 are BestEffort, and so are not protected."""
     files = builders.chart("charts/web")
     template = json.loads(builders.deployment("{{ .Release.Name }}"))
-    template["spec"]["template"]["spec"]["containers"][0]["resources"] = "RESOURCES"
+    pod = template["spec"]["template"]["spec"]
+    pod["containers"][0]["resources"] = "RESOURCES"
     text = json.dumps(template).replace('"RESOURCES"', "{{ toJson .Values.resources }}")
     files["charts/web/templates/deployment.yaml"] = text
+    files["charts/web/templates/autoscaler.yaml"] = builders.autoscaler("{{ .Release.Name }}")
     files["charts/web/values.yaml"] = "resources: {}\n"
     files["clusters/prod/source.yaml"] = builders.GIT_REPOSITORY
     files["clusters/prod/apps.yaml"] = builders.flux_kustomization("apps", "apps")

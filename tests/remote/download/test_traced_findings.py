@@ -65,7 +65,7 @@ def test_comment_still_suppresses_the_note(check, repository):
 def test_change_reports_the_note_on_its_line(check, repository):
     repository.write({"web/values.yaml": "app:\n  resources: {} # none\n"})
     output, probed = check("--since", "HEAD")
-    assert output.startswith(SUMMARY.format("1 pod", "1 chart"))
+    assert output.startswith("note QOS103 web/values.yaml:2:3: Pod default/web-web is BestEffort")
     assert probed == {"web"}
 
 

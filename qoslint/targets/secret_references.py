@@ -31,12 +31,16 @@ def hide_secrets(output: RenderOutput, secrets: Collection[str], read: TextReade
     # The longest comes first, because one secret can be the start of another.
     repeated = sorted((secret for secret in secrets if secret in content), key=len, reverse=True)
     ranges: dict[str, InputRange] = {}
+    references: dict[str, str] = {}
     for secret in repeated[:_MAX_REFERENCES]:
         if found := _find_in_inputs(secret, output.inputs, read):
-            ranges[secret] = found
+            file, start, end = found
+            # A line of a Secret's YAML can equal an item of a list, which must remain one.
+            marker = "- " if secret.startswith("- ") else ""
+            references[secret] = f"{marker}{_PREFIX}{len(ranges)}-"
+            ranges[secret] = file, start + len(marker), end
     if not ranges:
         return output
-    references = {secret: f"{_PREFIX}{number}-" for number, secret in enumerate(ranges)}
     pattern = re.compile("|".join(map(re.escape, ranges)))
     texts = _substitute(output, pattern, lambda match: references[match[0]])
     return output._replace(texts=texts, secret_ranges=tuple(ranges.values()))

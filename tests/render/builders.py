@@ -1,5 +1,7 @@
 """The inputs and helpers that the tests of this directory share."""
 
+import sys
+
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.project.api import Project
@@ -81,6 +83,14 @@ OVERLAY = {
               envFrom: [{secretRef: {name: s}}, {configMapRef: {name: c}}]
         """,
 }
+
+
+def _record_process(event, arguments):
+    if event == "subprocess.Popen":
+        STARTED_COMMANDS.append(arguments[1])
+
+
+sys.addaudithook(_record_process)
 
 
 def make_application(name, path):

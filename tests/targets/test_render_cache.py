@@ -73,6 +73,32 @@ def test_output_that_repeats_secret_is_cached_without_it(repository, run):
     assert all(CANARY.encode() not in file.read_bytes() for file in run.directory.iterdir())
 
 
+def test_secret_line_that_equals_a_list_item_is_cached_without_it(repository, run):
+    repository.write(CHART)
+    template = f"""\
+apiVersion: v1
+kind: Secret
+metadata: {{name: routes}}
+stringData:
+  routes.yaml: |
+    - {CANARY}
+---
+apiVersion: v1
+kind: Pod
+metadata: {{name: router}}
+spec:
+  containers:
+  - name: router
+    args:
+    - first
+    - {CANARY}
+    image: router:1
+"""
+    (repository.root / "charts/web/templates/router.yaml").write_text(template)
+    assert_second_run_is_cached(run)
+    assert all(CANARY.encode() not in file.read_bytes() for file in run.directory.iterdir())
+
+
 def test_cluster_secret_is_cached_without_its_data(repository, run):
     objects = f"""
         apiVersion: v1

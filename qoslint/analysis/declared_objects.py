@@ -79,7 +79,7 @@ class DeclaredObject:
     workloads: Collection[Workload] = ()
     kind: WorkloadKind | None = None
     unused_defaults: tuple[AuthoredQuantity, ...] = ()
-    """In a chart's defaults, each request above its limit that no pod gets, and that limit."""
+    """The pairs of a request and a lower limit in a chart's defaults that no pod gets."""
 
     @property
     def is_unread_values(self) -> bool:

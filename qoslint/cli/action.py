@@ -230,11 +230,12 @@ def _publish_summary(result: CheckResult, status: int, options: CheckOptions, jo
 
 def _find_files_url(job: Job) -> str:
     """Return the address of the commit that is checked out, whose lines the findings refer to."""
-    server, repository = (
-        job.variables.get(f"GITHUB_{key}") for key in ("SERVER_URL", "REPOSITORY")
-    )
+    server = job.variables.get("GITHUB_SERVER_URL")
+    repository = job.variables.get("GITHUB_REPOSITORY")
     root = find_git_root(Path.cwd())
-    commit = root and server and repository and find_commit(find_git(root), "HEAD")
+    if not (root and server and repository):
+        return ""
+    commit = find_commit(find_git(root), "HEAD")
     return f"{server}/{repository}/blob/{commit}/" if commit else ""
 
 

@@ -1,4 +1,4 @@
-"""The step before a command writes a file that is meant to be committed."""
+"""Hide a file from Flux and Argo CD before a command writes it into the repository."""
 
 from __future__ import annotations
 

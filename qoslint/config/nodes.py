@@ -299,16 +299,11 @@ def override_nodes(
         return tuple(profiles)
 
     selected -= files.keys()
-    updated = tuple(
-        spec._replace(
-            nodes=(
-                *(node for node in spec.nodes if node.name in selected),
-                *parse_profiles(spec.kubernetes),
-            )
-        )
-        for spec in clusters
-    )
-    return updated, tuple(file.document for file in files.values() if file.document)
+    updated = []
+    for cluster in clusters:
+        kept = [node for node in cluster.nodes if node.name in selected]
+        updated.append(cluster._replace(nodes=(*kept, *parse_profiles(cluster.kubernetes))))
+    return tuple(updated), tuple(file.document for file in files.values() if file.document)
 
 
 def _read_node_argument(

@@ -267,7 +267,7 @@ class Cause(StrEnum):
 
 
 class Advice(NamedTuple):
-    """The words for a failure whose cause is known better than its `Cause` says."""
+    """A wording and a remedy for one failure, which replace the general ones of its `Cause`."""
 
     wording: str
     remedy: str

@@ -251,11 +251,9 @@ def _attach_lifeline(reader: int, group: int) -> None:
 
 def _build_isolated_environment(home: str, limits: ProcessLimits) -> dict[str, str]:
     """Return environment variables that hide the user's files and block HTTP requests."""
-    proxies = {
-        name: _DEAD_PROXY
-        for key in ("http_proxy", "https_proxy", "all_proxy")
-        for name in (key, key.upper())
-    }
+    proxies = {}
+    for name in ("http_proxy", "https_proxy", "all_proxy"):
+        proxies[name] = proxies[name.upper()] = _DEAD_PROXY
     return {
         **proxies,
         "HOME": home,

@@ -58,7 +58,10 @@ class Fault(Enum):
 
     @property
     def is_only_listed(self) -> bool:
-        """Whether it is never a finding. Report each cause once, and allow a commit offline."""
+        """Whether the fault is only a gap, and never a finding.
+
+        The cause of a consequence has its own finding, and being offline must not block a commit.
+        """
         return self in (Fault.CONSEQUENCE, Fault.OFFLINE_HOOK)
 
 

@@ -91,11 +91,10 @@ def find_lost_objects(
             continue
         old, new = before.cluster, (after or before).cluster
         objects = after.cluster.objects if after else ()
-        kept = {
-            (obj.kind, name)
-            for obj in objects
-            for name in (obj.origin_file, new.qualified_name(obj))
-        }
+        kept: set[tuple[str, str]] = set()
+        for item in objects:
+            kept.add((item.kind, item.origin_file))
+            kept.add((item.kind, new.qualified_name(item)))
         workloads = {item.workload.object for item in before.workloads}
         for obj in old.objects:
             name = old.qualified_name(obj)

@@ -113,7 +113,10 @@ def pair_workloads(clusters: ClusterPair) -> Iterator[WorkloadPair]:
             removed, added, key, allow_duplicates=change_type is WorkloadChangeType.RETAINED
         )
         for before, after in matches:
-            is_stated_only = change_type is WorkloadChangeType.MOVED and _is_placed(before, after)
+            is_stated_only = (
+                change_type is WorkloadChangeType.MOVED
+                and _has_newly_stated_namespace(before, after)
+            )
             kept = WorkloadChangeType.RETAINED if is_stated_only else change_type
             yield WorkloadPair(before, after, kept)
         matched = {evaluated for match in matches for evaluated in match}
@@ -177,7 +180,7 @@ def _key_by_containers(evaluated: EvaluatedWorkload) -> Hashable:
     return obj.group, obj.kind, evaluated.namespace, obj.target, names
 
 
-def _is_placed(before: EvaluatedWorkload, after: EvaluatedWorkload) -> bool:
+def _has_newly_stated_namespace(before: EvaluatedWorkload, after: EvaluatedWorkload) -> bool:
     """Return whether the configuration only states a namespace that was unknown before."""
     obj = after.workload.object
     rendered = obj.document.source.rendered

@@ -75,6 +75,7 @@ def _is_ever_rejected(change: WorkloadChange) -> bool:
 
 
 def _rank_harm(change: WorkloadChange) -> int:
+    """Put rejected pods first, then weaker QoS classes, exposed pods, other edits and the rest."""
     before, after = change.before, change.after
     if after and after.admitted is False:
         return 0

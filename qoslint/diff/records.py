@@ -135,7 +135,7 @@ class ExposureChange(StrEnum):
 
     EXPOSED = "exposed"
     FURTHER_EXPOSED = "furtherExposed"
-    """The pod was already exposed, and now is through a container that could not exceed before."""
+    """The pod was already exposed, and now another of its containers can exceed its request."""
     PROTECTED = "protected"
 
 

@@ -444,16 +444,18 @@ def find_new_undefined_variables(
     """Yield each undefined variable that its Kustomization did not have at the base."""
     old_targets = group_by(base.targets, lambda target: target.name)
     for target in head.targets:
-        namesakes = old_targets.get(target.name, ()) if target.undefined_variables else ()
+        if not target.undefined_variables:
+            continue
+        namesakes = old_targets.get(target.name, ())
         same_route = [old for old in namesakes if old.route == target.route]
+        if any(old.is_skipped for old in same_route):
+            continue  # A target that is not loaded at the base is not affected by the change.
         known: set[str] = set()
         for old in same_route or namesakes:
             known.update(name for name, _ in old.undefined_variables)
-        # A target that is not loaded at the base is not affected by the change.
-        if not any(old.is_skipped for old in same_route):
-            for name, use in target.undefined_variables:
-                if name not in known:
-                    yield target, name, use
+        for name, use in target.undefined_variables:
+            if name not in known:
+                yield target, name, use
 
 
 def _has_new_unknown_output(

@@ -197,11 +197,11 @@ def _is_rejected_by_limit_range(
 
 
 def _has_rejecting_quota(scope_diff: ScopeDiff, outcomes: Sequence[AdmissionOutcome]) -> bool:
-    return any(
-        _is_rejected_by_quota(group.strictest, outcome, scope_diff.after.features)
-        for group in (*scope_diff.before.quota_groups, *scope_diff.after.quota_groups)
-        for outcome in outcomes
-    )
+    for group in (*scope_diff.before.quota_groups, *scope_diff.after.quota_groups):
+        for outcome in outcomes:
+            if _is_rejected_by_quota(group.strictest, outcome, scope_diff.after.features):
+                return True
+    return False
 
 
 def _has_quota_effect(

@@ -213,7 +213,7 @@ def _outline_chart(tree: WorkTree, path: str) -> Fields:
     if not get_str(data, "name"):
         return {}
     dependencies = [
-        {key: get_str(item, key) for key in ("name", "alias")}
+        {"name": get_str(item, "name"), "alias": get_str(item, "alias")}
         for item in iter_mappings(get_field(data, "dependencies"))
     ]
     return {key: get_str(data, key) for key in ("name", "type")} | {"dependencies": dependencies}

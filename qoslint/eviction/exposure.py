@@ -62,6 +62,7 @@ def list_exposing_bounds(pod: Pod, features: Features) -> list[MemoryBounds]:
     exposing = [item for item in pod_level or containers if item.can_exceed_request]
 
     def get_order(item: MemoryBounds) -> tuple[int, int]:
+        # Without a limit the excess is unlimited, so those go first, the largest request first.
         if item.limit.nanos:
             return 1, item.request.nanos - item.limit.nanos
         return 0, -item.request.nanos

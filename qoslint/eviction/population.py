@@ -193,7 +193,7 @@ def _estimate_needs(member: NodePod) -> Requests:
 
 
 def is_absent_hook(evaluated: EvaluatedWorkload, kubelet: Kubelet) -> bool:
-    """Return whether a workload is a hook that neither an export nor the profile has."""
+    """Return whether a workload is a hook that is neither exported nor named by the profile."""
     obj, labels = evaluated.workload.object, evaluated.workload.pod_labels
     if not is_hook(evaluated) or obj.is_exported:
         return False

@@ -325,8 +325,9 @@ def select_node(
         UsageError: A name is unknown, or no profile decides between several clusters.
     """
     candidates = [cluster for cluster in clusters if cluster.evaluations]
-    for name in plan.workloads[:1]:
-        candidates = list(dict.fromkeys(owner for _, owner in find_workload(name, clusters)))
+    if plan.workloads:
+        found = find_workload(plan.workloads[0], clusters)
+        candidates = list(dict.fromkeys(owner for _, owner in found))
     if not candidates:
         candidates = [cluster for cluster in clusters if cluster.kubelets]
     if not candidates:

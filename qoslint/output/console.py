@@ -239,7 +239,7 @@ def _shrink_widths(widths: list[int], columns: Sequence[Column], available: int)
         # The widest column with the highest `shrink` gives way, until it reaches its minimum.
         priorities = [
             (column.shrink if width > column.min_width else 0, width)
-            for column, width in zip(columns, widths, strict=True)
+            for column, width in zip(columns, widths, strict=False)
         ]
         index = priorities.index(max(priorities))
         widths[index] = max(widths[index] - 1, 1)

@@ -32,6 +32,7 @@ class SemanticVersion(NamedTuple):
     @property
     def sort_key(self) -> tuple[object, ...]:
         """The key that orders versions by precedence."""
+        # Numbers are compared as numbers, and go before any identifier with a letter.
         identifiers = tuple(
             (0, int(part), "") if part.isdigit() else (1, 0, part)
             for part in self.prerelease.split(".")

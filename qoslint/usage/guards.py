@@ -148,7 +148,11 @@ class Guards:
             return False
         if self._explain_missing_history() or self._explain_narrow_scope():
             return False
-        return not any(self._list_heaps(container) != [] for container in self._iter_containers())
+        for container in self._iter_containers():
+            heaps = self._list_heaps(container)
+            if heaps is None or heaps:  # None stands for a JVM whose heap is not declared.
+                return False
+        return True
 
     def _ignore_cache(
         self, wanted: Amounts, formula: Callable[[int], Amounts]

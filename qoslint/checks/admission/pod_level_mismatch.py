@@ -103,10 +103,10 @@ def _iter_container_defaults(workload: WorkloadView) -> Iterator[AdmissionStep]:
 
 
 def _describe_defaults(steps: Iterable[AdmissionStep]) -> str:
-    return join_with_and(
-        f"{limit_range} sets default {_join_settings(group)}"
-        for limit_range, group in groupby(steps, key=lambda step: step.actor)
-    )
+    clauses = []
+    for limit_range, group in groupby(steps, key=lambda step: step.actor):
+        clauses.append(f"{limit_range} sets default {_join_settings(group)}")
+    return join_with_and(clauses)
 
 
 def _join_settings(steps: Iterable[AdmissionStep]) -> str:

@@ -51,11 +51,10 @@ def command(directory: str, package: str | None, output: Output) -> int:
     validate_pack(pack)
     plugins = _isolate_pack(pack, all_plugins)
     codes = {page.code for page in load_pages(plugins.rule_packs)}
-    results = [
-        _ExampleResult(file=page.file, title=title, failures=list(failures))
-        for page in pack.parsed_pages
-        for title, failures in verify_examples(page, codes, plugins)
-    ]
+    results = []
+    for page in pack.parsed_pages:
+        for title, failures in verify_examples(page, codes, plugins):
+            results.append(_ExampleResult(file=page.file, title=title, failures=list(failures)))
     output.print(results, _render_results)
     return int(any(result["failures"] for result in results))
 

@@ -140,7 +140,7 @@ class Cluster:
                 yield target.name
 
     def find_unbuilt_definer(self, kind: str, name: str) -> str:
-        """Return the name of a failed target of this cluster that has an object, or else ""."""
+        """Return the name of a failed target of this cluster that defines this object, or ""."""
         for target in self.inventory.find_unbuilt_definers(kind, name):
             if self.contains(target.route):
                 return target.name

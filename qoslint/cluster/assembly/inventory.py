@@ -193,7 +193,7 @@ class Inventory:
         return objects
 
     def find_unbuilt_definers(self, kind: str, name: str) -> list[TargetStatus]:
-        """Return the targets that did not render, and that have an object among their inputs."""
+        """Return the targets that did not render, and whose input files define this object."""
         return [target for target, names in self._list_unbuilt_names(kind) if name in names]
 
     def _list_unbuilt_names(self, kind: str) -> list[tuple[TargetStatus, frozenset[str]]]:

@@ -75,11 +75,10 @@ def load_policies(
                 Gap(Cause.GENERATED_POLICY, subject, source.file, line, f"{subject} {problem}.")
             )
 
-    size_objects = {
-        size: tuple(filter(size.matches, find_objects((size.group, size.kind))))
-        for injector in spec.injectors
-        for size in injector.size_sources
-    }
+    size_objects = {}
+    for injector in spec.injectors:
+        for size in injector.size_sources:
+            size_objects[size] = tuple(filter(size.matches, find_objects((size.group, size.kind))))
     webhooks = Webhooks(
         spec.injectors,
         namespaces,

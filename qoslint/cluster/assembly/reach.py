@@ -82,12 +82,10 @@ class ScopeIndex:
         local = self._select_local(workload, namespaces)
         overridden = [self._shared_by_name[name] for name in local if name in self._shared_by_name]
         # A target that defines the same workload is an alternative to this one.
-        doubtful = [
-            obj
-            for target in sorted(rivals)
-            for obj in self._shared_by_target[target]
-            if self._resolve_namespace(obj) in namespaces
-        ]
+        doubtful: list[KubeObject] = []
+        for rival in sorted(rivals):
+            shared = self._shared_by_target[rival]
+            doubtful += (item for item in shared if self._resolve_namespace(item) in namespaces)
         possible = [obj for obj in doubtful if self._identify(obj) not in local]
         for obj in self._iter_possible(workload, namespaces):
             # It would only replace an object that is known to apply.

@@ -129,7 +129,8 @@ class _PathReader:
             return [_COMPUTED]
         if len(branches := _split(tokens, ":")) > 1:
             # Each `?` follows a condition, which does not matter: any branch may be taken.
-            return [text for item in branches for text in self.expand(_split(item, "?")[-1])]
+            results = [_split(item, "?")[-1] for item in branches]
+            return [text for result in results for text in self.expand(result)]
         if len(operands := _split(tokens, "+")) > 1:
             texts = [""]
             for suffixes in map(self.expand, operands):

@@ -133,7 +133,7 @@ class Injector:
     ignores_invalid: bool
     empty_unsets: bool
     own_config: Mapping[str, Sequence[str]]
-    """The keys that only the injector reads, by the name of their ConfigMap, with wildcards."""
+    """The keys that only the injector reads, by ConfigMap name. A name can have wildcards."""
 
     def is_own_config(self, config_map: str, key: str) -> bool:
         """Return whether a key of a ConfigMap configures the injector, and so creates no pods."""

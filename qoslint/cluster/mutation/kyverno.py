@@ -279,6 +279,7 @@ def _read_json_patch(text: str) -> Iterator[FieldWrite]:
         raise UnsupportedMutationError
     for operation in map(as_mapping, operations):
         pointer = as_str(operation.get("path")).replace("$(variable)", "{{}}")
+        # An index, or "-" for the end of a list, does not say which container is meant.
         path = tuple(
             UNKNOWN_CONTAINER if key.isdigit() or key == "-" else key
             for key in pointer.split("/")[1:]

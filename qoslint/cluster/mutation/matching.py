@@ -174,14 +174,16 @@ def match_resources(fields: Fields, rules: object, request: AdmissionRequest) ->
 
 def _match_rules(rules: object, request: AdmissionRequest) -> Match:
     plurals = ("*", f"{request.kind.lower()}s", f"{request.kind.lower()}es")
-    matches = (
-        match_names(get_strings(rule, "resourceNames"), request.name)
-        for _, rule in enumerate_mappings(rules)
-        if {"*", request.group} & {*get_strings(rule, "apiGroups")}
-        and any(name.removesuffix("/*") in plurals for name in get_strings(rule, "resources"))
-        and match_operations(get_strings(rule, "operations"), request)
-        and rule.get("scope") != "Cluster"
-    )
+    matches = []
+    for _, rule in enumerate_mappings(rules):
+        has_group = not {"*", request.group}.isdisjoint(get_strings(rule, "apiGroups"))
+        if not has_group or rule.get("scope") == "Cluster":
+            continue
+        has_resource = any(
+            name.removesuffix("/*") in plurals for name in get_strings(rule, "resources")
+        )
+        if has_resource and match_operations(get_strings(rule, "operations"), request):
+            matches.append(match_names(get_strings(rule, "resourceNames"), request.name))
     return max(matches, default=Match.NO)
 
 

@@ -95,19 +95,13 @@ def _matches_affinity(pod: Pod, labels: Mapping[str, str], node: NodeProfile) ->
     terms = pod.required_node_affinity
     if terms is None:
         return True
-    decidable = tuple(
-        NodeSelectorTerm(
-            tuple(
-                requirement
-                for requirement in term.match_expressions
-                if _is_known(requirement.key, labels, node)
-            )
-        )
-        for term in terms
-    )
+    decidable = []
+    for term in terms:
+        known = (item for item in term.match_expressions if _is_known(item.key, labels, node))
+        decidable.append(NodeSelectorTerm(tuple(known)))
     if any(
         not any(term) and any(original) for term, original in zip(decidable, terms, strict=True)
     ):
         return True  # the term constrains only unknown values
-    decidable_pod = pod._replace(required_node_affinity=decidable)
+    decidable_pod = pod._replace(required_node_affinity=tuple(decidable))
     return matches_required_affinity(decidable_pod, labels, node.name)

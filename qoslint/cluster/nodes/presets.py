@@ -203,7 +203,11 @@ def load_instance_types(provider: str) -> Mapping[str, InstanceType]:
 
 def _build_aliases(presets: Collection[str]) -> dict[str, str]:
     """Map lowercase preset names and unambiguous instance types to preset names."""
-    pairs = {(alias.lower(), name) for name in presets for alias in (name.rpartition("/")[2], name)}
+    pairs = set()
+    for preset in presets:
+        instance_type = preset.rpartition("/")[2]
+        pairs.add((instance_type.lower(), preset))
+        pairs.add((preset.lower(), preset))
     counts = Counter(alias for alias, _ in pairs)
     return {alias: name for alias, name in sorted(pairs) if counts[alias] == 1}
 

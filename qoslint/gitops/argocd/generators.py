@@ -375,11 +375,10 @@ def walk_generators(
 
 def has_string_values(generator: Fields) -> bool:
     """Return whether a generator or a nested one sets `values`, which is a map of strings."""
-    return any(
-        get_field(options, "values")
-        for _, nested in walk_generators([generator])
-        for options in nested.values()
-    )
+    for _, nested in walk_generators([generator]):
+        if any(get_field(options, "values") for options in nested.values()):
+            return True
+    return False
 
 
 def run_generator(

@@ -31,12 +31,14 @@ def find_foreign_files(target: RenderTarget, read: ReadText) -> list[RenderError
     Flux decodes these files before it builds anything (fluxcd/pkg kustomize scanManifests), so the
     errors hold even if a remote base is unavailable.
     """
+    if target.deployer != "Kustomization":
+        return []
     if not isinstance(target.spec, Overlay) or is_mounted(target.directory):
         return []
     errors = []
     for entry in iter_strings(target.spec.additions.get("resources")):
         file = posixpath.normpath(posixpath.join(target.directory, entry))
-        if target.deployer == "Kustomization" and _is_foreign(read(file) or ""):
+        if _is_foreign(read(file) or ""):
             remedy = f"Add the line `/{file}` to {IGNORE_FILE} at the root of the repository."
             if read(IGNORE_FILE) is None:
                 remedy += _DEFAULTS_WARNING

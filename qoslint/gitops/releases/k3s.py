@@ -62,18 +62,18 @@ def _resolve_chart(
         return
     owners = (obj, config) if config and config is not obj else (obj,)
     has_secrets = any(get_field(owner.data, "spec", "valuesSecrets") for owner in owners)
+    layers = []
+    for owner in owners:
+        for field in ("valuesContent", "values"):
+            if get_field(owner.data, "spec", field):
+                layers.append(owner.build_layer("spec", field))
     release = Release(
         obj.name,
         get_str(spec, "targetNamespace") or obj.namespace or "default",
         parse_remote_chart(
             get_str(spec, "repo"), get_str(spec, "chart") or obj.name, spec.get("version")
         ),
-        tuple(
-            owner.build_layer("spec", field)
-            for owner in owners
-            for field in ("valuesContent", "values")
-            if get_field(owner.data, "spec", field)
-        ),
+        tuple(layers),
         tuple(_iter_parameters(obj)),
         "valuesSecrets" if has_secrets else "",
     )

@@ -350,10 +350,9 @@ def find_conflicting_defaults(limit_ranges: Sequence[LimitRange]) -> Conflicting
 
 
 def _select_slots(defaults_by_index: ConflictingDefaults, slots: set[_Slot]) -> ConflictingDefaults:
-    narrowed = {
-        index: {slot: value for slot, value in defaults.items() if slot in slots}
-        for index, defaults in defaults_by_index.items()
-    }
+    narrowed = {}
+    for index, defaults in defaults_by_index.items():
+        narrowed[index] = {slot: value for slot, value in defaults.items() if slot in slots}
     return {index: defaults for index, defaults in narrowed.items() if defaults}
 
 

@@ -509,8 +509,9 @@ def _restore_pod_indexes(result: SyncResult, indexes: tuple[int, ...]) -> SyncRe
         return original._replace(pod=indexes[original.pod])
 
     def remap_reclaim(original: ReclaimAction) -> ReclaimAction:
+        ranking = [tuple(indexes[i] for i in group) for group in original.ranking]
         return original._replace(
-            ranking=tuple(tuple(indexes[i] for i in group) for group in original.ranking),
+            ranking=tuple(ranking),
             skipped_critical=tuple(indexes[i] for i in original.skipped_critical),
             victims=tuple(map(remap_victim, original.victims)),
         )

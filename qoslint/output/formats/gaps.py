@@ -187,10 +187,10 @@ def format_unchecked_names(groups: Iterable[GapGroup]) -> Iterator[str]:
             yield sanitize_text(f"Unchecked {subjects} ({group.wording}):")
             lines = []
             for gap in group.gaps:
-                is_quoted = group.verbose_remedy == SEE_MESSAGES
-                lines.append(
-                    gap.subject + (f": {gap.message}" if is_quoted else _quote_failure(gap))
-                )
+                if group.verbose_remedy == SEE_MESSAGES:
+                    lines.append(f"{gap.subject}: {gap.message}")
+                else:
+                    lines.append(gap.subject + _quote_failure(gap))
             yield from (f"  - {sanitize_text(line)}" for line in dict.fromkeys(lines))
 
 

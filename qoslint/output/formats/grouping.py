@@ -241,11 +241,11 @@ def _build_entries(entries: Iterable[_Alike]) -> Iterator[GroupEntry]:
 
 
 def _merge_findings(alike: _Alike) -> Finding:
+    objects = dict.fromkeys(label for item in alike for label in item.objects)
+    clusters = dict.fromkeys(name for item in alike for name in item.clusters)
+    keys = dict.fromkeys(key for item in alike for key in item.values_keys)
     return replace(
-        alike[0],
-        objects=tuple(dict.fromkeys(label for item in alike for label in item.objects)),
-        clusters=tuple(dict.fromkeys(name for item in alike for name in item.clusters)),
-        values_keys=tuple(dict.fromkeys(key for item in alike for key in item.values_keys)),
+        alike[0], objects=tuple(objects), clusters=tuple(clusters), values_keys=tuple(keys)
     )
 
 

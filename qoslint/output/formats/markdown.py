@@ -67,7 +67,8 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     style = replace(style, verbosity=max(style.verbosity, 0))
     shown = omit_summarized_findings(report, style)
     lines = [f"### {_describe_result(shown, report.is_failing)}", ""]
-    reasons = [*report.failure_reasons, *(f"A check failed: {x}" for x in report.failed_checks)]
+    reasons = list(report.failure_reasons)
+    reasons += (f"A check failed: {failure}" for failure in report.failed_checks)
     lines += _format_list([f"- **Failure:** {_escape(reason)}" for reason in reasons])
     lines += _format_findings(shown)
     lines += _format_pods(report)
@@ -127,7 +128,8 @@ def _format_finding(finding: Finding, rule: RuleInfo | None, report: Report) -> 
         places.append(f"caused by {link}" if link else _escape(cause))
     name = f"{finding.rule} {rule.name}" if rule else finding.rule
     places.append(_link(name, _find_rule_url(rule) if rule else ""))
-    return f"- {'<br>'.join([*lines, ' · '.join(places)])}"
+    lines.append(" · ".join(places))
+    return "- " + "<br>".join(lines)
 
 
 def _link_line(file: str, line: int, report: Report) -> str:

@@ -151,7 +151,9 @@ class _UnsetValues:
 
 def build_schema_placeholders(keys: Iterable[Key]) -> tuple[HelmParameter, ...]:
     """Return parameters for the values that a schema requires. Digits are indexes into a list."""
-    paths = (tuple(int(name) if name.isdecimal() else name for name in key) for key in sorted(keys))
+    paths = []
+    for key in sorted(keys):
+        paths.append(tuple(int(name) if name.isdecimal() else name for name in key))
     return tuple(_build_placeholder(_format_name(path)) for path in paths)
 
 
@@ -199,7 +201,11 @@ def _find_required_keys(uses: _UnsetValues, message: str, position: FileLine) ->
 def _select_quoted_keys(keys: Collection[FieldPath], expression: str) -> set[FieldPath]:
     """Prefer the keys that have the fields in an expression such as `$app.image.tag`."""
     quoted = [f"{fields}." for fields in _QUOTED_FIELDS.findall(expression) if fields]
-    named = [key for key in keys if any(text in f".{_format_name(key)}." for text in quoted)]
+    named = []
+    for key in keys:
+        dotted = f".{_format_name(key)}."
+        if any(text in dotted for text in quoted):
+            named.append(key)
     return _list_leaves(named or keys)
 
 
@@ -221,7 +227,8 @@ def _find_blocking_keys(
 
 
 def _list_leaves(keys: Collection[FieldPath]) -> set[FieldPath]:
-    return set(keys) - {key[:end] for key in keys for end in range(len(key))}
+    parents = {key[:end] for key in keys for end in range(len(key))}
+    return set(keys) - parents
 
 
 def _is_set(values: HelmValues, key: FieldPath) -> bool:

@@ -86,11 +86,10 @@ def _iter_replacement_sources(
     """Yield the object selector and `fieldPath` of each replacement and variable."""
     contents = [as_mapping(document.data) for document in inputs.kustomizations.values()]
     inline = [text for content in contents for _, text in iter_inline_configs(content)]
-    plugin_configs = [
-        normalize_fields(document.data)
-        for text in (*inline, *_read_replacement_files(inputs, read))
-        for document in parse_valid_documents("", text)
-    ]
+    plugin_configs = []
+    for config in (*inline, *_read_replacement_files(inputs, read)):
+        for document in parse_valid_documents("", config):
+            plugin_configs.append(normalize_fields(document.data))
     for content in (*contents, *plugin_configs):
         for item in as_list(content):
             # A replacements file may be a top-level list.

@@ -35,12 +35,11 @@ def build_placeholders(inputs: BuildInputs, read: TextReader) -> list[object]:
 
     Kustomize fails if they match nothing. The placeholders do not appear in the output.
     """
-    known = {
-        (source.identity.kind, source.identity.name)
-        for file, role in inputs.files.items()
-        if role is InputRole.BASE
-        for source in iter_source_objects(read(file) or "")
-    }
+    known = set()
+    for file, role in inputs.files.items():
+        if role is InputRole.BASE:
+            for source in iter_source_objects(read(file) or ""):
+                known.add((source.identity.kind, source.identity.name))
     modified: list[object] = []
     for directory, document in inputs.kustomizations.items():
         content = as_mapping(document.data)

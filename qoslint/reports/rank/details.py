@@ -169,7 +169,9 @@ def _format_pods(pods: PodListJson) -> str:
 
 def _format_order(order: RankedPodListJson) -> str:
     groups = groupby(zip(order["ranks"], order["pods"], strict=True), key=itemgetter(0))
-    parts = [" = ".join(name for _, name in tied) for _, tied in groups]
+    parts = []
+    for _, tied in groups:
+        parts.append(" = ".join(name for _, name in tied))
     omitted = order["count"] - len(order["pods"])
     return ", then ".join([*parts, f"{omitted} more"] if omitted else parts)
 

@@ -110,9 +110,8 @@ def _describe_ranking(
 
 def _explain_empty_node(ranking: RankingJson, document: RankDocument) -> str:
     """Give the most common reason why workloads have no pod on the node."""
-    (reason, _), *others = Counter(
-        item["reason"] for item in ranking["population"]["excluded"]
-    ).most_common()
+    counts = Counter(item["reason"] for item in ranking["population"]["excluded"])
+    (reason, _), *others = counts.most_common()
     noun = "selected pod" if ranking["omitted"] else "pod"
     scope = " (the most common reason)" if others else ""
     return f"No {noun} runs on {_name_node(ranking, document)}: {reason}{scope}."
@@ -309,9 +308,8 @@ def _describe_caveats(ranking: RankingJson, scenario: str, *, verbose: bool) -> 
     # Someone who chooses a scenario should know if it causes no eviction.
     limits = ranking["limits"]
     is_harmless = limits is not None and is_greater(limits["min"], ranking["total"])
-    if (verbose or (is_harmless and scenario != "peak")) and (
-        text := describe_infeasibility(ranking)
-    ):
+    is_worth_saying = verbose or (is_harmless and scenario != "peak")
+    if is_worth_saying and (text := describe_infeasibility(ranking)):
         yield text
     if verbose or _is_overfull(ranking):
         yield describe_population(population, count + omitted)

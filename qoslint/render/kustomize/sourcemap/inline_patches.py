@@ -41,6 +41,7 @@ class PatchLine(NamedTuple):
 
 def find_patch_line(kustomization: object, field: LocationQuery) -> PatchLine | None:
     """Return where the `patches` of a kustomization set or remove a built field, or None."""
+    # A patch ranks by whether it has the field's value, and then by the steps that it matches.
     best, best_rank = None, (False, 1)
     for index, entry in enumerate(as_list(get_field(kustomization, "patches"))):
         text = get_str(entry, "patch")

@@ -562,13 +562,11 @@ class _BuildSources:
         """Prefer a patch that selects the object, and then a document that names the object."""
         number = field.document.number
         origin = self._get_origin_document(number)
-        names = {
-            get_resource_id(item).name for item in (field.data, origin and origin.document.data)
-        }
-        is_selected = (
-            kustomize_documents.scan_built_id(self.documents[number]) in self._selected[leaf]
-        )
-        return is_selected, get_resource_id(leaf.source.document.data).name in names
+        authored = origin.document.data if origin else None
+        names = {get_resource_id(field.data).name, get_resource_id(authored).name}
+        built_id = kustomize_documents.scan_built_id(self.documents[number])
+        is_named = get_resource_id(leaf.source.document.data).name in names
+        return built_id in self._selected[leaf], is_named
 
     def _locate_generated(self, field: LocationQuery) -> Location:
         """Locate the template line or generator entry that produced an object."""

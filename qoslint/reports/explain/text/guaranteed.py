@@ -52,12 +52,11 @@ def _describe_failure(pod: PodExplanation, proposal: ProposalJson) -> str:
 
 def _describe_default_limits(pod: PodExplanation, proposal: ProposalJson) -> Iterator[str]:
     """Note the limits that still depend on a LimitRange."""
-    defaults = {
-        (change["container"], change["field"]): stage["by"]
-        for stage in pod["stages"]
-        for change in stage["changes"]
-        if change["limitRangeKey"]
-    }
+    defaults = {}
+    for stage in pod["stages"]:
+        for change in stage["changes"]:
+            if change["limitRangeKey"]:
+                defaults[change["container"], change["field"]] = stage["by"]
     edited = {(edit["container"], edit["field"]) for edit in proposal["changes"]}
     for edit in proposal["changes"]:
         limit = edit["container"], f"limits.{edit['field'].rpartition('.')[2]}"

@@ -66,9 +66,8 @@ def _explain_group(protection: ProtectionJson) -> str:
         return f"It was measured over its {request}, so it goes first."
     amount = ""
     if protection["resource"] == MEMORY:
-        amount = (
-            f" by {format_size(protection['excess'])}" if protection["excess"] else " by any amount"
-        )
+        excess = protection["excess"]
+        amount = f" by {format_size(excess)}" if excess else " by any amount"
     return f"It can exceed its {request}{amount}, and then go first."
 
 

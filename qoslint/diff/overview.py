@@ -32,6 +32,11 @@ from qoslint.diff.upgrades import count_replicas, describe_total
 _REPLICAS = PropertyKey("replicas")
 _DEFAULTS = (None, 0, "PreemptLowerPriority")
 """The values that are not worth showing for a pod that is added or removed."""
+_EXPOSURE_PHRASES = {
+    ExposureChange.EXPOSED: "can exceed its memory request",
+    ExposureChange.FURTHER_EXPOSED: "another container can exceed its memory request",
+    ExposureChange.PROTECTED: "cannot exceed its memory request",
+}
 
 
 def iter_rescaled_workloads(
@@ -81,7 +86,7 @@ def _rank_harm(change: WorkloadChange) -> int:
         return 0
     if before and after and before.qos and after.qos and after.qos.strength < before.qos.strength:
         return 1
-    if change.exposure is ExposureChange.EXPOSED:
+    if change.exposure in (ExposureChange.EXPOSED, ExposureChange.FURTHER_EXPOSED):
         return 2
     return 3 if before and after else 4
 
@@ -107,8 +112,7 @@ def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str,
                 lines.append(f"as {evaluated.label}")
         sides.append(lines)
     if change.exposure:
-        can_exceed = "can" if change.exposure is ExposureChange.EXPOSED else "cannot"
-        sides[1].append(f"{can_exceed} exceed its memory request")
+        sides[1].append(_EXPOSURE_PHRASES[change.exposure])
     return tuple(sides[0]), tuple(sides[1])
 
 

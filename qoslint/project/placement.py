@@ -228,7 +228,7 @@ def _report_unplaced_context(state: ProjectState) -> Notice | None:
         if obj.namespace is None and obj not in applied:
             message = (
                 f"{obj.kind} {obj.name} of --context applies to no checked workload, because it "
-                f"states no namespace, and they are in {join_truncated(sorted(namespaces))}. "
+                f"states no namespace. The workloads are in {join_truncated(sorted(namespaces))}. "
                 "Set its `metadata.namespace`."
             )
             return Notice(message, kind=NoticeKind.HINT)
@@ -248,7 +248,8 @@ def _report_unplaced_workload(state: ProjectState) -> Notice | None:
                 setting = describe_settings([Placement(installation, namespaces[0])], state)
                 message = (
                     f"No LimitRange or quota of --context applies to {obj.kind} {obj.name}, "
-                    f"because it states no namespace, and they are in {join_truncated(namespaces)}."
+                    "because it states no namespace. The context has the namespaces "
+                    f"{join_truncated(namespaces)}."
                     f" If it runs in {namespaces[0]}: {setting}"
                 )
                 return Notice(message, kind=NoticeKind.HINT)

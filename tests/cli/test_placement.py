@@ -112,7 +112,7 @@ def test_context_applies_if_it_has_one_namespace(qoslint, repository, files):
     both = ("check", "app", "--context", "one.yaml", "--context", "two.yaml")
     result = qoslint(*both)
     assert result.returncode == 0
-    assert "they are in blog and shop" in result.stdout
+    assert "has the namespaces blog and shop" in " ".join(result.stdout.split())
     assert "Pass one with --context" not in result.stdout
     (setting,) = re.findall(r"Add `(.*)` to \.qoslint\.yaml", result.stdout)
     repository.write({"app/.qoslint.yaml": setting})

@@ -84,7 +84,7 @@ def test_class_in_a_failed_build_is_not_missing(qoslint, repository):
     output = qoslint("check").stdout
     assert "'other' was not found" in output
     assert "'high' was not found" not in output
-    assert "Make Application argocd/platform render, which has the PriorityClass" in output
+    assert "The PriorityClass is in Application argocd/platform. Make that render" in output
 
 
 def test_duplicate_name_is_a_mistake_to_correct(qoslint, repository):

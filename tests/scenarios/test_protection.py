@@ -312,6 +312,17 @@ def test_a_request_cut_beside_an_exporter_warns_at_the_cut(history):
     assert finding["help"] == "Raise the memory request of container 'app' to its limit 2Gi."
 
 
+def test_the_summary_of_a_cut_beside_an_exporter_does_not_call_the_pod_protected(history):
+    exporter = EXPORTER % memory(128, 192)
+    history.commit({"db.yaml": deployment("db", memory(2048, 2048)) + exporter})
+    history.commit({"db.yaml": deployment("db", memory(256, 2048)) + exporter})
+
+    summary = history.run("check", "--since=HEAD~1", "--format=markdown").stdout
+
+    assert "another container can exceed its memory request" in summary
+    assert "cannot exceed" not in summary
+
+
 @pytest.mark.parametrize(("base_request", "rules"), [(2048, ["QOS002"]), (256, [])])
 def test_a_new_container_warns_only_if_the_pod_was_protected(history, base_request, rules):
     before = deployment("db", memory(base_request, 2048))

@@ -1,4 +1,4 @@
-"""QOS217: Helm values that no pod gets set a request above its limit."""
+"""QOS217: a request is above its limit in Helm values that reach no pod."""
 
 from __future__ import annotations
 

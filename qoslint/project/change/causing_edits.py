@@ -5,7 +5,7 @@ follows the objects that a finding refers to, and knows nothing about rules. The
 
     1. its location, or a related one        the limit that now is below the request
     2. a field that changes its pods         the LimitRange's default; a request that was deleted
-    3. a like field of its objects           the replicas that now exceed a quota
+    3. a similar field of its objects        the replicas that now exceed a quota
     4. the nearest edit to their inputs      a renamed helper; a file taken out of a kustomization
 
 The second step takes its fields from `diff.causes`. A field that the base had is found at the line
@@ -238,7 +238,7 @@ class EditFinder:
             for file, distance in self._list_inputs(name).items():
                 inputs[file] = min(distance, inputs.get(file, distance))
         for config in (self._head.config.file, self._base.config.file):
-            if config:  # An object that renders, and has no like field edited, is a poor suspect.
+            if config:  # An object that renders, and has no similar edit, is an unlikely cause.
                 inputs[config.name] = 1 if is_failure else -1
         paths = {*files, *chain.from_iterable(map(iter_parents, files))} - {""}
         return _Clues(inputs, frozenset(words), frozenset(paths))
@@ -283,16 +283,17 @@ class EditFinder:
             is_gone = not edit.line and self._base.read_text(edit.file) is not None
             shared = posixpath.commonprefix([edit.file.split("/"), location.file.split("/")])
             is_same_file = edit.file == location.file
+            distance = abs(edit.line - location.span.start.line) if is_same_file else 0
             return (
                 not edit.is_comment,
                 is_input,
-                0 if is_input else len(shared),
-                bool(lost_names) or is_gone,
+                0 if is_input else len(shared),  # Other files count by their directory.
+                bool(lost_names) or is_gone,  # It removes something that the finding names.
                 -clues.inputs.get(edit.file, 0),
                 lost_names,
                 len(edit.words & clues.words),
                 len(shared),
-                -abs(edit.line - location.span.start.line) if is_same_file else 0,
+                -distance,
             )
 
         best = max(self._iter_edits(clues), key=rank, default=None)

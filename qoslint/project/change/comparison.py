@@ -108,7 +108,7 @@ class ComparedRevisions:
             changes=[change_set],
             workloads=changes,
             losses=self.losses,
-            references=self._broken_references,
+            references=self._iter_broken_references(),
             upgrades=self.upgrades,
             orphaned_patches=self.orphaned_patches,
             lost_settings=self._iter_lost_settings(),
@@ -162,14 +162,10 @@ class ComparedRevisions:
     def _iter_undefined_variables(self) -> Iterator[UndefinedVariable]:
         base, head = self.base.discovery.plan, self.head.discovery.plan
         for target, name, (file, line) in find_new_undefined_variables(base, head):
-            reported = (item.after.name for item in self._broken_references)
+            reported = (item.after.name for item in self.broken_references)
             if self.head.selector.has_target(target) and name_variable(name) not in reported:
                 span = get_line_span(self.head.read_text(file) or "", line)
                 yield UndefinedVariable(target, name, Location(file, span))
-
-    @cached_property
-    def _broken_references(self) -> list[BrokenReference]:
-        return list(self._iter_broken_references())
 
     def _iter_broken_references(self) -> Iterator[BrokenReference]:
         yield from self.broken_references  # Computed only if a rule iterates.

@@ -96,7 +96,7 @@ def _find_pod_remedy(item: EvaluatedWorkload) -> str:
     remedies += for_operator
     for unknown in item.effective.primary_outcome.unknowns:
         if definer := item.find_unbuilt_definer(unknown.kind, unknown.name):
-            remedies.append(f"Make {definer} render, which has the {unknown.kind}.")
+            remedies.append(f"The {unknown.kind} is in {definer}. Make that render.")
         elif unknown.kind in ("PriorityClass", "RuntimeClass"):
             remedies.append(f"Add each missing {unknown.kind} to Git, or to {ADD_TO_CONTEXT}.")
         elif not (item.effective.injection.unknown or for_operator):

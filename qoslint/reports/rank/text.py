@@ -215,7 +215,7 @@ def _format_section_title(section: _Section, ranking: RankingJson, scenario: str
     is_usage_known = scenario != "peak" or ranking["measured"] == running
     if is_usage_known:
         return "Over the request, evicted first"
-    return "Over the request or able to be, evicted first"
+    return "Over the request or may exceed it, evicted first"
 
 
 def _format_section_counts(rows: Sequence[RankingRowJson], signal: str) -> str:

@@ -67,7 +67,7 @@ def test_measured_usage_decides_the_group(run_rank):
 
 def test_an_unmeasured_pod_is_not_reported_as_safe(run_rank):
     text = run_rank("--usage", "usage.txt", usage="usage: {default/Pod/b: {memory: 1Mi}}").stdout
-    assert "Over the request or able to be, evicted first: 2 pods" in text
+    assert "Over the request or may exceed it, evicted first: 2 pods" in text
     assert re.search(r"default/c .* no limit +unmeasured\n", text)
 
 

@@ -20,7 +20,7 @@ from qoslint.remote.download.errors import MissingVersionError
 from qoslint.remote.download.job import select_version
 from qoslint.remote.lock import ResolvedSource
 from qoslint.remote.store import SourceStore, StoredSource
-from qoslint.render.helm.charts import parse_dependencies
+from qoslint.renderers.helm.charts import parse_dependencies
 from qoslint.source.document import load_yaml
 
 PUBLISHERS = {

@@ -31,14 +31,14 @@ from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.discovery.result import UnreadValue
 from qoslint.project.api import Project
-from qoslint.render.helm.charts import load_chart
-from qoslint.render.helm.preparation import copy_chart, prepare_chart
-from qoslint.render.helm.sourcemap.sentinels import ValueSentinel, apply_sentinels
-from qoslint.render.helm.values import coalesce_values
-from qoslint.render.kustomize.chart_releases import iter_chart_releases
-from qoslint.render.records import ChartSpec
+from qoslint.renderers.helm.charts import load_chart
+from qoslint.renderers.helm.preparation import copy_chart, prepare_chart
+from qoslint.renderers.helm.sourcemap.sentinels import ValueSentinel, apply_sentinels
+from qoslint.renderers.helm.values import coalesce_values
+from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
+from qoslint.renderers.records import ChartSpec
+from qoslint.rendering.checkout import Checkout
 from qoslint.source.remote import is_mounted
-from qoslint.targets.checkout import Checkout
 
 POPULAR_CHARTS = {
     "argoproj": ("argo-cd", "argo-workflows", "argo-rollouts"),

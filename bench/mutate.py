@@ -30,7 +30,7 @@ from typing import NamedTuple
 import pytest
 
 ROOT = Path(__file__).resolve().parent.parent
-PACKAGES = ("discovery", "gitops", "project", "targets", "checks")
+PACKAGES = ("discovery", "gitops", "project", "gate", "rendering", "checks")
 FIRST_TESTS = 20
 """Most mutants fail one of their first tests, so these run before other files are collected."""
 

@@ -29,7 +29,7 @@ from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.config.snapshot import build_default_name
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import format_field_path
-from qoslint.render.kustomize.sourcemap.leaves import iter_leaf_values
+from qoslint.renderers.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import SIZED_RESOURCES, get_amounts
 from qoslint.usage.snapshot.collection import format_snapshot

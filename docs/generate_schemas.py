@@ -30,7 +30,7 @@ RESULTS = {
     "node-list": ("nodes", "reports.nodes.document:NodesDocument"),
     "pods": ("pods", "reports.pods.document:PodsDocument"),
     "ranking": ("rank", "reports.rank.document:RankDocument"),
-    "report": ("check", "output.formats.json:ReportDocument"),
+    "report": ("check", "reports.check.json:ReportDocument"),
     "rules": ("rules", "reports.rules.text:RulesDocument"),
     "simulation": ("simulate", "reports.simulate.document:SimulationDocument"),
 }

@@ -8,8 +8,8 @@ if TYPE_CHECKING:
     from qoslint.config.overrides import Options
     from qoslint.core.errors import QoslintError
     from qoslint.core.findings import Finding, Report, Severity
+    from qoslint.gate.comparison import compare
     from qoslint.project.api import Project, Result, load
-    from qoslint.project.change.comparison import compare
 
 __version__ = "0.1.0"
 __all__ = [
@@ -26,7 +26,7 @@ __all__ = [
 
 _MODULES = {
     "project.api": ("Project", "Result", "load"),
-    "project.change.comparison": ("compare",),
+    "gate.comparison": ("compare",),
     "config.overrides": ("Options",),
     "core.errors": ("QoslintError",),
     "core.findings": ("Finding", "Report", "Severity"),

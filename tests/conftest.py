@@ -17,10 +17,10 @@ from qoslint.config.lookup import find_project
 from qoslint.project import plugin_loader
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
-from qoslint.render.helm import renderers
-from qoslint.render.records import HelmRenderer
+from qoslint.renderers.helm import renderers
+from qoslint.renderers.records import HelmRenderer
 from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
 settings.register_profile("untimed", deadline=None)
@@ -110,17 +110,17 @@ class Repository:
             subprocess.run([*git, *command.split()], cwd=self.root, check=True)
         return self
 
-    def build_request(self, *paths):
+    def build_run_spec(self, *paths):
         project = find_project([str(self.root / path) for path in paths] or [str(self.root)])
         config = load_config(project, BUILTIN_PLUGINS)
         config = config._replace(rendering=config.rendering._replace(cache=self.cache))
-        return Request(config, Selection(project.paths))
+        return RunSpec(config, Selection(project.paths))
 
     def check(self, *paths):
-        return Project(self.build_request(*paths)).check().report
+        return Project(self.build_run_spec(*paths)).check().report
 
     def facts(self, *paths):
-        return Project(self.build_request(*paths)).facts().document
+        return Project(self.build_run_spec(*paths)).facts().document
 
 
 @pytest.fixture
@@ -148,7 +148,7 @@ def run_clusters():
 
     def run(repository):
         config = load_config(find_project([str(repository.root)]), BUILTIN_PLUGINS)
-        document = Project(Request(config)).clusters().document
+        document = Project(RunSpec(config)).clusters().document
         return {item["name"]: item["guessed"] for item in document["clusters"]}
 
     return run

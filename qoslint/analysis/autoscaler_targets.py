@@ -27,8 +27,8 @@ from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.objects import DEPLOYING_KINDS
-from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Document, DocumentKey
 
 _PASSIVE_KINDS = frozenset(
@@ -232,7 +232,7 @@ def _find_target(obj: KubeObject) -> RenderTarget | None:
     if not obj.is_rendered:
         return None
     # A check of plain manifests must not load the renderers.
-    from qoslint.targets.field_sources import get_document_target
+    from qoslint.rendering.field_sources import get_document_target
 
     return get_document_target(obj.document)
 

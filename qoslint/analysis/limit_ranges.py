@@ -24,7 +24,7 @@ _BARE_POD = decode_pod_spec({"containers": [{"name": "bare", "image": "bare"}]})
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class LimitRangeProbe:
+class LimitRangeTrial:
     """The LimitRanges of a namespace and every outcome of admitting a bare pod there."""
 
     namespace: str
@@ -60,8 +60,8 @@ class RejectedDefault(NamedTuple):
         )
 
 
-def probe_limit_ranges(cluster: Cluster) -> Iterator[LimitRangeProbe]:
-    """Probe the LimitRanges of each namespace, or of each file if they have no namespace.
+def try_limit_ranges(cluster: Cluster) -> Iterator[LimitRangeTrial]:
+    """Try the LimitRanges of each namespace, or of each file if they have no namespace.
 
     Namespaces whose LimitRanges are all context are skipped.
     """
@@ -71,16 +71,16 @@ def probe_limit_ranges(cluster: Cluster) -> Iterator[LimitRangeProbe]:
             scope = replace(
                 namespace_scope.scope, priority_classes=(), runtime_classes=(), quotas=()
             )
-            yield LimitRangeProbe(namespace, namespace_scope, admit_pod(_BARE_POD, scope))
+            yield LimitRangeTrial(namespace, namespace_scope, admit_pod(_BARE_POD, scope))
 
 
-def find_rejected_defaults(probe: LimitRangeProbe) -> Iterator[RejectedDefault]:
+def find_rejected_defaults(trial: LimitRangeTrial) -> Iterator[RejectedDefault]:
     """Yield the defaults that are rejected under the first LimitRange order.
 
     Rejections of missing values are skipped: they may be meant to require explicit values.
     """
-    outcome = probe.outcomes[0]
-    defaults = probe.get_default_steps(outcome)
+    outcome = trial.outcomes[0]
+    defaults = trial.get_default_steps(outcome)
     for rejection in outcome.rejections:
         steps = tuple(default for default in defaults if _is_caused_by(rejection, default))
         needed = len(_COMPARED[_get_violated_constraint(rejection)]) if rejection.cause else 1
@@ -102,13 +102,13 @@ def _is_caused_by(rejection: AdmissionRejection, default: AdmissionStep) -> bool
 
 
 def find_conflicting_defaults(
-    probe: LimitRangeProbe,
+    trial: LimitRangeTrial,
 ) -> Mapping[DefaultSlot, tuple[AdmissionStep, ...]]:
     """Map each field whose default depends on LimitRange order to its distinct defaults."""
     by_slot: dict[DefaultSlot, dict[int, AdmissionStep]] = {}
-    for outcome in probe.outcomes:
+    for outcome in trial.outcomes:
         bare = outcome.pod.containers[0].resources
-        for default in probe.get_default_steps(outcome):
+        for default in trial.get_default_steps(outcome):
             field, name = str(default.path[-2]), str(default.path[-1])
             amount = (bare.requests if field == "requests" else bare.limits)[name].nanos
             by_slot.setdefault((field, name), {}).setdefault(amount, default)

@@ -25,7 +25,7 @@ from qoslint.core.fields import Fields, as_list, as_mapping, get_field, iter_chi
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.core.text import join_truncated
 from qoslint.gitops.known_fields import iter_misspelled_fields
-from qoslint.render.parsing import has_setting
+from qoslint.renderers.parsing import has_setting
 from qoslint.source.document import parse_if_text
 from qoslint.source.locations import find_overridden_keys
 

@@ -32,12 +32,12 @@ from qoslint.cli.output import write_output
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import QoslintError, UsageError
 from qoslint.core.findings import Report, Severity
+from qoslint.gate.gate import ChangeCheckResult
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit
-from qoslint.output.formats.registry import render_report
-from qoslint.project.change.gate import ChangeCheckResult
 from qoslint.project.check import CheckResult
-from qoslint.project.request import RANKING_NEEDS
+from qoslint.project.run_spec import RANKING_NEEDS
+from qoslint.reports.check.registry import render_report
 from qoslint.source.git_metadata import find_git_root
 
 

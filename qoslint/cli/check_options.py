@@ -22,10 +22,10 @@ from qoslint.cli.output import Output
 from qoslint.config.loader import Config
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.output.formats.registry import FORMATS
 from qoslint.project.api import Project, load
-from qoslint.project.request import Needs
+from qoslint.project.run_spec import Needs
 from qoslint.remote.context import is_git_url
+from qoslint.reports.check.registry import FORMATS
 from qoslint.source.remote import redact_url
 
 _STDIN = "-"

@@ -10,14 +10,14 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr, wrap_for_stderr
 from qoslint.config.loader import Config
 from qoslint.core.findings import NoticeKind, Report
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.text import format_count
 from qoslint.fixing.draft import FixResult, fix
 from qoslint.fixing.resizing.text import describe_resizes
-from qoslint.output.formats.findings import format_location
-from qoslint.output.unified_diff import format_unified_diff
 from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
+from qoslint.reports.check.findings import format_location
+from qoslint.reports.common.unified_diff import format_unified_diff
 from qoslint.source.edit.rewrite import FileRewrite, apply_rewrite
 from qoslint.source.encoding import decode_text
 from qoslint.source.worktree import WorkTree
@@ -26,7 +26,7 @@ from qoslint.source.worktree import WorkTree
 def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
     """Rewrite the files, or print a diff. Return the findings that the files then have."""
     with show_progress():
-        result = fix(project.request, resize=options.unsafe_fixes, downsize=options.downsize)
+        result = fix(project.run_spec, resize=options.unsafe_fixes, downsize=options.downsize)
     tree = WorkTree(project.config.root)
     for rewrite in result.rewrites:
         if options.dry_run:
@@ -69,7 +69,7 @@ def _describe_unused_usage(report: Report, config: Config) -> Iterator[str]:
     with_cluster = (argument.partition("=")[2] for argument in config.usage)
     files = {*config.snapshots, *config.usage, *with_cluster}
     for gap in report.coverage.gaps:
-        if gap.cause is Cause.UNMATCHED_USAGE and gap.file:
+        if gap.cause is GapCause.UNMATCHED_USAGE and gap.file:
             yield f"{gap.file}: {gap.message} {gap.remedy}"
     for notice in report.notices:
         if notice.file in files and notice.kind is not NoticeKind.ASSUMPTION:

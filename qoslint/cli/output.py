@@ -24,15 +24,15 @@ from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.gaps import GapGroup
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_with_and
-from qoslint.output.formats.gaps import (
+from qoslint.project.api import Result
+from qoslint.reports.check.gaps import (
     count_gaps,
     describe_groups,
     describe_groups_verbosely,
     format_remark,
     format_unchecked_names,
 )
-from qoslint.output.formats.summary import format_settings
-from qoslint.project.api import Result
+from qoslint.reports.check.summary import format_settings
 
 _Document = TypeVar("_Document")
 _MAX_CAVEAT_LINES = 2

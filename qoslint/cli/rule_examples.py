@@ -15,10 +15,10 @@ from qoslint.config.rule_pages import AFTER_DIR, BEFORE_DIR, RuleExample, RulePa
 from qoslint.core.errors import PluginError, QoslintError, format_suggestion
 from qoslint.core.findings import Finding, Report
 from qoslint.fixing.draft import fix
+from qoslint.gate.gate import check_change
+from qoslint.gate.revisions import RevisionInput, RevisionPair, Revisions
 from qoslint.project.api import Project
-from qoslint.project.change.gate import check_change
-from qoslint.project.change.revisions import RevisionInput, RevisionPair, Revisions
-from qoslint.project.request import Needs, Request
+from qoslint.project.run_spec import Needs, RunSpec
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.document import InvalidDocument, Source, parse_documents
 from qoslint.source.worktree import MANIFEST_SUFFIXES
@@ -45,7 +45,7 @@ def run_example(example: RuleExample, plugins: PluginRegistry) -> ExampleResult:
         report = _check_change_example(example, plugins)
     else:
         with _create_temp_project(example.files) as project:
-            report = Project(Request(_load_example_config(project, plugins))).check().report
+            report = Project(RunSpec(_load_example_config(project, plugins))).check().report
     return ExampleResult(
         frozenset(example.parse_markers()),
         frozenset(
@@ -95,7 +95,7 @@ def fix_example(example: RuleExample, plugins: PluginRegistry) -> ExampleFixResu
     if example.is_change:
         return ExampleFixResult(files, frozenset(), frozenset(), frozenset())
     with _create_temp_project(files) as project:
-        result = fix(Request(_load_example_config(project, plugins)))
+        result = fix(RunSpec(_load_example_config(project, plugins)))
     return ExampleFixResult(
         {**files, **{rewrite.path: rewrite.after.decode("utf-8") for rewrite in result.rewrites}},
         frozenset(map(_build_key, result.initial.report.findings)),

@@ -23,8 +23,8 @@ from qoslint.core.errors import format_suggestion
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.remote.references import parse_chart_url
-from qoslint.render.options import ChartEnvironment, RemoteRelease
-from qoslint.render.records import HelmParameter
+from qoslint.renderers.options import ChartEnvironment, RemoteRelease
+from qoslint.renderers.records import HelmParameter
 
 _CHART_FILE = "Chart.yaml"
 _ENTRY_PATH_LENGTH = len(("charts", 0))

@@ -14,10 +14,10 @@ from qoslint.core.fields import as_mapping
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.remote.context import RemoteContext
-from qoslint.render.helm.strvals import typed_val
-from qoslint.render.options import ChartEnvironment
-from qoslint.render.records import HelmParameter
-from qoslint.render.target import CommandSpec, RenderTarget
+from qoslint.renderers.helm.strvals import typed_val
+from qoslint.renderers.options import ChartEnvironment
+from qoslint.renderers.records import HelmParameter
+from qoslint.renderers.target import CommandSpec, RenderTarget
 from qoslint.source.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.source.worktree import MANIFEST_SUFFIXES
 

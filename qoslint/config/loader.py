@@ -40,9 +40,9 @@ from qoslint.gitops.destinations import normalize_destination
 from qoslint.k8s.api.features import VERIFIED_VERSIONS, KubernetesVersion, find_nearest_version
 from qoslint.remote.context import ExternalContext
 from qoslint.remote.options import FetchOptions
-from qoslint.render.options import DEFAULT_RENDER_OPTIONS, RenderOptions
-from qoslint.render.records import ArgoCluster
-from qoslint.render.target import CommandSpec, RenderTarget
+from qoslint.renderers.options import DEFAULT_RENDER_OPTIONS, RenderOptions
+from qoslint.renderers.records import ArgoCluster
+from qoslint.renderers.target import CommandSpec, RenderTarget
 from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.locations import locate_refs

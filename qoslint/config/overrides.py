@@ -35,8 +35,8 @@ from qoslint.core.scratch import ScratchDirectory
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.references import RemoteChart, parse_chart_url
-from qoslint.render.options import ChartEnvironment, RemoteRelease
-from qoslint.render.records import HelmParameter, RendererMode
+from qoslint.renderers.options import ChartEnvironment, RemoteRelease
+from qoslint.renderers.records import HelmParameter, RendererMode
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.remote import strip_credentials
 

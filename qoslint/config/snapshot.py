@@ -17,7 +17,7 @@ from qoslint.config.paths import list_files
 from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.measurements import Evidence, MeasuredUsage, UsageResource
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
@@ -177,7 +177,9 @@ def read_default_snapshots(root: Path, directory: str) -> tuple[list[Snapshot], 
         try:
             snapshots.append(read_snapshot(root / name, name))
         except ConfigError as error:
-            gaps.append(Gap(Cause.INVALID_SNAPSHOT, name, message=f"Ignoring a snapshot: {error}"))
+            gaps.append(
+                Gap(GapCause.INVALID_SNAPSHOT, name, message=f"Ignoring a snapshot: {error}")
+            )
     return sorted(snapshots, key=lambda item: item.date, reverse=True), gaps
 
 

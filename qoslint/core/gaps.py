@@ -1,6 +1,6 @@
 """Gaps: the input that was not checked.
 
-The code that meets such input records a `Gap`. `Cause` is the table of wordings, remedies, rules
+The code that meets such input records a `Gap`. `GapCause` is the table of wordings, remedies, rules
 and ranks. `project.gaps` groups the gaps into `Coverage.unchecked`, which is all that the output
 formats and `--require-complete` read.
 """
@@ -24,7 +24,7 @@ _SKIP_KINDS = "add `kinds: {kinds}` to .qoslint.yaml."
 _CHECK_LIVE_PODS = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
 
 
-class Cause(StrEnum):
+class GapCause(StrEnum):
     """Why input was not checked. The value is the wording, and the order is the rank."""
 
     kind: str
@@ -37,7 +37,7 @@ class Cause(StrEnum):
     rule: str
     """The code of the rule that can also report the gap as a finding, or ""."""
 
-    def __new__(cls, wording: str, kind: str = "", remedy: str = "", rule: str = "") -> Cause:
+    def __new__(cls, wording: str, kind: str = "", remedy: str = "", rule: str = "") -> GapCause:
         """Create a member from a row of the table."""
         member = str.__new__(cls, wording)
         member._value_ = wording
@@ -267,13 +267,13 @@ class Cause(StrEnum):
 
 
 class Advice(NamedTuple):
-    """A wording and a remedy for one failure, which replace the general ones of its `Cause`."""
+    """A wording and a remedy for one failure, which replace the general ones of its `GapCause`."""
 
     wording: str
     remedy: str
 
 
-GapKey: TypeAlias = tuple[Cause, str]
+GapKey: TypeAlias = tuple[GapCause, str]
 """The cause and the subject, by which a finding refers to a gap."""
 
 
@@ -281,7 +281,7 @@ GapKey: TypeAlias = tuple[Cause, str]
 class Gap:
     """One piece of input that was not checked."""
 
-    cause: Cause
+    cause: GapCause
     subject: str
     """The name of the input, such as `overlays/prod` or `Deployment shop/api`."""
     file: str | None = None
@@ -289,7 +289,7 @@ class Gap:
     message: str = ""
     """What went wrong. For a failure, this has the words of the program that failed."""
     remedy: str = ""
-    """Advice that replaces `Cause.remedy`, with the same syntax."""
+    """Advice that replaces `GapCause.remedy`, with the same syntax."""
     wording: str = ""
     """A more precise wording than that of the cause, with the syntax of a remedy."""
     arguments: Mapping[str, str] = field(default_factory=dict, hash=False)
@@ -301,7 +301,7 @@ class Gap:
     inputs: tuple[str, ...] = ()
     """The files and directories that are unchecked because the subject is."""
     is_unfetchable: bool = False
-    """For `Cause.REMOTE`, whether `qoslint fetch` has nothing left to try."""
+    """For `GapCause.REMOTE`, whether `qoslint fetch` has nothing left to try."""
     is_broken: bool = False
     """Whether a file has a syntax error or is missing. Such gaps are listed first, by name."""
 
@@ -313,7 +313,7 @@ class Gap:
         return self.cause, self.subject, self.digest
 
 
-register_types(Advice, Cause, Gap)
+register_types(Advice, GapCause, Gap)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -331,7 +331,7 @@ class GapGroup:
     """The `Gap.setting` of all gaps together."""
 
     @property
-    def cause(self) -> Cause:
+    def cause(self) -> GapCause:
         """The cause of all gaps."""
         return self.gaps[0].cause
 
@@ -348,6 +348,6 @@ class GapGroup:
     @property
     def is_routine(self) -> bool:
         """Whether nothing is wrong with the subjects, which need a download or a permission."""
-        if self.cause is Cause.REMOTE:
+        if self.cause is GapCause.REMOTE:
             return not self.gaps[0].is_unfetchable
-        return self.cause is Cause.NEEDS_PROGRAM
+        return self.cause is GapCause.NEEDS_PROGRAM

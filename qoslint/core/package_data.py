@@ -12,7 +12,7 @@ _PACKAGE_DIR = Path(__file__).resolve().parents[1]
 # location comes last so that a stray `rules` directory in site-packages cannot win.
 _SEARCH_DIRS = (_PACKAGE_DIR / "data", _PACKAGE_DIR / "_data", _PACKAGE_DIR.parent)
 _HASHED_DIRECTORIES = (
-    *("core", "discovery", "git", "gitops", "k8s", "remote", "render", "source", "targets"),
+    *("core", "discovery", "git", "gitops", "k8s", "remote", "renderers", "rendering", "source"),
     *("data/apis", "data/deployers", "data/layout"),
 )
 """All code and data that discovery and rendering use."""

@@ -1,11 +1,11 @@
 """The verdict on a failure or rejection: an error, a warning, or only listed as unchecked.
 
-The code that meets a problem records `Facts`, and only `decide` interprets them. Suppose that
+The code that meets a problem records `Evidence`, and only `decide` interprets it. Suppose that
 overlays/prod does not build, and that its Application follows a tag:
 
     Kustomize's error gives     the fault      RENDER
     the Application gives       a doubt        OTHER_REVISION
-    discovery gives             the standing   DEPLOYED
+    discovery gives             the status     DEPLOYED
 
 In a full run that is a warning, because the tag may build. If the overlay built at the base of a
 change, the gate adds the history BROKEN, and the same failure is an error.
@@ -69,7 +69,7 @@ RENDER_FAULTS = (Fault.BROKEN_INPUT, Fault.MISSING_FILE, Fault.MISSING_SOURCE, F
 """The failures that the deployer would have too."""
 
 
-class Standing(Enum):
+class DeploymentStatus(Enum):
     """What is known about the use of a target. The first member that fits counts."""
 
     DEPLOYED = auto()
@@ -99,11 +99,11 @@ class History(Enum):
     """GitOps leaves the application out, and the change deletes some of its files."""
 
 
-class Facts(NamedTuple):
+class Evidence(NamedTuple):
     """All that a verdict depends on."""
 
     fault: Fault
-    standing: Standing = Standing.DEPLOYED
+    deployment_status: DeploymentStatus = DeploymentStatus.DEPLOYED
     doubts: Doubts = ()
     is_environment: bool = False
     """Whether the target is the overlay of an environment."""
@@ -113,8 +113,8 @@ class Facts(NamedTuple):
     base_doubts: Doubts = ()
     """The doubts that the target had at the base revision."""
 
-    def add_doubts(self, *doubts: Doubt) -> Facts:
-        """Return the facts with further doubts."""
+    def add_doubts(self, *doubts: Doubt) -> Evidence:
+        """Return the evidence with further doubts."""
         return self._replace(doubts=(*self.doubts, *doubts))
 
     def is_new(self, doubt: Doubt) -> bool:
@@ -148,20 +148,21 @@ class _Row(NamedTuple):
 
 
 _ERROR, _WARNING, _LISTED = Severity.ERROR, Severity.WARNING, None
-_MAXIMUMS: Mapping[Standing, _Row] = {
-    #                          resources invalid   broken   missing   other    environment
-    Standing.DEPLOYED:    _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
-    Standing.IGNORED:     _Row(_WARNING, _WARNING, _LISTED, _LISTED,  _LISTED, _LISTED,  _LISTED),
-    Standing.ENTRY_POINT: _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
-    Standing.UNREACHED:   _Row(_ERROR,   _WARNING, _LISTED, _LISTED,  _LISTED, _WARNING, _LISTED),
-    Standing.IN_USE:      _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _LISTED, _ERROR,   _WARNING),
-    Standing.STANDALONE:  _Row(_ERROR,   _WARNING, _ERROR,  _WARNING, _LISTED, _ERROR,   _WARNING),
+_Status = DeploymentStatus
+_MAXIMUMS: Mapping[DeploymentStatus, _Row] = {
+    #                         resources invalid   broken   missing   other    environment
+    _Status.DEPLOYED:    _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
+    _Status.IGNORED:     _Row(_WARNING, _WARNING, _LISTED, _LISTED,  _LISTED, _LISTED,  _LISTED),
+    _Status.ENTRY_POINT: _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
+    _Status.UNREACHED:   _Row(_ERROR,   _WARNING, _LISTED, _LISTED,  _LISTED, _WARNING, _LISTED),
+    _Status.IN_USE:      _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _LISTED, _ERROR,   _WARNING),
+    _Status.STANDALONE:  _Row(_ERROR,   _WARNING, _ERROR,  _WARNING, _LISTED, _ERROR,   _WARNING),
 }  # fmt: skip
 
 _REASONS = {
-    Standing.IGNORED: "it is a sample, is retired, or is left out by GitOps",
-    Standing.UNREACHED: "Argo CD and Flux do not reach it",
-    Standing.STANDALONE: "nothing shows that it is deployed as it is",
+    DeploymentStatus.IGNORED: "it is a sample, is retired, or is left out by GitOps",
+    DeploymentStatus.UNREACHED: "Argo CD and Flux do not reach it",
+    DeploymentStatus.STANDALONE: "nothing shows that it is deployed as it is",
 }
 _BEYOND_GIT = (
     DoubtKind.LOOKUP,
@@ -175,54 +176,59 @@ _BEYOND_GIT = (
 """The doubts that may explain a problem even if the base revision worked."""
 
 
-def decide(facts: Facts) -> Verdict:
+def decide(evidence: Evidence) -> Verdict:
     """Return the verdict on a problem that would be an error in a deployed target."""
-    if facts.fault.is_only_listed:
+    if evidence.fault.is_only_listed:
         return Verdict(_LISTED)
-    if facts.history is History.PARTLY_DELETED:
+    if evidence.history is History.PARTLY_DELETED:
         return _lower(
             "GitOps does not deploy it, so you can delete its remaining files", "deploy it"
         )
 
-    standing = _choose_row(facts)
-    if facts.fault is Fault.UNAVAILABLE:
-        return Verdict(_MAXIMUMS[standing].unavailable)
-    maximum = _find_maximum(standing, facts)
+    deployment_status = _choose_row(evidence)
+    if evidence.fault is Fault.UNAVAILABLE:
+        return Verdict(_MAXIMUMS[deployment_status].unavailable)
+    maximum = _find_maximum(deployment_status, evidence)
     if maximum is _LISTED:
         return Verdict(_LISTED)
     if maximum is _WARNING:
-        return _lower(_REASONS[standing], "add it to a cluster's `paths`, or pass it as a PATH")
+        return _lower(
+            _REASONS[deployment_status], "add it to a cluster's `paths`, or pass it as a PATH"
+        )
 
-    for doubt in facts.doubts:
-        if _can_explain(doubt, facts.fault) and not _is_ruled_out(doubt, facts):
+    for doubt in evidence.doubts:
+        if _can_explain(doubt, evidence.fault) and not _is_ruled_out(doubt, evidence):
             return _lower(doubt.reason, doubt.remedy)._replace(doubt=doubt)
     return Verdict(_ERROR)
 
 
-def _choose_row(facts: Facts) -> Standing:
-    if facts.history is History.BROKEN:
-        return Standing.DEPLOYED  # What worked must keep working, wherever it is.
-    is_unclaimed = facts.standing in (Standing.UNREACHED, Standing.STANDALONE)
-    if facts.history is History.ADDED and is_unclaimed:
-        return Standing.IN_USE  # It is not a leftover, and a later change may deploy it.
-    if facts.is_only_input and facts.standing is Standing.STANDALONE:
-        return Standing.IN_USE
-    return facts.standing
+def _choose_row(evidence: Evidence) -> DeploymentStatus:
+    if evidence.history is History.BROKEN:
+        return DeploymentStatus.DEPLOYED  # What worked must keep working, wherever it is.
+    is_unclaimed = evidence.deployment_status in (
+        DeploymentStatus.UNREACHED,
+        DeploymentStatus.STANDALONE,
+    )
+    if evidence.history is History.ADDED and is_unclaimed:
+        return DeploymentStatus.IN_USE  # It is not a leftover, and a later change may deploy it.
+    if evidence.is_only_input and evidence.deployment_status is DeploymentStatus.STANDALONE:
+        return DeploymentStatus.IN_USE
+    return evidence.deployment_status
 
 
-def _find_maximum(standing: Standing, facts: Facts) -> Severity | None:
-    row = _MAXIMUMS[standing]
-    if facts.fault is Fault.RESOURCES:
+def _find_maximum(deployment_status: DeploymentStatus, evidence: Evidence) -> Severity | None:
+    row = _MAXIMUMS[deployment_status]
+    if evidence.fault is Fault.RESOURCES:
         return row.resources
-    if facts.fault is Fault.INVALID_OBJECT:
+    if evidence.fault is Fault.INVALID_OBJECT:
         return row.invalid_object
-    if standing is Standing.IN_USE and facts.is_only_input:
+    if deployment_status is DeploymentStatus.IN_USE and evidence.is_only_input:
         return _ERROR  # A run that checked nothing must not pass.
-    if facts.is_environment:
+    if evidence.is_environment:
         return row.environment_failure
-    if facts.fault is Fault.MISSING_FILE:
+    if evidence.fault is Fault.MISSING_FILE:
         return row.missing_file
-    return row.broken_input if facts.fault.is_unavoidable else row.other_failure
+    return row.broken_input if evidence.fault.is_unavoidable else row.other_failure
 
 
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:
@@ -234,17 +240,17 @@ def _can_explain(doubt: Doubt, fault: Fault) -> bool:
     return doubt.kind in (DoubtKind.GUESSED_VALUES, DoubtKind.CLUSTER_DEFAULTS, DoubtKind.FRAGMENT)
 
 
-def _is_ruled_out(doubt: Doubt, facts: Facts) -> bool:
+def _is_ruled_out(doubt: Doubt, evidence: Evidence) -> bool:
     """Return whether a doubt is too weak to excuse a problem that a change introduces."""
-    if facts.history is History.UNCHANGED or doubt.kind in _BEYOND_GIT:
+    if evidence.history is History.UNCHANGED or doubt.kind in _BEYOND_GIT:
         return False
     if doubt.kind is DoubtKind.PLACEHOLDER:
         return not doubt.is_in_complaint
-    if facts.history is History.ADDED:
-        is_rejection = facts.fault in (Fault.RESOURCES, Fault.INVALID_OBJECT)
+    if evidence.history is History.ADDED:
+        is_rejection = evidence.fault in (Fault.RESOURCES, Fault.INVALID_OBJECT)
         return is_rejection and doubt.kind is DoubtKind.GUESSED_VALUES
     if doubt.kind is DoubtKind.UNREADABLE_VALUES:
-        return not (doubt.is_in_complaint or facts.is_new(doubt))
+        return not (doubt.is_in_complaint or evidence.is_new(doubt))
     return True
 
 

@@ -48,7 +48,7 @@ from qoslint.gitops.objects import (
     get_values_key,
 )
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
-from qoslint.render.kustomize.documents import split_build_output
+from qoslint.renderers.kustomize.documents import split_build_output
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route, parse_if_text
 from qoslint.source.paths import PathSet
 
@@ -377,7 +377,7 @@ class ReferenceReader:
 
     def _iter_missing_paths(self, failure: InvalidDocument) -> Iterator[Reference]:
         rendered = failure.source.rendered
-        is_in_use = failure.is_finding and failure.facts.history is not History.PARTLY_DELETED
+        is_in_use = failure.is_finding and failure.evidence.history is not History.PARTLY_DELETED
         if failure.missing_paths and failure.route and rendered and is_in_use:
             ref = FieldRef(ObjectId(failure.source.id, failure.number, ()), ())
             for cluster in sorted(self.router.find_names(failure.route)):

@@ -11,20 +11,20 @@ from functools import cached_property, partial
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.serialization import register_types
 from qoslint.core.span import walk_fields
 from qoslint.discovery import patches
 from qoslint.gitops.releases.file_names import FLEET_FILES, HELMFILE, has_helmfile_content
-from qoslint.render.kustomize import references
-from qoslint.render.kustomize.references import (
+from qoslint.renderers.kustomize import references
+from qoslint.renderers.kustomize.references import (
     ReferencedFiles,
     find_referenced_files,
     is_kustomization,
     merge_referenced_files,
 )
-from qoslint.render.kustomize.spelling import normalize_fields
-from qoslint.render.parsing import ParsedFile, UnreadReason
+from qoslint.renderers.kustomize.spelling import normalize_fields
+from qoslint.renderers.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import (
     Document,
     InvalidDocument,
@@ -236,21 +236,21 @@ def read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
     for item in parse_documents(Source(path, path, text)):
         match item:
             case InvalidDocument():
-                return ParsedFile(invalid=(item,), reason=item.reason or Cause.INVALID)
+                return ParsedFile(invalid=(item,), reason=item.reason or GapCause.INVALID)
             case Document() if is_kustomization(item.data):
-                return ParsedFile(documents=(item,), reason=Cause.KUSTOMIZATION)
+                return ParsedFile(documents=(item,), reason=GapCause.KUSTOMIZATION)
             case _:
                 return None
     return None
 
 
-def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | Cause | None:
+def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | GapCause | None:
     """Return the role that a file's path implies, or None if only its content matters."""
     name = posixpath.basename(path)
     if name in _CONFIG_FILES:
         return UnreadReason.CONFIG
     if path in layout.references.patches:
-        return Cause.PATCH
+        return GapCause.PATCH
     if path in layout.test_inputs:
         return UnreadReason.TEST_INPUT
     if path in layout.references.data:
@@ -262,7 +262,7 @@ def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | Caus
         return None
     chart_path = path.removeprefix(f"{chart}/")
     if chart_path.startswith("templates/"):
-        return Cause.CHART_TEMPLATE
+        return GapCause.CHART_TEMPLATE
     if chart_path in _CHART_METADATA_FILES:
         return UnreadReason.CHART
     is_values = _VALUES_FILE.fullmatch(name) and not chart_path.startswith("crds/")

@@ -12,8 +12,12 @@ from itertools import islice
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
-from qoslint.render.kustomize.kustomization import PATCH_FIELDS
-from qoslint.render.kustomize.references import Kustomizations, iter_components, iter_included_files
+from qoslint.renderers.kustomize.kustomization import PATCH_FIELDS
+from qoslint.renderers.kustomize.references import (
+    Kustomizations,
+    iter_components,
+    iter_included_files,
+)
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.paths import join_path
 

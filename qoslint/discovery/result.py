@@ -12,7 +12,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, ObjectId, Remark
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FileLine
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
@@ -22,30 +22,30 @@ from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DataReference, is_deploying_object
-from qoslint.render.parsing import ParsedFile, get_kind
-from qoslint.render.records import (
+from qoslint.renderers.parsing import ParsedFile, get_kind
+from qoslint.renderers.records import (
     DroppedSettings,
     PatchResult,
     PatchSetting,
     UnreadKey,
     list_values_files,
 )
-from qoslint.render.target import RenderResult, UnresolvedTarget
+from qoslint.renderers.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Route, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
 from qoslint.source.worktree import SkipReason
 
 _FilesByReason: TypeAlias = Mapping[str, tuple[str, ...]]
 
-_REMOTE_REASONS = frozenset({Cause.REMOTE, Cause.FETCH_FAILED})
+_REMOTE_REASONS = frozenset({GapCause.REMOTE, GapCause.FETCH_FAILED})
 
 
 TARGET_INPUT_REASONS = frozenset(
     {
-        Cause.CHART_TEMPLATE,
-        Cause.KUSTOMIZATION,
-        Cause.PATCH,
-        Cause.RAW_INPUT,
+        GapCause.CHART_TEMPLATE,
+        GapCause.KUSTOMIZATION,
+        GapCause.PATCH,
+        GapCause.RAW_INPUT,
     }
 )
 """The reasons for files that are unchecked only because their target did not render."""
@@ -268,7 +268,11 @@ def _drop_reported_errors(
     """Drop the first syntax error of each file at which a target that must render has failed."""
     reported: set[str] = set()
     for failure in failures:
-        if failure.reason is Cause.RENDER_FAILED and failure.is_finding and failure.source.rendered:
+        if (
+            failure.reason is GapCause.RENDER_FAILED
+            and failure.is_finding
+            and failure.source.rendered
+        ):
             reported.update(failure.source.rendered.inputs)
     for document in invalid:
         source = document.source
@@ -328,9 +332,13 @@ def _describe_result(result: RenderResult) -> TargetStatus:
 
 
 def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | None) -> TargetStatus:
-    reason = Cause((failure and failure.reason) or target.failure_kind)
-    if failure and not failure.is_finding and reason in (Cause.RENDER_FAILED, Cause.UNSUPPORTED):
-        reason = Cause.STANDALONE
+    reason = GapCause((failure and failure.reason) or target.failure_kind)
+    if (
+        failure
+        and not failure.is_finding
+        and reason in (GapCause.RENDER_FAILED, GapCause.UNSUPPORTED)
+    ):
+        reason = GapCause.STANDALONE
     directories = () if target.directory is None else (target.directory,)
     return TargetStatus(
         name=target.name,
@@ -352,18 +360,18 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
     )
 
 
-def _classify_failure(result: RenderResult) -> Cause:
+def _classify_failure(result: RenderResult) -> GapCause:
     """Return a remote reason only if remote dependencies are the sole cause of failure."""
     reasons = {failure.reason for failure in result.failures}
-    if Cause.NO_RENDERER in reasons:
-        return Cause.NO_RENDERER
+    if GapCause.NO_RENDERER in reasons:
+        return GapCause.NO_RENDERER
     if reasons <= _REMOTE_REASONS:
-        return Cause.REMOTE if Cause.REMOTE in reasons else Cause.FETCH_FAILED
+        return GapCause.REMOTE if GapCause.REMOTE in reasons else GapCause.FETCH_FAILED
     if result.blocked_by:
-        return Cause.WITHHELD
+        return GapCause.WITHHELD
     if not any(failure.is_finding for failure in result.failures):
-        return Cause.STANDALONE
-    return Cause.RENDER_FAILED if Cause.RENDER_FAILED in reasons else Cause.UNSUPPORTED
+        return GapCause.STANDALONE
+    return GapCause.RENDER_FAILED if GapCause.RENDER_FAILED in reasons else GapCause.UNSUPPORTED
 
 
 def _iter_encryption_gaps(results: Iterable[RenderResult]) -> Iterator[Gap]:
@@ -374,7 +382,7 @@ def _iter_encryption_gaps(results: Iterable[RenderResult]) -> Iterator[Gap]:
         # The encrypted files of a directory target are already reported one by one.
         if encrypted and not result.unread:
             name, file, line = result.target.name, result.target.file, result.target.line
-            yield Gap(Cause.ENCRYPTED_OUTPUT, name, file, line, digest=result.digest)
+            yield Gap(GapCause.ENCRYPTED_OUTPUT, name, file, line, digest=result.digest)
 
 
 def _group_files(
@@ -416,4 +424,4 @@ def _iter_gitops_gaps(documents: Iterable[Document]) -> Iterator[Gap]:
         listed = ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
         path = deployers[0].source.path
         message = f"GitOps objects not rendered: {listed}."
-        yield Gap(Cause.RENDERING_DISABLED, listed, path, message=message)
+        yield Gap(GapCause.RENDERING_DISABLED, listed, path, message=message)

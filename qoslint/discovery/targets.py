@@ -13,15 +13,15 @@ from functools import cached_property
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DataReference
-from qoslint.render.records import ChartSpec, HelmParameter, PatchResult, ValuesLayer
-from qoslint.render.summary import TargetSummary
-from qoslint.render.target import CommandSpec, DirectorySpec, RenderTarget
+from qoslint.renderers.records import ChartSpec, HelmParameter, PatchResult, ValuesLayer
+from qoslint.renderers.summary import TargetSummary
+from qoslint.renderers.target import CommandSpec, DirectorySpec, RenderTarget
 from qoslint.source.document import (
     Document,
     DocumentKey,
@@ -50,7 +50,7 @@ class TargetStatus(NamedTuple):
     inputs: tuple[str, ...]
     """The files that the target reads or would have read."""
     declared_by: DocumentKey | None
-    reason: Cause | None = None
+    reason: GapCause | None = None
     """The category of the failure; None after a successful render."""
     failure: str = ""
     missing_values: Mapping[str, InvalidDocument] = MappingProxyType({})

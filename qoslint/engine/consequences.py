@@ -12,7 +12,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import PatchUse
 from qoslint.engine.runner import Violation
-from qoslint.render.parsing import get_resource_id
+from qoslint.renderers.parsing import get_resource_id
 
 
 def may_explain(cause: Violation, effect: Violation) -> bool:

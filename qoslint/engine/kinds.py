@@ -17,7 +17,7 @@ from qoslint.cluster.mutation.generation import GENERATOR_KINDS
 from qoslint.config.loader import Config
 from qoslint.engine import subjects
 from qoslint.engine.subjects import CheckInput, CheckSubject
-from qoslint.render.summary import TargetSummary
+from qoslint.renderers.summary import TargetSummary
 
 _QUOTA_KINDS = frozenset({"ResourceQuota", *(kind for _, kind in GENERATOR_KINDS)})
 

@@ -37,7 +37,7 @@ from qoslint.core.findings import (
 from qoslint.core.gaps import GapKey
 from qoslint.core.progress import stage
 from qoslint.core.span import FieldPath, format_field_path
-from qoslint.core.verdicts import Facts, Verdict, decide
+from qoslint.core.verdicts import Evidence, Verdict, decide
 from qoslint.engine.advice import is_left_to_chart_users, is_minor_advice
 from qoslint.engine.kinds import CheckKind
 from qoslint.engine.registry import Rule
@@ -83,7 +83,7 @@ class Violation:
     gap: GapKey | None = None
     doubts: Doubts = ()
     """The doubts that its check recorded."""
-    facts: Facts | None = None
+    evidence: Evidence | None = None
     """What its verdict rests on, if the rule alone would make it an error."""
     details: tuple[str, ...] = ()
     contributors: tuple[ObjectId, ...] = ()
@@ -100,11 +100,11 @@ class Violation:
     @property
     def verdict(self) -> Verdict:
         """The severity, with the reason if it is lowered."""
-        return decide(self.facts) if self.facts else Verdict(self.severity)
+        return decide(self.evidence) if self.evidence else Verdict(self.severity)
 
-    def with_facts(self, facts: Facts) -> Violation:
-        """Return the violation with the severity that follows from the facts."""
-        return replace(self, facts=facts, severity=decide(facts).severity or Severity.NOTE)
+    def with_evidence(self, evidence: Evidence) -> Violation:
+        """Return the violation with the severity that follows from the evidence."""
+        return replace(self, evidence=evidence, severity=decide(evidence).severity or Severity.NOTE)
 
     @property
     def is_chart_default(self) -> bool:

@@ -22,18 +22,18 @@ from qoslint.fixing.resizing.verification import ResizeTrials
 from qoslint.fixing.source_fixes import plan_fixes
 from qoslint.project.check import CheckResult, build_report, load_measured_requests, run_rules
 from qoslint.project.helm_values import build_field_sources
-from qoslint.project.load import load_request
-from qoslint.project.request import Request
+from qoslint.project.load import load_run
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.state import ProjectState
-from qoslint.render.records import Overlay
+from qoslint.renderers.records import Overlay
+from qoslint.rendering.field_sources import get_document_target
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import LocationQuery
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
-from qoslint.targets.field_sources import get_document_target
-from qoslint.targets.shared_renders import SharedRenders
 from qoslint.usage.guards import is_generated
 
 _MAX_PASSES = 10
@@ -54,7 +54,7 @@ class FixResult:
     """None unless right-sizing was requested."""
 
 
-def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> FixResult:
+def fix(run_spec: RunSpec, *, resize: bool = False, downsize: bool = False) -> FixResult:
     """Apply all available fixes in memory, without writing files.
 
     `resize` also raises requests and limits to fit measured usage, and `downsize` lowers requests.
@@ -62,7 +62,7 @@ def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> Fi
     Raises:
         UsageError: There is no usage to resize by, or a file changed meanwhile.
     """
-    config = request.config
+    config = run_spec.config
     if resize and not (config.usage or config.snapshots):
         raise UsageError(
             "--unsafe-fixes needs measured usage; run `qoslint snapshot`, or pass --usage"
@@ -72,7 +72,7 @@ def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> Fi
         downsizing = [page.code for page in pages if RuleTrait.DOWNSIZING in page.traits]
         extend = (*config.rules.extend, *downsizing)
         config = config._replace(rules=config.rules._replace(extend=extend))
-    draft = _Draft(replace(request, config=config), downsize=downsize)
+    draft = _Draft(replace(run_spec, config=config), downsize=downsize)
     initial = draft.result
     fixed, skipped = _apply_safe_fixes(draft)
     resized = _resize_containers(draft, downsize=downsize) if resize else None
@@ -88,15 +88,15 @@ def fix(request: Request, *, resize: bool = False, downsize: bool = False) -> Fi
 class _Draft:
     """The project with the edits so far, and the result of checking it."""
 
-    def __init__(self, request: Request, *, downsize: bool) -> None:
+    def __init__(self, run_spec: RunSpec, *, downsize: bool) -> None:
         self._downsize = downsize
-        self._request = request
-        self._config = request.config
+        self._run_spec = run_spec
+        self._config = run_spec.config
         self._originals: dict[str, str] = {}
         self._edited: dict[str, str] = {}
         self._renders = SharedRenders()
         self._last_trial: tuple[Mapping[str, bytes], ProjectState] | None = None
-        self.editable = PathSet.from_paths(request.selection.paths)
+        self.editable = PathSet.from_paths(run_spec.selection.paths)
         self._check()
 
     def try_edits(self, texts: Mapping[str, str]) -> ProjectState:
@@ -104,7 +104,7 @@ class _Draft:
         contents = {rewrite.path: rewrite.after for rewrite in self.prepare_rewrites(texts)}
         if self._last_trial is None or self._last_trial[0] != contents:
             tree = WorkTree(self._config.root, contents, self._config.stdin)
-            state = load_request(replace(self._request, tree=tree), self._renders)
+            state = load_run(replace(self._run_spec, tree=tree), self._renders)
             self._last_trial = contents, state
         return self._last_trial[1]
 
@@ -131,7 +131,7 @@ class _Draft:
         if self._downsize:
             # Lowering needs the source of every amount. Asked at once, they share a trial build.
             locate_queries(_iter_built_amounts(self.state))
-        self.run = run_rules(self.state, self.state.request.rules)
+        self.run = run_rules(self.state, self.state.run_spec.rules)
         self.result = build_report(self.run, self.state)
 
 

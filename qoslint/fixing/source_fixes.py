@@ -16,7 +16,7 @@ from qoslint.core.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.span import LineIndex, Position, Span, get_at_path
 from qoslint.engine.fixes import apply_fixes, resolve_edit
 from qoslint.gitops.objects import DEPLOYING_KINDS
-from qoslint.render.parsing import get_kind
+from qoslint.renderers.parsing import get_kind
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_change_applied
 from qoslint.source.encoding import is_sops_encrypted

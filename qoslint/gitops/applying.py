@@ -15,8 +15,8 @@ from dataclasses import replace
 
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, get_field, iter_strings
 from qoslint.core.span import FieldPath, omit_fields, walk_fields
-from qoslint.render.parsing import ParsedFile
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.parsing import ParsedFile
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import ApplyMethod, Source
 
 _SYNC_OPTIONS = "argocd.argoproj.io/sync-options"

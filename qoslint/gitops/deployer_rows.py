@@ -28,9 +28,9 @@ from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.serialization import compute_digest, register_constant, register_types
 from qoslint.core.span import FileLine
 from qoslint.gitops.go_templates import GoTemplateEngine
-from qoslint.render.parsing import UnreadReason
-from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
-from qoslint.render.target import (
+from qoslint.renderers.parsing import UnreadReason
+from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.renderers.target import (
     ApplicationPart,
     DirectorySpec,
     InlineSpec,

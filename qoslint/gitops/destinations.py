@@ -8,7 +8,7 @@ from qoslint.core.fields import Fields, get_field, get_str
 from qoslint.core.findings import Remark
 from qoslint.gitops.applying import find_default_method
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import ApplyMethod
 
 IN_CLUSTER = "in-cluster"

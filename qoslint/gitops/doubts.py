@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.serialization import compute_digest
-from qoslint.render.errors import RenderError
-from qoslint.render.helm.values import build_release_values
-from qoslint.render.records import ChartSpec
-from qoslint.render.secrets import iter_placeholders, name_placeholder
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.helm.values import build_release_values
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.secrets import iter_placeholders, name_placeholder
 
 UNKNOWN_INPUT = Doubt(
     DoubtKind.UNKNOWN_INPUT,

@@ -28,10 +28,10 @@ from qoslint.core.fields import Fields, as_string_map, get_field
 from qoslint.core.grouping import group_by
 from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.core.scratch import ScratchDirectory
-from qoslint.render.errors import RendererUnavailableError, TemplateError
-from qoslint.render.helm.renderers import HelmRequest, HelmResponse
-from qoslint.render.helm.rendering import get_runner
-from qoslint.render.records import HelmRenderer
+from qoslint.renderers.errors import RendererUnavailableError, TemplateError
+from qoslint.renderers.helm.renderers import HelmRequest, HelmResponse
+from qoslint.renderers.helm.rendering import get_runner
+from qoslint.renderers.records import HelmRenderer
 
 _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")

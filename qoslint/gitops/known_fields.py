@@ -16,12 +16,12 @@ from typing import TypeAlias
 
 from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_list, as_mapping, as_str, get_field
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.core.text import join_with_or
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
-from qoslint.render.target import UnresolvedTarget
+from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 
 _Schema: TypeAlias = Mapping[str, "_Schema | None"]
@@ -92,11 +92,11 @@ def check_fields(
         names = tuple(key for key in path if isinstance(key, str))
         field = ".".join(names)
         entry = f"{kind}.{field}"
-        cause, remedy = Cause.UNKNOWN_FIELD, ""
+        cause, remedy = GapCause.UNKNOWN_FIELD, ""
         if suggestions := _suggest_fields(names, schema):
             if (*root, *path) in dict(iter_misspelled_fields(owner.group, owner.kind, owner.data)):
                 continue  # QOS710 reports it.
-            cause = Cause.MISSPELLED_FIELD
+            cause = GapCause.MISSPELLED_FIELD
             remedy = _format_suggestions(suggestions)
         yield Gap(
             cause,

@@ -9,16 +9,16 @@ from typing import Generic, NamedTuple, NoReturn, Protocol, TypeAlias, TypeVar
 from qoslint.core.doubts import Doubt, Doubts
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.findings import FieldPart, Remark
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.gitops.applying import find_apply_method, list_null_fields
 from qoslint.gitops.doubts import OTHER_REVISION, SUSPENDED, UNKNOWN_INPUT, list_placeholder_doubts
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.metadata import LabelSelector, decode_label_selector
-from qoslint.render.errors import TemplateError
-from qoslint.render.records import ChartSpec, ValuesLayer
-from qoslint.render.target import RenderTarget, TargetSpec, UnresolvedTarget
+from qoslint.renderers.errors import TemplateError
+from qoslint.renderers.records import ChartSpec, ValuesLayer
+from qoslint.renderers.target import RenderTarget, TargetSpec, UnresolvedTarget
 from qoslint.source.document import ApplyMethod, Document, LocationQuery, RemoteDependency
 from qoslint.source.locations import find_field_line
 from qoslint.source.text_fields import find_kinds
@@ -209,7 +209,7 @@ class GitOpsObject(NamedTuple):
         parent_file = "" if file == self.file else self.file
         # Tracing renders again, which is not worthwhile for a source that only needs fetching.
         field = self.build_query(*path) if self.document.source.rendered and not remote else None
-        kind = Cause.REMOTE if remote else Cause.UNSUPPORTED
+        kind = GapCause.REMOTE if remote else GapCause.UNSUPPORTED
         return UnresolvedTarget(
             self.title,
             file,
@@ -229,7 +229,7 @@ class GitOpsObject(NamedTuple):
         unresolved = self.add_doubts(*doubts).build_unresolved(message, *path)
         if UNKNOWN_INPUT in doubts:  # Nothing shows that there is a mistake at all.
             return unresolved
-        return replace(unresolved, failure_kind=Cause.RENDER_FAILED)
+        return replace(unresolved, failure_kind=GapCause.RENDER_FAILED)
 
     def reject(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None

@@ -19,15 +19,15 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings
 from qoslint.core.findings import Notice, NoticeKind, Remark
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.doubts import ASSUMED_REPOSITORY, IGNORED_FILE, UNKNOWN_INPUT
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.remote.references import FETCH_COMMAND, RemoteChart, format_remedy, normalize_repo_url
-from qoslint.render.records import ArgoCluster, DocumentOrigin
-from qoslint.render.target import UnresolvedTarget, has_blank_word
+from qoslint.renderers.records import ArgoCluster, DocumentOrigin
+from qoslint.renderers.target import UnresolvedTarget, has_blank_word
 from qoslint.source.document import RemoteDependency, parse_valid_documents, try_load_yaml
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.recorder import Recorder
@@ -437,7 +437,7 @@ def report_revision_mismatch(
     if not is_checked and not repository.is_checked_revision(name):
         message = f"deploys revision '{revision}', but the working tree was checked instead"
         unresolved = owner.build_unresolved(message, *path)
-        yield replace(unresolved, failure_kind=Cause.OTHER_REVISION, revision=name)
+        yield replace(unresolved, failure_kind=GapCause.OTHER_REVISION, revision=name)
 
 
 def _get_repo_name(key: str) -> str:

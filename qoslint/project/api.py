@@ -36,15 +36,15 @@ from qoslint.core.findings import Coverage, Notice, Remark, select_gaps, select_
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.check import CheckResult, check_state
 from qoslint.project.fetching import FetchMode, FetchResult
-from qoslint.project.load import load_request
-from qoslint.project.loader import RevisionLoader
+from qoslint.project.load import load_run
 from qoslint.project.plugin_loader import load_plugins
-from qoslint.project.request import RANKING_NEEDS, Request
+from qoslint.project.revision_loader import RevisionLoader
+from qoslint.project.run_spec import RANKING_NEEDS, RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet
-from qoslint.targets.shared_renders import SharedRenders
 
 if TYPE_CHECKING:
     from qoslint.eviction.node_ranking import RankingQuery
@@ -103,7 +103,7 @@ def load(
         config = config._replace(rules=settings)
     else:
         config = load_configured_baseline(config, config.root)
-    return Project(Request(config, Selection(inputs.paths, cluster), RANKING_NEEDS))
+    return Project(RunSpec(config, Selection(inputs.paths, cluster), RANKING_NEEDS))
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -113,19 +113,19 @@ class Project:
     The methods correspond to the commands, and raise QoslintError for an invalid argument.
     """
 
-    request: Request
+    run_spec: RunSpec
     loaded: ProjectState | None = None
     """The state that a comparison has already loaded, or None."""
 
     @property
     def config(self) -> Config:
         """The effective configuration. Not part of the stable API."""
-        return self.request.config
+        return self.run_spec.config
 
     @cached_property
     def state(self) -> ProjectState:
         """The rendered documents and evaluated clusters. Not part of the stable API."""
-        return self.loaded or load_request(self.request)
+        return self.loaded or load_run(self.run_spec)
 
     def fetch(self, *, update: bool = False) -> FetchResult:
         """Download the remote sources into the cache. Call this before the other methods.
@@ -134,8 +134,8 @@ class Project:
         """
         config = self.config.with_fetch(self.config.rendering.fetch._replace(enabled=True))
         mode: FetchMode = "update" if update else "all"
-        request, wanted = replace(self.request, config=config), PathSet.from_paths(["."])
-        loader = RevisionLoader(request, wanted, SharedRenders(), mode)
+        run_spec, wanted = replace(self.run_spec, config=config), PathSet.from_paths(["."])
+        loader = RevisionLoader(run_spec, wanted, SharedRenders(), mode)
         loader.discover()
         while loader.fetch_missing():
             loader.discover()
@@ -157,8 +157,8 @@ class Project:
 
     def cluster_names(self) -> list[str]:
         """List the values of `cluster` that together cover the project. This needs few renders."""
-        paths = () if self.config.directory else self.request.selection.paths
-        state = load_request(Request(self.config, Selection(paths)))
+        paths = () if self.config.directory else self.run_spec.selection.paths
+        state = load_run(RunSpec(self.config, Selection(paths)))
         return sorted({*state.cluster_names, state.selector.router.name_variant("")})
 
     def facts(self) -> Result[FactsDocument]:
@@ -198,7 +198,7 @@ class Project:
 
     def nodes(self) -> NodesDocument:
         """Describe the allocatable resources and eviction thresholds of the node profiles."""
-        from qoslint.output.documents import iter_document_refs, resolve_document_refs
+        from qoslint.reports.common.documents import iter_document_refs, resolve_document_refs
         from qoslint.reports.nodes.document import build_nodes_document
 
         document = build_nodes_document(self.config.clusters)
@@ -347,7 +347,7 @@ class Project:
         measured = self._load_usage(clusters)
         clusters_with_nodes = self._add_generic_nodes(clusters)
         document = build_explorer_document(clusters_with_nodes, measured.for_cluster, listed)
-        paths = self.request.selection.paths
+        paths = self.run_spec.selection.paths
         title = ", ".join((self.config.root / path).name for path in paths[:3])
         checked = self.check()
         page = render_html(document, checked.report, checked.texts, title, shlex.join(paths))
@@ -392,12 +392,12 @@ class Project:
         return load_project_usage(self.state, list(by_name.values()))
 
     def _locate(self, document: _Document) -> _Document:
-        from qoslint.output.documents import (
+        from qoslint.project.helm_values import find_helm_values
+        from qoslint.reports.common.documents import (
             iter_document_refs,
             iter_helm_value_refs,
             resolve_document_refs,
         )
-        from qoslint.project.helm_values import find_helm_values
 
         locations = locate_refs(iter_document_refs(document), self.state.documents)
         helm_values = find_helm_values(iter_helm_value_refs(document), locations, self.state)

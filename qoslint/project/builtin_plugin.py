@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 from qoslint.cluster.manifests.kinds import KindTable, load_builtin_kinds
 from qoslint.config.rule_pages import BUILT_IN_CHECKS, RulePack
 from qoslint.core.package_data import find_data_dir
-from qoslint.output.formats.registry import FORMATS
 from qoslint.plugin.hooks import hookimpl
+from qoslint.reports.check.registry import FORMATS
 
 # SARIF embeds each rule's page, so the link goes to the Kubernetes concept behind its family.
 _DOCS = "https://kubernetes.io/docs"

@@ -21,7 +21,7 @@ from qoslint.core.findings import (
     select_gaps,
     select_notices,
 )
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.discovery.result import UnreadValue
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.consequences import drop_consequences
@@ -45,7 +45,7 @@ from qoslint.engine.suppression.filtering import (
     apply_suppressions,
     build_suppressed_findings,
 )
-from qoslint.project.error_facts import ErrorFacts
+from qoslint.project.error_evidence import ErrorEvidence
 from qoslint.project.exclusion_advice import suggest_error_exclusion
 from qoslint.project.selection.types import Selection, TargetName, get_route
 from qoslint.project.state import ProjectState
@@ -80,7 +80,7 @@ class RuleRun(NamedTuple):
 
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
-    run = run_rules(state, state.request.rules)
+    run = run_rules(state, state.run_spec.rules)
     run = trace_findings(run, list_shown_violations(run.baseline_match.new), state)
     groups = run.baseline_match.new
     result = build_report(run, state)
@@ -124,7 +124,7 @@ def run_rules(
     )
 
     filtered = apply_suppressions(
-        tuple(map(ErrorFacts(state).apply, violations)),
+        tuple(map(ErrorEvidence(state).apply, violations)),
         suppressions,
         scanned,
         RuleContext(rules, config.plugins.rule_packs, settings.strict),
@@ -146,7 +146,7 @@ def trace_findings(run: RuleRun, reported: Iterable[Violation], state: ProjectSt
     Only the default text leaves out the suppressed violations, so those can count as reported too.
     """
     suppressed = run.filtered.suppressed
-    if state.request.needs.all_lines:
+    if state.run_spec.needs.all_lines:
         reported = [*reported, *(item for item, _ in suppressed)]
     traced = trace_reported(reported, state)
     if not traced:
@@ -181,7 +181,7 @@ def _build_check_input(
         whole_clusters=[
             item for item in state.all_clusters if selector.has_cluster(item.cluster.name)
         ],
-        is_whole_project=state.request.has_all_paths and not state.selection.cluster,
+        is_whole_project=state.run_spec.has_all_paths and not state.selection.cluster,
         values=state.selected.values,
         chart_defaults=list(filter(selector.has_document, state.chart_defaults)),
         invalid=invalid,
@@ -262,7 +262,7 @@ def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], 
         return requests, list(usage.notices)
     message = "The --usage files match no workload's memory or CPU."
     remedy = "Compare their pod names and namespaces with those of `qoslint pods`."
-    gap = Gap(Cause.UNMATCHED_USAGE, "--usage", message=message, remedy=remedy)
+    gap = Gap(GapCause.UNMATCHED_USAGE, "--usage", message=message, remedy=remedy)
     return requests, [*usage.notices, gap]
 
 

@@ -15,9 +15,9 @@ from qoslint.core.confinement import detect_confinement
 from qoslint.core.errors import ConfigError, PluginError
 from qoslint.k8s.api.features import DEFAULT_VERSION, SUPPORTED_VERSIONS, VERIFIED_VERSIONS
 from qoslint.project.plugin_loader import diagnose_plugins, load_plugins
-from qoslint.render.options import RenderOptions
+from qoslint.renderers.options import RenderOptions
+from qoslint.rendering.renderers import describe_path_programs, describe_renderers
 from qoslint.reports.doctor.document import ConfigFileJson, DoctorDocument, RendererJson
-from qoslint.targets.renderers import describe_path_programs, describe_renderers
 
 SCHEMA_VERSION: Final = 1
 

@@ -7,16 +7,21 @@ import posixpath
 from collections.abc import Iterable, Iterator
 
 from qoslint.core.findings import Notice, NoticeKind, Severity
-from qoslint.core.verdicts import Standing
+from qoslint.core.verdicts import DeploymentStatus
 from qoslint.engine.runner import Violation
-from qoslint.project.error_facts import find_subject_document
+from qoslint.project.error_evidence import find_subject_document
 from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.source.exclusion import format_exclude_pattern
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
-_UNKNOWN_USE = (Standing.ENTRY_POINT, Standing.UNREACHED, Standing.IN_USE, Standing.STANDALONE)
+_UNKNOWN_USE = (
+    DeploymentStatus.ENTRY_POINT,
+    DeploymentStatus.UNREACHED,
+    DeploymentStatus.IN_USE,
+    DeploymentStatus.STANDALONE,
+)
 _MAX_PATTERNS = 10
 
 
@@ -29,8 +34,8 @@ def suggest_error_exclusion(
     """
     paths: set[str] = set()
     for violation in violations:
-        facts = violation.facts
-        is_optional = facts is not None and facts.standing in _UNKNOWN_USE
+        evidence = violation.evidence
+        is_optional = evidence is not None and evidence.deployment_status in _UNKNOWN_USE
         if is_optional and violation.severity is Severity.ERROR:
             paths.update(_list_paths(violation, state))
 

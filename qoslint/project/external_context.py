@@ -14,21 +14,21 @@ from typing import TypeVar
 
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FileLine
 from qoslint.core.text import join_truncated
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
 from qoslint.project.fetching import Fetcher
 from qoslint.remote.context import ExternalContext, RemoteContext
-from qoslint.render.options import RenderOptions
-from qoslint.render.parsing import KindFilter
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.parsing import KindFilter
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, DocumentKey, InvalidDocument, RenderInfo
 from qoslint.source.locations import FileSourceMap
 from qoslint.source.paths import PathSet, is_under_any
 from qoslint.source.remote import RemoteSource
 from qoslint.source.worktree import WorkTree
-from qoslint.targets.shared_renders import SharedRenders
 
 _Item = TypeVar("_Item", bound=Document | InvalidDocument)
 
@@ -75,7 +75,7 @@ def read_external_context(
             predicate, remedy = problem
             message = f"LimitRanges, quotas or classes may be missing: {context.name} {predicate}."
             result.gaps.append(
-                Gap(Cause.MISSING_CONTEXT, context.name, message=message, remedy=remedy)
+                Gap(GapCause.MISSING_CONTEXT, context.name, message=message, remedy=remedy)
             )
     return result
 

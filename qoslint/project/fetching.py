@@ -24,7 +24,7 @@ from typing import Literal, TypeAlias
 
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.scratch import remove_abandoned_directories
 from qoslint.core.span import FileLine
 from qoslint.core.text import join_truncated
@@ -35,7 +35,7 @@ from qoslint.remote.lock import LOCK_FILE, ResolvedSource, format_lock, read_loc
 from qoslint.remote.packages import RendererPackage
 from qoslint.remote.store import FetchFailure, Mounts, SourceStore, StoredSource
 from qoslint.remote.waiting import WaitingBudget
-from qoslint.render.options import RenderOptions
+from qoslint.renderers.options import RenderOptions
 from qoslint.reports.fetch.document import FetchDocument, RendererRow, SourceRow, SourceStatus
 from qoslint.source.remote import RemoteSource, strip_port
 from qoslint.source.worktree import WorkTree
@@ -84,7 +84,7 @@ class Fetcher:
         self._statuses: dict[str, SourceStatus] = {}
         self._errors: dict[str, FetchFailure] = {}
         self._rounds = 0
-        self._unrendered: list[Cause] = []
+        self._unrendered: list[GapCause] = []
         self._installations: dict[RendererPackage, str] = {}
         """The error message, or "", of each attempt to install a renderer."""
         self._notices: list[Notice] = []
@@ -179,7 +179,7 @@ class Fetcher:
         ]
         document = FetchDocument(schemaVersion=1, sources=rows, renderers=renderers)
         notices = self.notices
-        if count := len(self._unrendered) - self._unrendered.count(Cause.FETCH_FAILED):
+        if count := len(self._unrendered) - self._unrendered.count(GapCause.FETCH_FAILED):
             targets = "1 chart or directory" if count == 1 else f"{count} charts or directories"
             notices.append(Notice(f"{targets} still cannot be rendered; see `qoslint check`."))
         return FetchResult(document, format_lock(entries.values()), tuple(notices))
@@ -191,7 +191,7 @@ class Fetcher:
             not self._is_partial
             and len(self._stored) == len(self._references)
             and not any(self._installations.values())
-            and {Cause.RENDER_FAILED, Cause.NO_RENDERER}.isdisjoint(self._unrendered)
+            and {GapCause.RENDER_FAILED, GapCause.NO_RENDERER}.isdisjoint(self._unrendered)
         )
 
     def _require_locked(self, urls: Sequence[str], problem: str) -> None:

@@ -7,13 +7,13 @@ from functools import cache
 
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import format_field_path, get_at_path
-from qoslint.output.documents import HelmValueJson
 from qoslint.project.state import ProjectState
+from qoslint.rendering.field_sources import FieldSources
+from qoslint.reports.common.documents import HelmValueJson
 from qoslint.source.document import LocationQuery, parse_if_text
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.encoding import read_text
 from qoslint.source.paths import PathSet
-from qoslint.targets.field_sources import FieldSources
 
 
 def find_helm_values(

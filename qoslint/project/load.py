@@ -1,4 +1,4 @@
-"""Loading of a request. Every command starts with `load_request`."""
+"""Loading of a run. Every command starts with `load_run`."""
 
 from __future__ import annotations
 
@@ -12,61 +12,61 @@ from qoslint.cluster.assembly.cluster import assemble_clusters
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
-from qoslint.project.loader import RevisionLoader
 from qoslint.project.placement import assume_namespace, find_namespace_to_assume
-from qoslint.project.request import Request
+from qoslint.project.revision_loader import RevisionLoader
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.demand import load_needed_parts
 from qoslint.project.state import ProjectState
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.encoding import read_text
 from qoslint.source.paths import PathSet
 from qoslint.source.recorder import StalePlanError
-from qoslint.targets.shared_renders import SharedRenders
 
 _LOGGER = logging.getLogger(__name__)
 
 
-def load_request(request: Request, shared: SharedRenders | None = None) -> ProjectState:
+def load_run(run_spec: RunSpec, shared: SharedRenders | None = None) -> ProjectState:
     """Discover the project, then render and evaluate the selection with its context.
 
     In a comparison, the result has the state of the other revision as its `base`. `shared` holds
-    the renders of earlier requests.
+    the renders of earlier runs.
 
     Raises:
         UsageError: The selection names a path or cluster that does not exist.
     """
     shared = shared or SharedRenders()
-    state = _load_state(request, shared)
+    state = _load_state(run_spec, shared)
     # Only the loaded context shows its namespaces, and a chart must be rendered for its own.
     if namespace := find_namespace_to_assume(state):
-        state = _load_state(assume_namespace(request, namespace), shared)
+        state = _load_state(assume_namespace(run_spec, namespace), shared)
     shared.save_plans()
     state.require_selected_cluster()
     return _follow_cluster_rename(state)
 
 
-def _load_state(request: Request, shared: SharedRenders) -> ProjectState:
+def _load_state(run_spec: RunSpec, shared: SharedRenders) -> ProjectState:
     try:
-        revisions = _load_revisions(request, shared)
+        revisions = _load_revisions(run_spec, shared)
     except StalePlanError:  # The store is empty now.
-        revisions = _load_revisions(request, shared)
+        revisions = _load_revisions(run_spec, shared)
     return _evaluate_revisions(revisions)
 
 
 def _load_revisions(
-    request: Request, shared: SharedRenders
-) -> list[tuple[RevisionLoader, Request]]:
-    """Load the base, if any, and the head. Return each with the request narrowed to the change."""
-    wanted = _list_wanted_paths(request)
-    loaders = [RevisionLoader(item, wanted, shared) for item in (request.base, request) if item]
+    run_spec: RunSpec, shared: SharedRenders
+) -> list[tuple[RevisionLoader, RunSpec]]:
+    """Load the base, if any, and the head. Return each with the run spec narrowed to the change."""
+    wanted = _list_wanted_paths(run_spec)
+    loaders = [RevisionLoader(item, wanted, shared) for item in (run_spec.base, run_spec) if item]
     while True:  # A fetched source can name more targets and sources.
         for loader in loaders:
             loader.discover()
-        if request.base:
+        if run_spec.base:
             base, head = loaders
             head.keep_assumed_remotes(base.discovery)
         if _fetch_missing_sources(loaders):
             continue
-        requests = _load_selection(loaders)
+        run_specs = _load_selection(loaders)
         if not _fetch_missing_sources(loaders):
             break
     for loader in loaders:
@@ -74,14 +74,14 @@ def _load_revisions(
         for target in loader.discovery.plan.targets:
             if target.is_skipped:
                 _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
-    return list(zip(loaders, requests, strict=True))
+    return list(zip(loaders, run_specs, strict=True))
 
 
-def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[Request]:
-    """Load the selected parts and their context, and return the request of each revision."""
+def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[RunSpec]:
+    """Load the selected parts and their context, and return the run spec of each revision."""
     if len(loaders) == 1:
-        load_needed_parts(loaders[0], loaders[0].request)
-        return [loaders[0].request]
+        load_needed_parts(loaders[0], loaders[0].run_spec)
+        return [loaders[0].run_spec]
     # Most runs compare nothing.
     from qoslint.project.selection.change_scope import load_change
 
@@ -98,31 +98,31 @@ def _fetch_missing_sources(loaders: Iterable[RevisionLoader]) -> bool:
     return has_new_source
 
 
-def _list_wanted_paths(request: Request) -> PathSet:
+def _list_wanted_paths(run_spec: RunSpec) -> PathSet:
     """Return where the targets are declared that are certain to be needed, in both revisions."""
-    selection = request.selection
-    if selection.cluster or (request.base and not request.needs.unchanged):
+    selection = run_spec.selection
+    if selection.cluster or (run_spec.base and not run_spec.needs.unchanged):
         paths: tuple[str, ...] = ()  # Only the plan shows what a cluster or a change includes.
-    elif request.has_all_paths or request.config.directory is None:
+    elif run_spec.has_all_paths or run_spec.config.directory is None:
         paths = (".",)
     else:
         paths = selection.paths
-    if "." not in paths and request.find_extent() is Extent.PROJECT:
+    if "." not in paths and run_spec.find_extent() is Extent.PROJECT:
         paths = (".",)
     return PathSet.from_paths(paths)
 
 
-def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, Request]]) -> ProjectState:
+def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, RunSpec]]) -> ProjectState:
     """Assign the loaded objects to clusters and admit their pods. Return the state of the last."""
     state: ProjectState | None = None
-    for revision, request in revisions:
-        discovery, config = revision.use_trusted_context(), request.config
+    for revision, run_spec in revisions:
+        discovery, config = revision.use_trusted_context(), run_spec.config
         inventory = Inventory(discovery, config.plugins.kinds, partial(read_text, revision.tree))
         at_base = [item.cluster for item in state.all_clusters] if state else []
         clusters = assemble_clusters(config.clusters, inventory, config.context_paths, at_base)
         with stage("evaluating pods"):
             evaluated = tuple(map(evaluate_cluster, clusters))
-        state = ProjectState(request, revision, discovery, inventory, evaluated, state)
+        state = ProjectState(run_spec, revision, discovery, inventory, evaluated, state)
     assert state is not None
     return state
 

@@ -19,15 +19,15 @@ from typing import NamedTuple
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
 from qoslint.gitops.flux.ignore import DEFAULT_PATTERNS, IGNORE_FILE, has_patterns
-from qoslint.project.loader import RevisionLoader
-from qoslint.project.request import Request
+from qoslint.project.revision_loader import RevisionLoader
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
-from qoslint.render.records import Overlay
-from qoslint.render.target import DirectorySpec, RenderTarget
+from qoslint.renderers.records import Overlay
+from qoslint.renderers.target import DirectorySpec, RenderTarget
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.encoding import read_text
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
-from qoslint.targets.shared_renders import SharedRenders
 
 _DEFAULTS_COMMENT = "# Flux's default exclusions, which it drops if this file exists."
 _OWN_COMMENT = "# These files are not manifests."
@@ -56,8 +56,8 @@ def plan_ignore_edit(config: Config, texts: Mapping[str, str], option: str) -> I
         UsageError: A deployer would fail on a file, and `.sourceignore` cannot prevent that.
     """
     # Only a source without `spec.ignore` leaves this file out.
-    probe = posixpath.join(posixpath.dirname(next(iter(texts))), _EXCLUDED_BY_DEFAULT)
-    stand_ins = dict.fromkeys((*texts, probe), b"{}\n")
+    sample = posixpath.join(posixpath.dirname(next(iter(texts))), _EXCLUDED_BY_DEFAULT)
+    stand_ins = dict.fromkeys((*texts, sample), b"{}\n")
     by_flux = {}
     readers = _find_readers(config, stand_ins)
     for file, text in texts.items():
@@ -75,7 +75,7 @@ def plan_ignore_edit(config: Config, texts: Mapping[str, str], option: str) -> I
         raise _build_refusal(first, reader, f"{IGNORE_FILE} cannot be written", option)
     existing = tree.read(IGNORE_FILE) if os.path.lexists(config.root / IGNORE_FILE) else b""
     lines = [_OWN_COMMENT, *map(_format_pattern, by_flux)]
-    if probe not in readers and not _has_ignore_patterns(tree):
+    if sample not in readers and not _has_ignore_patterns(tree):
         lines = [_DEFAULTS_COMMENT, *DEFAULT_PATTERNS, "", *lines]
     separator = "\n" if existing and not existing.endswith(b"\n") else ""
     addition = separator + "".join(f"{line}\n" for line in lines)
@@ -92,8 +92,8 @@ def plan_ignore_edit(config: Config, texts: Mapping[str, str], option: str) -> I
 def _find_readers(config: Config, files: Mapping[str, bytes]) -> dict[str, list[RenderTarget]]:
     """Return the deployed directories that would read each file, if the project had the files."""
     selection = Selection((config.directory or ".",))
-    request = Request(config, selection, tree=WorkTree(config.root, files))
-    discovery = RevisionLoader(request, PathSet.from_paths(()), SharedRenders()).discover()
+    run_spec = RunSpec(config, selection, tree=WorkTree(config.root, files))
+    discovery = RevisionLoader(run_spec, PathSet.from_paths(()), SharedRenders()).discover()
     readers: dict[str, list[RenderTarget]] = {}
     for status in discovery.plan.targets:
         target = status.definition

@@ -21,9 +21,9 @@ from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
-from qoslint.project.request import Request
-from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderTarget
+from qoslint.project.run_spec import RunSpec
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.annotated_yaml import format_flow_value
 
 if TYPE_CHECKING:
@@ -188,9 +188,9 @@ def _list_unplaced(state: ProjectState) -> list[Installation]:
     return unplaced
 
 
-def assume_namespace(request: Request, namespace: str) -> Request:
-    """Return the request with a namespace for all that states none, in both revisions."""
-    config = request.config
+def assume_namespace(run_spec: RunSpec, namespace: str) -> RunSpec:
+    """Return the run spec with a namespace for all that states none, in both revisions."""
+    config = run_spec.config
     clusters = []
     for spec in config.clusters:
         clusters.append(spec if spec.is_namespace_stated else spec._replace(namespace=namespace))
@@ -203,8 +203,8 @@ def assume_namespace(request: Request, namespace: str) -> Request:
         rendering=config.rendering._replace(release_namespace=namespace),
         notices=(*config.notices, Notice(message, kind=NoticeKind.HINT)),
     )
-    base = request.base and assume_namespace(request.base, namespace)
-    return replace(request, config=config, base=base)
+    base = run_spec.base and assume_namespace(run_spec.base, namespace)
+    return replace(run_spec, config=config, base=base)
 
 
 def report_unapplied_context(state: ProjectState) -> Notice | None:

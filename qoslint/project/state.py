@@ -1,4 +1,4 @@
-"""The state of a loaded request: all that was evaluated, and the selected part."""
+"""The state of a loaded run: all that was evaluated, and the selected part."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_gaps, select_notices
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.discovery.plan.skipped_values import read_chart_defaults
 from qoslint.discovery.result import Discovery, PatchAudit
 from qoslint.project.gaps.grouping import group_gaps
@@ -33,12 +33,12 @@ from qoslint.project.gaps.objects import (
     iter_stray_setting_gaps,
     iter_workload_gaps,
 )
-from qoslint.project.loader import RevisionLoader
 from qoslint.project.placement import report_unapplied_context
-from qoslint.project.request import Request
+from qoslint.project.revision_loader import RevisionLoader
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Selection, get_route
-from qoslint.render.parsing import UnreadReason
+from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.attributes import uses_git_crypt
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import read_text
@@ -54,7 +54,7 @@ class ProjectState:
     describe only the selection.
     """
 
-    request: Request
+    run_spec: RunSpec
     loader: RevisionLoader
     """What a stage needs to read files or to render again."""
     discovery: Discovery
@@ -66,17 +66,17 @@ class ProjectState:
     @property
     def config(self) -> Config:
         """The effective configuration."""
-        return self.request.config
+        return self.run_spec.config
 
     @property
     def selection(self) -> Selection:
         """What to report."""
-        return self.request.selection
+        return self.run_spec.selection
 
     @cached_property
     def selector(self) -> Selector:
         """The test of whether a document, route or cluster is selected."""
-        return Selector(self.request, self.discovery)
+        return Selector(self.run_spec, self.discovery)
 
     @cached_property
     def selected(self) -> Discovery:
@@ -98,7 +98,7 @@ class ProjectState:
             return selector.has_document(obj.document)
 
         clusters = tuple(restrict_cluster(item, is_selected) for item in selected)
-        if self.request.has_all_paths and not self.config.is_release:
+        if self.run_spec.has_all_paths and not self.config.is_release:
             return clusters
         routes = {target.route for target in self.selected.plan.targets}
         routes.update(map(get_route, self.selected.invalid))
@@ -152,7 +152,7 @@ class ProjectState:
             *iter_workload_gaps(clusters),
         ]
         for file in dict.fromkeys(self.counts.unassigned_files):
-            gaps.append(build_file_gap(Cause.NO_CLUSTER, file, tree))
+            gaps.append(build_file_gap(GapCause.NO_CLUSTER, file, tree))
         settings = chain(
             iter_stray_setting_gaps(clusters),
             iter_data_setting_gaps(selected, self.inventory, clusters),
@@ -202,7 +202,7 @@ class ProjectState:
         if name == self.selection.cluster:
             return self
         selection = replace(self.selection, cluster=name)
-        return replace(self, request=replace(self.request, selection=selection))
+        return replace(self, run_spec=replace(self.run_spec, selection=selection))
 
     def require_selected_cluster(self) -> None:
         """Raise UsageError if the selection names a cluster that does not exist."""
@@ -251,7 +251,7 @@ def _report_missing_context(state: ProjectState) -> Iterator[Remark]:
         or config.snapshots
         or is_export
     )
-    if not has_context and not state.request.has_all_paths:
+    if not has_context and not state.run_spec.has_all_paths:
         yield Notice(
             "Only the given paths were read. Add LimitRanges and PriorityClasses with --context.",
             kind=NoticeKind.ASSUMPTION,
@@ -261,4 +261,4 @@ def _report_missing_context(state: ProjectState) -> Iterator[Remark]:
         broken[source.rendered.target if source.rendered else source.path] = source.path
     for name, file in broken.items():
         message = f"A LimitRange, quota or class may be missing, because {name} cannot be read."
-        yield Gap(Cause.BROKEN_CONTEXT, name, message=message, arguments={"paths": file})
+        yield Gap(GapCause.BROKEN_CONTEXT, name, message=message, arguments={"paths": file})

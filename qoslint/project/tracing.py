@@ -76,7 +76,7 @@ def trace_for_filters(
         is_countable = violation.is_separate or violation.is_chart_default
         is_only_counted = is_countable and not (is_error or problem.problem.edits)
         if change is None:
-            is_listed = state.request.needs.all_lines or state.base is not None
+            is_listed = state.run_spec.needs.all_lines or state.base is not None
             return violation if is_only_counted and not is_listed else None
 
         # The edit cannot be at the line of an object whose source is the same.
@@ -110,7 +110,7 @@ def trace_reported(
     traced = {}
     for old, new in zip(problems, locate_problems([*problems.values()], locate), strict=True):
         traced[old] = replace(
-            new.with_facts(old.facts) if old.facts else new, is_separate=old.is_separate
+            new.with_evidence(old.evidence) if old.evidence else new, is_separate=old.is_separate
         )
     return traced
 

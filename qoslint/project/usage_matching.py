@@ -21,15 +21,15 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.core.findings import Notice, Remark
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import split_variant
 from qoslint.project.placement import Installation, Placement, describe_settings, list_installations
 from qoslint.project.state import ProjectState
-from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderTarget
 from qoslint.usage.measurements import find_owners
 from qoslint.usage.readers.loader import LoadedUsage, UnmatchedUsage, load_usage
 
@@ -130,7 +130,7 @@ def _suggest_settings(
         yield Notice(f"{message} {remedy}", unmatched.file, is_usage_mismatch=True)
     else:
         file = unmatched.file
-        yield Gap(Cause.UNMATCHED_USAGE, file, file, message=message, remedy=remedy)
+        yield Gap(GapCause.UNMATCHED_USAGE, file, file, message=message, remedy=remedy)
 
 
 def _describe_match(match: _Match) -> str:

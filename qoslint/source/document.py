@@ -13,10 +13,10 @@ from typing import NamedTuple, Protocol, TypeAlias
 
 from qoslint.core.doubts import Doubts
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.gaps import Cause, GapKey
+from qoslint.core.gaps import GapCause, GapKey
 from qoslint.core.parallel import has_worker_processes, map_in_processes
 from qoslint.core.span import FILE_START, FieldPath, FileLine, Position, Span
-from qoslint.core.verdicts import RENDER_FAULTS, Facts, Fault, decide
+from qoslint.core.verdicts import RENDER_FAULTS, Evidence, Fault, decide
 from qoslint.source import loader
 from qoslint.source.loader import AliasBudget, AliasLimitError, LoadResult, YamlError
 from qoslint.source.paths import PathSet
@@ -30,7 +30,7 @@ MIN_PARALLEL_CHARACTERS = 150_000
 """Less YAML than this is not worth starting worker processes for."""
 _MAX_CACHED_TEXTS = 50_000
 _MAX_SHARED_VALUES = 50_000
-_SYNTAX_ERROR = Facts(Fault.BROKEN_INPUT)
+_SYNTAX_ERROR = Evidence(Fault.BROKEN_INPUT)
 
 
 DocumentKey: TypeAlias = tuple[str, int]
@@ -258,7 +258,7 @@ class InvalidDocument:
     """If set, the gap has this wording, and `help` as its remedy."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
-    facts: Facts = _SYNTAX_ERROR
+    evidence: Evidence = _SYNTAX_ERROR
     exceeds_alias_limit: bool = False
 
     @property
@@ -269,28 +269,28 @@ class InvalidDocument:
     @property
     def is_finding(self) -> bool:
         """Whether the verdict is more than to list the failure as unchecked."""
-        return decide(self.facts).severity is not None
+        return decide(self.evidence).severity is not None
 
     @property
     def is_broken(self) -> bool:
         """Whether the input is at fault, and does not merely need something that qoslint lacks."""
-        is_mistake = self.facts.fault in RENDER_FAULTS
-        return is_mistake and self.reason not in (SkipReason.TEMPLATE, Cause.NO_RENDERER)
+        is_mistake = self.evidence.fault in RENDER_FAULTS
+        return is_mistake and self.reason not in (SkipReason.TEMPLATE, GapCause.NO_RENDERER)
 
     @property
     def gap_key(self) -> GapKey:
         """The cause and subject of the gap that the failure leaves."""
         source, rendered = self.source, self.source.rendered
-        if self.reason is Cause.ASSUMED_EMPTY:
+        if self.reason is GapCause.ASSUMED_EMPTY:
             return self.reason, self.missing_file
-        if isinstance(self.reason, Cause):
+        if isinstance(self.reason, GapCause):
             return self.reason, rendered.target if rendered else source.path
         if rendered is None:
-            return Cause.INVALID, source.path
+            return GapCause.INVALID, source.path
         is_plain_file = rendered.inputs[:1] == (source.name,)
         if is_plain_file:
-            return Cause.INVALID, source.name
-        return Cause.INVALID_OUTPUT, rendered.target
+            return GapCause.INVALID, source.name
+        return GapCause.INVALID_OUTPUT, rendered.target
 
 
 class SkippedDocument(NamedTuple):

@@ -5,7 +5,7 @@ import pytest
 from qoslint.analysis.limit_ranges import (
     find_conflicting_defaults,
     find_rejected_defaults,
-    probe_limit_ranges,
+    try_limit_ranges,
 )
 
 RANGE = """\
@@ -26,13 +26,13 @@ def probe_files(repository):
         for path, texts in files.items():
             repository.write_documents(path, *texts)
         (cluster,) = repository.assemble()[0].values()
-        return list(probe_limit_ranges(cluster))
+        return list(try_limit_ranges(cluster))
 
     return run
 
 
-def get_names(probe):
-    return [obj.name for obj in probe.namespace_scope.limit_ranges]
+def get_names(trial):
+    return [obj.name for obj in trial.namespace_scope.limit_ranges]
 
 
 def test_limit_ranges_are_grouped_by_namespace_across_files(probe_files):
@@ -55,8 +55,8 @@ def test_limit_ranges_without_namespace_are_grouped_by_file(probe_files):
 def test_equivalent_quantities_do_not_conflict(probe_files):
     a = make_limit_range("a", "default: {cpu: 1, memory: 1Gi}")
     b = make_limit_range("b", "default: {cpu: 1000m, memory: 2Gi}")
-    (probe,) = probe_files({"ab.yaml": [a, b]})
-    assert set(find_conflicting_defaults(probe)) == {("requests", "memory"), ("limits", "memory")}
+    (trial,) = probe_files({"ab.yaml": [a, b]})
+    assert set(find_conflicting_defaults(trial)) == {("requests", "memory"), ("limits", "memory")}
 
 
 @pytest.mark.parametrize(
@@ -71,5 +71,5 @@ def test_equivalent_quantities_do_not_conflict(probe_files):
     ],
 )
 def test_rejected_defaults_exclude_missing_values(probe_files, item, rejected):
-    (probe,) = probe_files({"a.yaml": [make_limit_range("a", item)]})
-    assert len(list(find_rejected_defaults(probe))) == rejected
+    (trial,) = probe_files({"a.yaml": [make_limit_range("a", item)]})
+    assert len(list(find_rejected_defaults(trial))) == rejected

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.render.builders import OVERLAY
+from tests.renderers.builders import OVERLAY
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from tests.render.conftest import package_chart
+from tests.renderers.conftest import package_chart
 
 pytestmark = pytest.mark.slow
 

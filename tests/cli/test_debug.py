@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.cli.main import cli
 from qoslint.source.remote import abbreviate_url
-from tests.render.builders import CANARY, CHART, OVERLAY
+from tests.renderers.builders import CANARY, CHART, OVERLAY
 
 
 def test_every_command_has_the_option(qoslint):

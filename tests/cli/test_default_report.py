@@ -12,8 +12,8 @@ import pytest
 from tests.cli.builders import APPLICATION as PINNED_APPLICATION
 from tests.cli.builders import LIMIT_RANGE, PROW_JOB
 from tests.cluster.mutation.builders import manifest, workload
-from tests.output.formats.builders import APPLICATION
 from tests.remote.download.builders import chart_files, pod
+from tests.reports.check.builders import APPLICATION
 
 REJECTED = "{requests: {cpu: %d}, limits: {cpu: 1}}"
 GUARANTEED = "{limits: {cpu: 1, memory: 1Gi}}"

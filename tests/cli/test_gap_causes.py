@@ -9,12 +9,12 @@ from typing import NamedTuple
 import pytest
 
 from qoslint.cli.commands import check
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.style import Style
-from qoslint.output.formats.registry import render_report
-from qoslint.render.errors import RendererUnavailableError
+from qoslint.renderers.errors import RendererUnavailableError
+from qoslint.rendering.renderers import Renderers
+from qoslint.reports.check.registry import render_report
 from qoslint.reports.html.page import render_html
-from qoslint.targets.renderers import Renderers
 from tests.cli.builders import (
     CHART,
     CONFIGURABLE,
@@ -66,96 +66,98 @@ spec:
         data: {spec: {hard: {pods: many}}}
 """
 CASES = {
-    Cause.LOST: Case({"a.yaml": DEPLOYER}, change={"a.yaml": ""}),
-    Cause.LOWERED_ERROR: Case(
+    GapCause.LOST: Case({"a.yaml": DEPLOYER}, change={"a.yaml": ""}),
+    GapCause.LOWERED_ERROR: Case(
         {**CHART, TEMPLATE: ABOVE_LIMIT},
         change={"set.yaml": UNEVALUATED.replace("chart", "charts/web")},
     ),
-    Cause.LEFT_CLUSTER: Case(
+    GapCause.LEFT_CLUSTER: Case(
         {"dev/a.yaml": DEPLOYER, **OVERLAY}, change={"prod/a.yaml": application("app")}
     ),
-    Cause.MISSPELLED_FIELD: Case({"a.yaml": DEPLOYER + "  projct: a"}),
-    Cause.UNREFERENCED_CONTEXT: Case(EXCLUDABLE["LimitRange, quota"]),
-    Cause.SHADOWED: Case(
+    GapCause.MISSPELLED_FIELD: Case({"a.yaml": DEPLOYER + "  projct: a"}),
+    GapCause.UNREFERENCED_CONTEXT: Case(EXCLUDABLE["LimitRange, quota"]),
+    GapCause.SHADOWED: Case(
         {**CHART, "charts/web/values.yaml": f"{VALUES % '1Gi'}\n---\nlimits: {{cpu: 1}}"}
     ),
-    Cause.JOINED: Case(EXCLUDABLE["without `---`"]),
-    Cause.JOINED_OUTPUT: Case({**CHART, TEMPLATE: WEB + POD % ("api", "1Gi")}),
-    Cause.FRAGMENT: Case(EXCLUDABLE["no kind"]),
-    Cause.UNREFERENCED: Case(EXCLUDABLE["not listed"]),
-    Cause.JSON_PATCH: Case(EXCLUDABLE["JSON patch"]),
-    Cause.NO_CLUSTER: Case(EXCLUDABLE["in no cluster"]),
-    Cause.HASH_SUFFIX: Case(
+    GapCause.JOINED: Case(EXCLUDABLE["without `---`"]),
+    GapCause.JOINED_OUTPUT: Case({**CHART, TEMPLATE: WEB + POD % ("api", "1Gi")}),
+    GapCause.FRAGMENT: Case(EXCLUDABLE["no kind"]),
+    GapCause.UNREFERENCED: Case(EXCLUDABLE["not listed"]),
+    GapCause.JSON_PATCH: Case(EXCLUDABLE["JSON patch"]),
+    GapCause.NO_CLUSTER: Case(EXCLUDABLE["in no cluster"]),
+    GapCause.HASH_SUFFIX: Case(
         {
             **VALUES_FROM,
             "apps/kustomization.yaml": GENERATOR % "literals: ['a=priorityClassName: a']",
         }
     ),
-    Cause.UNNAMED_KEY: Case({**VALUES_FROM, "apps/size.yaml": CONFIG_MAP}),
-    Cause.STRAY_SETTING: Case(CONFIGURABLE["reaches no known pod"]),
-    Cause.RENDER_FAILED: Case({BUILD: "resources: [gone.yaml]"}),
-    Cause.INVALID_OUTPUT: Case({**CHART, TEMPLATE: WEB + "- ["}),
-    Cause.EMPTY_CLUSTER: Case({"a.yaml": DEPLOYER, CONFIG: "clusters: [{name: east}]"}),
-    Cause.BROKEN_CONTEXT: Case({"limits.yaml": LIMIT_RANGE + "- ["}, "ok"),
-    Cause.MISSING_CONTEXT: Case({}, "--context https://git.example/platform.git//limits?ref=v1"),
-    Cause.INVALID_SNAPSHOT: Case({"qoslint-snapshot.yaml": "date: today"}),
-    Cause.UNMATCHED_USAGE: Case(
+    GapCause.UNNAMED_KEY: Case({**VALUES_FROM, "apps/size.yaml": CONFIG_MAP}),
+    GapCause.STRAY_SETTING: Case(CONFIGURABLE["reaches no known pod"]),
+    GapCause.RENDER_FAILED: Case({BUILD: "resources: [gone.yaml]"}),
+    GapCause.INVALID_OUTPUT: Case({**CHART, TEMPLATE: WEB + "- ["}),
+    GapCause.EMPTY_CLUSTER: Case({"a.yaml": DEPLOYER, CONFIG: "clusters: [{name: east}]"}),
+    GapCause.BROKEN_CONTEXT: Case({"limits.yaml": LIMIT_RANGE + "- ["}, "ok"),
+    GapCause.MISSING_CONTEXT: Case({}, "--context https://git.example/platform.git//limits?ref=v1"),
+    GapCause.INVALID_SNAPSHOT: Case({"qoslint-snapshot.yaml": "date: today"}),
+    GapCause.UNMATCHED_USAGE: Case(
         {"top.txt": "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\na b c 1m 1Mi"}, "--usage top.txt"
     ),
-    Cause.GENERATED_POLICY: Case({"policy.yaml": POLICY}),
-    Cause.UNKNOWN_FIELD: Case({"a.yaml": DEPLOYER + "  newFeature: true"}),
-    Cause.UNDETERMINED_PATCH: Case({**OVERLAY, BUILD: f"{REMOTE_BASE[BUILD]}patches:\n- {PATCH}"}),
-    Cause.NEW_CONDITION: Case(
+    GapCause.GENERATED_POLICY: Case({"policy.yaml": POLICY}),
+    GapCause.UNKNOWN_FIELD: Case({"a.yaml": DEPLOYER + "  newFeature: true"}),
+    GapCause.UNDETERMINED_PATCH: Case(
+        {**OVERLAY, BUILD: f"{REMOTE_BASE[BUILD]}patches:\n- {PATCH}"}
+    ),
+    GapCause.NEW_CONDITION: Case(
         CHART,
         change={TEMPLATE: '{{ if .Capabilities.APIVersions.Has "a.io/v1" }}\n' + WEB + "{{ end }}"},
     ),
-    Cause.CHANGED_SUBMODULE: Case({"a.yaml": application("shared")}, change={}),
-    Cause.NESTED_TOO_DEEP: Case(
+    GapCause.CHANGED_SUBMODULE: Case({"a.yaml": application("shared")}, change={}),
+    GapCause.NESTED_TOO_DEEP: Case(
         {**CHART, TEMPLATE: application("charts/web", name='"{{ .Release.Name }}a"')}
     ),
-    Cause.RENDERING_DISABLED: Case({"a.yaml": DEPLOYER}, "--renderer none"),
-    Cause.UNKNOWN_CLASS: Case(CONFIGURABLE["QoS class unknown"]),
-    Cause.UNKNOWN_ADMISSION: Case(
+    GapCause.RENDERING_DISABLED: Case({"a.yaml": DEPLOYER}, "--renderer none"),
+    GapCause.UNKNOWN_CLASS: Case(CONFIGURABLE["QoS class unknown"]),
+    GapCause.UNKNOWN_ADMISSION: Case(
         {"a.yaml": ABOVE_LIMIT.replace("3Gi", "1Gi") + "  priorityClassName: a"}
     ),
-    Cause.RUN_TEMPLATE: Case(EXCLUDABLE["set per run"]),
-    Cause.OTHER_TOOL: Case(EXCLUDABLE["Terraform"]),
-    Cause.ASSUMED_EMPTY: Case({**OVERLAY, BUILD: GENERATOR % "files: [a.txt]"}),
-    Cause.TEMPLATE: Case(EXCLUDABLE["a template"]),
-    Cause.INVALID: Case(EXCLUDABLE["does not parse"]),
-    Cause.UNREADABLE: Case({"a.yaml": "kind: Pod\0"}),
-    Cause.SOPS: Case(EXCLUDABLE["SOPS"]),
-    Cause.GIT_CRYPT: Case({"a.yaml": "\0GITCRYPT\0a"}),
-    Cause.RAW_INPUT: Case(
+    GapCause.RUN_TEMPLATE: Case(EXCLUDABLE["set per run"]),
+    GapCause.OTHER_TOOL: Case(EXCLUDABLE["Terraform"]),
+    GapCause.ASSUMED_EMPTY: Case({**OVERLAY, BUILD: GENERATOR % "files: [a.txt]"}),
+    GapCause.TEMPLATE: Case(EXCLUDABLE["a template"]),
+    GapCause.INVALID: Case(EXCLUDABLE["does not parse"]),
+    GapCause.UNREADABLE: Case({"a.yaml": "kind: Pod\0"}),
+    GapCause.SOPS: Case(EXCLUDABLE["SOPS"]),
+    GapCause.GIT_CRYPT: Case({"a.yaml": "\0GITCRYPT\0a"}),
+    GapCause.RAW_INPUT: Case(
         {"helmfile.yaml": "releases: [", "a/size.yaml.gotmpl": ""},
         change={"a/size.yaml.gotmpl": "limits: {cpu: 1}"},
     ),
-    Cause.KUSTOMIZATION: Case(COMPONENT),
-    Cause.ONLY_DATA: Case(EXCLUDABLE["only as data"]),
-    Cause.PATCH: Case(COMPONENT, change={"c/patch.yaml": WEB}),
-    Cause.NO_TARGET: Case(EXCLUDABLE["no chart or kustomization uses"]),
-    Cause.CHART_TEMPLATE: Case(EXCLUDABLE["template of a chart"]),
-    Cause.UNPAIRED: Case(EXCLUDABLE["is unclear"]),
-    Cause.STANDALONE: Case(EXCLUDABLE["on its own"]),
-    Cause.WITHHELD: Case(
+    GapCause.KUSTOMIZATION: Case(COMPONENT),
+    GapCause.ONLY_DATA: Case(EXCLUDABLE["only as data"]),
+    GapCause.PATCH: Case(COMPONENT, change={"c/patch.yaml": WEB}),
+    GapCause.NO_TARGET: Case(EXCLUDABLE["no chart or kustomization uses"]),
+    GapCause.CHART_TEMPLATE: Case(EXCLUDABLE["template of a chart"]),
+    GapCause.UNPAIRED: Case(EXCLUDABLE["is unclear"]),
+    GapCause.STANDALONE: Case(EXCLUDABLE["on its own"]),
+    GapCause.WITHHELD: Case(
         {
             **release(),
             "apps/kustomization.yaml": "resources: [web.yaml]\npatches: [{path: gone.yaml}]",
         }
     ),
-    Cause.UNSUPPORTED: Case({"set.yaml": UNEVALUATED}),
-    Cause.OTHER_REVISION: Case({"a.yaml": application("ok", "v1")}),
-    Cause.ENCRYPTED_OUTPUT: Case({**OVERLAY, "app/web.yaml": EXCLUDABLE["SOPS"]["web.yaml"]}),
-    Cause.NO_RENDERER: Case(OVERLAY),
-    Cause.FETCH_FAILED: Case(REMOTE_BASE, "--fetch"),
-    Cause.TEXT_SETTING: Case(CONFIGURABLE["text of a field"]),
-    Cause.DATA_SETTING: Case(CONFIGURABLE["unknown program"]),
-    Cause.EXTERNAL_PODS: Case(EXCLUDABLE["installs pods that are not in Git"]),
-    Cause.NO_MODEL: Case(CONFIGURABLE["custom resource with unknown pods"]),
-    Cause.NEEDS_PROGRAM: Case(
+    GapCause.UNSUPPORTED: Case({"set.yaml": UNEVALUATED}),
+    GapCause.OTHER_REVISION: Case({"a.yaml": application("ok", "v1")}),
+    GapCause.ENCRYPTED_OUTPUT: Case({**OVERLAY, "app/web.yaml": EXCLUDABLE["SOPS"]["web.yaml"]}),
+    GapCause.NO_RENDERER: Case(OVERLAY),
+    GapCause.FETCH_FAILED: Case(REMOTE_BASE, "--fetch"),
+    GapCause.TEXT_SETTING: Case(CONFIGURABLE["text of a field"]),
+    GapCause.DATA_SETTING: Case(CONFIGURABLE["unknown program"]),
+    GapCause.EXTERNAL_PODS: Case(EXCLUDABLE["installs pods that are not in Git"]),
+    GapCause.NO_MODEL: Case(CONFIGURABLE["custom resource with unknown pods"]),
+    GapCause.NEEDS_PROGRAM: Case(
         {**CHART, "helmfile.yaml": RELEASE % "values: [a.gotmpl]", "a.gotmpl": "a: {{ 1 }}"}
     ),
-    Cause.REMOTE: Case(REMOTE_BASE),
+    GapCause.REMOTE: Case(REMOTE_BASE),
 }
 
 
@@ -179,9 +181,9 @@ def run_case(repository, qoslint, monkeypatch):
             repository.write(change)
             git("add --all")
             arguments += " --staged"
-        if cause is Cause.CHANGED_SUBMODULE:
+        if cause is GapCause.CHANGED_SUBMODULE:
             git(f"update-index --add --cacheinfo 160000,{'1' * 40},shared")
-        if cause is Cause.NO_RENDERER:
+        if cause is GapCause.NO_RENDERER:
             monkeypatch.setattr(Renderers, "kustomize", property(lack_renderer))
         process = qoslint("check", "--require-complete", "--fail-on=never", *arguments.split())
         assert results, process.stderr
@@ -190,7 +192,7 @@ def run_case(repository, qoslint, monkeypatch):
     return run
 
 
-@pytest.mark.parametrize("cause", Cause, ids=lambda cause: cause.name)
+@pytest.mark.parametrize("cause", GapCause, ids=lambda cause: cause.name)
 def test_every_format_has_the_gap(run_case, cause):
     process, result = run_case(cause)
     report, groups = result.report, result.report.coverage.unchecked

@@ -6,8 +6,8 @@ from unittest import mock
 
 import pytest
 
-from qoslint.core.gaps import Cause
-from qoslint.render.kustomize import build
+from qoslint.core.gaps import GapCause
+from qoslint.renderers.kustomize import build
 
 pytestmark = pytest.mark.slow
 
@@ -47,7 +47,9 @@ def list_findings(report, rule):
 
 
 def list_gaps(report):
-    groups = [item for item in report.coverage.unchecked if item.cause is Cause.UNDETERMINED_PATCH]
+    groups = [
+        item for item in report.coverage.unchecked if item.cause is GapCause.UNDETERMINED_PATCH
+    ]
     return [gap.file for group in groups for gap in group.gaps]
 
 

@@ -32,8 +32,8 @@ UNNEEDED_MODULES = (
         "qoslint.reports.rank.document",
         "qoslint.reports.simulate.document",
     ),
-    *("qoslint.remote.download", "qoslint.gitops.flux", "qoslint.render.helm.rendering"),
-    *("qoslint.render.kustomize.build", "qoslint.core.process"),
+    *("qoslint.remote.download", "qoslint.gitops.flux", "qoslint.renderers.helm.rendering"),
+    *("qoslint.renderers.kustomize.build", "qoslint.core.process"),
     *("qoslint.usage.readers.loader", "qoslint.cluster.nodes.live_nodes", "statistics"),
     *("qoslint.eviction.bounds", "qoslint.analysis.scheduling", "qoslint.source.comments"),
 )

@@ -10,9 +10,9 @@ import pytest
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
 from qoslint.discovery.inference.other_tools import CheckedInput, find_tool_files
-from qoslint.render.parsing import ParsedFile
-from qoslint.render.records import ChartSpec, Overlay, ValuesLayer
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.parsing import ParsedFile
+from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.annotated_yaml import iter_block_lines
 from qoslint.source.document import load_yaml
 from qoslint.source.recorder import Recorder, RecordingTree

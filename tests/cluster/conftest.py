@@ -18,11 +18,11 @@ from qoslint.cluster.manifests.workloads import Workload, extract_workloads
 from qoslint.core.findings import Notice
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
-from qoslint.render.options import ChartEnvironment, RenderOptions
-from qoslint.render.records import RendererMode
+from qoslint.renderers.options import ChartEnvironment, RenderOptions
+from qoslint.renderers.records import RendererMode
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.worktree import WorkTree
-from qoslint.targets.shared_renders import SharedRenders
 from tests.conftest import Repository
 from tests.corpus import CORPUS
 

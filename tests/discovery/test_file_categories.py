@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: c, image: i}]}\n"
 CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}\n"
@@ -268,7 +268,10 @@ def test_inputs_of_unrendered_targets_are_not_understood(repository):
     repository.write_documents("c/Chart.yaml", "name: a")
     repository.write_documents("c/templates/a.yaml", POD)
     repository.write_documents("k/kustomization.yaml", "resources: []")
-    assert set(repository.discover().not_understood) == {Cause.CHART_TEMPLATE, Cause.KUSTOMIZATION}
+    assert set(repository.discover().not_understood) == {
+        GapCause.CHART_TEMPLATE,
+        GapCause.KUSTOMIZATION,
+    }
 
 
 @pytest.mark.corpus

@@ -165,7 +165,7 @@ def test_deeply_nested_files_are_counted_but_not_read(repository):
 
 SCAN_SCRIPT = """
 import json, sys
-from qoslint.render.parsing import KindFilter, parse_file_text
+from qoslint.renderers.parsing import KindFilter, parse_file_text
 kinds = KindFilter(frozenset({"Pod"}), frozenset({"Pod"}))
 print(json.dumps([parse_file_text("a.yaml", sys.stdin.read(), kinds).reason or "a.yaml"]))
 """

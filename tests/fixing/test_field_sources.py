@@ -8,7 +8,7 @@ import pytest
 from qoslint.core.span import format_field_path
 from qoslint.project.api import Project
 from qoslint.project.helm_values import build_field_sources
-from qoslint.render.parsing import get_resource_id
+from qoslint.renderers.parsing import get_resource_id
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.edit.fields import SourceFiles
 from tests.fixing.builders import PROD, REMOTES, URL, chart, overlays
@@ -33,7 +33,7 @@ def place(repository):
     """Return the file and key that `--fix` would try for a Deployment's memory request, if any."""
 
     def find(files, name="a", owner=(*POD_SPEC, "containers", 0)):
-        state = Project(repository.write(files).build_request()).state
+        state = Project(repository.write(files).build_run_spec()).state
         editable = {file for file, text in files.items() if "DO NOT EDIT" not in text}
         sources = build_field_sources(state, SourceFiles(state.read_text), editable.__contains__)
         documents = {}

@@ -8,7 +8,7 @@ import pytest
 from qoslint.core.span import get_at_path
 from qoslint.fixing.resizing import selectors
 from qoslint.project.api import Project
-from qoslint.render.parsing import get_resource_id
+from qoslint.renderers.parsing import get_resource_id
 from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, read_snippet
 from tests.remote.download.builders import application, chart_spec, flux_source, release
 from tests.usage.snapshot.builders import PEAK, deployment, memory
@@ -33,7 +33,7 @@ def build_with_copy(fields):
 
 def list_resized(repository):
     names = []
-    for document in Project(repository.build_request()).state.discovery.documents:
+    for document in Project(repository.build_run_spec()).state.discovery.documents:
         if get_at_path(document.data, REQUEST) == "464Mi":
             identity = get_resource_id(document.data)
             names.append(f"{identity.namespace}/{identity.name}")

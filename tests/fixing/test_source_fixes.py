@@ -6,7 +6,7 @@ from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.fixing import draft as fixing
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 
 pytestmark = pytest.mark.slow
@@ -54,7 +54,7 @@ def run_fix(repository, files):
     """Return the new texts by file, and the reasons for the skipped fixes."""
     project = find_project([str(repository.write(files).root)])
     result = fixing.fix(
-        Request(load_config(project, load_builtin_plugins()), Selection(project.paths))
+        RunSpec(load_config(project, load_builtin_plugins()), Selection(project.paths))
     )
     assert sum(item.rule == "QOS701" for item in result.remaining.report.findings) == len(
         result.skipped

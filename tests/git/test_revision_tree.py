@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from qoslint.project.change.revisions import RevisionArguments, check_out_revisions
+from qoslint.gate.revisions import RevisionArguments, check_out_revisions
 from qoslint.project.plugin_loader import load_builtin_plugins
 
 NAMES = ("same.yaml", "a/b/edited.yaml", "a/c/deleted.yaml")

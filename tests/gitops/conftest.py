@@ -16,8 +16,8 @@ from qoslint.gitops.argocd.plugins import find_plugin_commands
 from qoslint.gitops.flux import resolver as flux_resolver
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.repository import LocalRepository
-from qoslint.render.helm.renderers import find_helm_renderer
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.renderers.helm.renderers import find_helm_renderer
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Document, Source, parse_documents
 from tests.gitops.resolution import resolve_argocd, resolve_documents
 

@@ -8,7 +8,7 @@ from qoslint.core.findings import Location
 from qoslint.core.span import Position, Span
 from qoslint.gitops.doubts import SUSPENDED
 from qoslint.gitops.repository import LocalRepository
-from qoslint.render.helm.values import merge_layers
+from qoslint.renderers.helm.values import merge_layers
 from qoslint.source.document import RenderInfo, Source, parse_documents
 from tests.gitops.resolution import resolve_argocd, resolve_documents
 

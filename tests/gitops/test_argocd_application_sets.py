@@ -9,9 +9,9 @@ import pytest
 
 from qoslint.gitops.argocd.templates import TemplateEvaluator
 from qoslint.gitops.repository import ScanBudget
-from qoslint.render.errors import TemplateError
-from qoslint.render.records import ArgoCluster
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.renderers.errors import TemplateError
+from qoslint.renderers.records import ArgoCluster
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from tests.cli.conftest import run_in_process
 from tests.gitops.builders import APPS, ORIGIN, make_application_set
 from tests.project import builders

@@ -11,10 +11,10 @@ from qoslint.gitops.argocd.sources import (
     read_deployed_text,
 )
 from qoslint.gitops.repository import LocalRepository
-from qoslint.render.helm.values import merge_layers
-from qoslint.render.records import ChartSpec, HelmParameter, Overlay
-from qoslint.render.secrets import UNKNOWN_VALUE
-from qoslint.render.target import DirectorySpec, RenderTarget, UnresolvedTarget
+from qoslint.renderers.helm.values import merge_layers
+from qoslint.renderers.records import ChartSpec, HelmParameter, Overlay
+from qoslint.renderers.secrets import UNKNOWN_VALUE
+from qoslint.renderers.target import DirectorySpec, RenderTarget, UnresolvedTarget
 from qoslint.source.document import ApplyMethod
 from tests.gitops.conftest import ORIGIN
 

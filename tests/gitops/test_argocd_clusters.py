@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from qoslint.gitops.argocd.clusters import read_cluster_secret
-from qoslint.render.records import ArgoCluster
+from qoslint.renderers.records import ArgoCluster
 
 LABELS = {"argocd.argoproj.io/secret-type": "cluster", "env": "prod"}
 

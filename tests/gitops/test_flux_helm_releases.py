@@ -7,9 +7,9 @@ from textwrap import indent
 import pytest
 
 from qoslint.gitops.flux.helm_release import shorten_release_name
-from qoslint.render.helm.values import merge_layers
-from qoslint.render.records import ChartSpec, HelmParameter
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.helm.values import merge_layers
+from qoslint.renderers.records import ChartSpec, HelmParameter
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import ApplyMethod
 
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n"}

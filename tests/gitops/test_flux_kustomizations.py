@@ -8,8 +8,8 @@ from textwrap import indent
 import pytest
 
 from qoslint.core.findings import Notice
-from qoslint.render.records import DocumentOrigin, Overlay
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.renderers.records import DocumentOrigin, Overlay
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 
 APPS = {"apps/kustomization.yaml": "resources: []\n"}
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n"}

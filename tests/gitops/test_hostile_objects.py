@@ -10,7 +10,7 @@ import pytest
 from qoslint.core.findings import Notice
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.repository import ScanBudget
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 
 pytestmark = pytest.mark.slow
 

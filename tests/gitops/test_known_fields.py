@@ -5,7 +5,7 @@ import json
 import pytest
 from jsonschema import Draft202012Validator
 
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.package_data import find_data_dir
 from qoslint.source.document import load_yaml
 from tests.gitops.builders import APPS, make_application_set
@@ -67,7 +67,7 @@ def test_near_miss_of_a_field_for_values_is_a_finding(repository, application, s
     report = repository.write({"app.yaml": application(f"chart: web\n{source}")}).check()
     [finding] = (item for item in report.findings if item.rule == "QOS710")
     assert finding.help == "Did you mean `source.helm.valueFiles`?"
-    assert [gap.cause for gap in report.coverage.gaps] == [Cause.REMOTE]
+    assert [gap.cause for gap in report.coverage.gaps] == [GapCause.REMOTE]
 
 
 def test_application_set_its_generators_and_its_patch(argo):

@@ -14,7 +14,7 @@ from qoslint.plugin import hooks
 from qoslint.project import builtin_plugin
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 
 
@@ -135,7 +135,7 @@ def test_page_can_reuse_builtin_check(installation, repository):
     )
     project = find_project([str(repository.root)])
     report = (
-        Project(Request(load_config(project, load_plugins()), Selection(project.paths)))
+        Project(RunSpec(load_config(project, load_plugins()), Selection(project.paths)))
         .check()
         .report
     )

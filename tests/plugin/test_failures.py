@@ -9,8 +9,8 @@ import pytest
 from qoslint.config.rules import RuleSettings
 from qoslint.core.errors import PluginError, UsageError
 from qoslint.engine.registry import select_rules
-from qoslint.output.formats.registry import load_reporter, render_report
 from qoslint.project.plugin_loader import load_plugins
+from qoslint.reports.check.registry import load_reporter, render_report
 from tests.plugin.builders import PAGE
 
 CHECK = "def check_pod(verdict):\n    yield from ()\n"

@@ -6,7 +6,7 @@ from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from tests.plugin.builders import CHECK, PAGE
 from tests.remote.download.builders import chart_files
@@ -19,7 +19,7 @@ def test_other_charts_of_a_collection_are_loaded(installation, repository):
     repository.write({".qoslint.yaml": "exclude: [site-packages/]"}).commit()
     project = find_project([str(repository.root / "web")])
     report = (
-        Project(Request(load_config(project, load_plugins()), Selection(project.paths)))
+        Project(RunSpec(load_config(project, load_plugins()), Selection(project.paths)))
         .check()
         .report
     )

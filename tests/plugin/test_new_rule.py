@@ -17,7 +17,7 @@ from qoslint.engine.plugin_validation import validate_pack
 from qoslint.engine.registry import select_rules
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 
 OLD, NEW = "QOS103", "QOS199"
@@ -69,7 +69,7 @@ def test_new_rule_is_run_and_listed(plugins, repository):
     repository.write({"app.yaml": POD})
     project = find_project([str(repository.root)])
     report = (
-        Project(Request(load_config(project, plugins), Selection(project.paths))).check().report
+        Project(RunSpec(load_config(project, plugins), Selection(project.paths))).check().report
     )
     assert [finding.rule for finding in report.findings] == [OLD, NEW]
     assert NEW in {rule.code for rule in report.rules}

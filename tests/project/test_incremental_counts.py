@@ -19,7 +19,7 @@ import json, sys
 from qoslint.cli.main import run_command
 from qoslint.discovery.plan.work_list import WorkList
 from qoslint.git.blobs import BlobReader
-from qoslint.render.helm import renderers
+from qoslint.renderers.helm import renderers
 from qoslint.source import document
 
 counts = {"renders": [], "processes": 0, "blobs": set(), "rounds": 0, "helm": 0}

@@ -30,7 +30,7 @@ from tests.project.builders import (
 )
 from tests.remote.download.conftest import certificate, home, server  # noqa: F401
 from tests.remote.download.servers import pack
-from tests.render.builders import CANARY
+from tests.renderers.builders import CANARY
 
 pytestmark = pytest.mark.slow
 

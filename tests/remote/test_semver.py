@@ -6,9 +6,9 @@ from itertools import product
 import pytest
 
 from qoslint.remote.semver import is_version_in_range
-from qoslint.render.helm.rendering import render_charts
-from qoslint.render.records import ChartSpec, ValuesLayer
-from tests.render.conftest import write_files
+from qoslint.renderers.helm.rendering import render_charts
+from qoslint.renderers.records import ChartSpec, ValuesLayer
+from tests.renderers.conftest import write_files
 
 OPERATORS = ["", "=", "!=", ">", "<", ">=", "<=", "~", "^"]
 BOUNDS = [

@@ -12,7 +12,7 @@ from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.project import loader
-from qoslint.targets.shared_renders import SharedRenders
+from qoslint.rendering.shared_renders import SharedRenders
 from tests.scenarios.builders import CONFIG
 
 _MARK = re.compile(r"#\s*~\s*(QOS\d{3}(?:,\s*QOS\d{3})*)$")

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.render.helm.builders import REMOTE, chart
+from tests.renderers.helm.builders import REMOTE, chart
 
 pytestmark = pytest.mark.slow
 SIZED = "{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 1, memory: 1Gi}}"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.engine.fixes import apply_fixes
 from qoslint.source.document import load_yaml
 
@@ -177,7 +177,7 @@ def test_setting_that_may_have_a_reader_is_unchecked(repository):
     assert [group.names for group in coverage.unchecked] == [
         ("spec.exporter.resources of Cluster default/web",)
     ]
-    assert [gap.cause for gap in coverage.gaps] == [Cause.STRAY_SETTING]
+    assert [gap.cause for gap in coverage.gaps] == [GapCause.STRAY_SETTING]
 
 
 @pytest.mark.parametrize(
@@ -220,7 +220,7 @@ def test_block_per_component_is_not_taken_for_a_misplaced_block(repository):
 def test_misspelled_component_is_unchecked(repository):
     text = custom("ceph.rook.io/v1", "CephCluster", f"{{resources: {{mons: {BLOCK}}}}}")
     assert find(repository, text) == []
-    assert [gap.cause for gap in repository.check().coverage.gaps] == [Cause.STRAY_SETTING]
+    assert [gap.cause for gap in repository.check().coverage.gaps] == [GapCause.STRAY_SETTING]
 
 
 def test_unknown_workflow_templates_are_one_group(repository):

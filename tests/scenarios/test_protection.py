@@ -5,7 +5,7 @@ import json
 import pytest
 
 from qoslint import load
-from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
+from qoslint.renderers.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
 from qoslint.reports.html.document import build_explorer_document
 from qoslint.usage.measurements import NO_MEASUREMENTS
 from tests.usage.snapshot.builders import (

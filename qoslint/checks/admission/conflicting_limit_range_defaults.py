@@ -8,11 +8,11 @@ from itertools import groupby
 from operator import attrgetter
 
 from qoslint.analysis.limit_ranges import (
-    LimitRangeProbe,
+    LimitRangeTrial,
     RejectedDefault,
     find_conflicting_defaults,
     find_rejected_defaults,
-    probe_limit_ranges,
+    try_limit_ranges,
 )
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.steps import (
@@ -30,7 +30,7 @@ def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
     """Report each rejected default or, otherwise, defaults that depend on LimitRange order."""
     cluster = evaluated.cluster
     checked = {obj.id: f"{obj.kind} {cluster.qualified_name(obj)}" for obj in cluster.objects}
-    for scope in probe_limit_ranges(cluster):
+    for scope in try_limit_ranges(cluster):
         if scope.always_rejected:
             defaults = find_rejected_defaults(scope)
             problems = [_report_rejected_default(scope, default) for default in defaults]
@@ -40,7 +40,7 @@ def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
             yield from _move_to_checked_object(problem, checked)
 
 
-def _report_rejected_default(scope: LimitRangeProbe, default: RejectedDefault) -> Problem:
+def _report_rejected_default(scope: LimitRangeTrial, default: RejectedDefault) -> Problem:
     rejection, steps = default.rejection, default.steps
     sources = [
         f"{name} sets default {describe_defaults(list(group))}"
@@ -66,7 +66,7 @@ def _report_rejected_default(scope: LimitRangeProbe, default: RejectedDefault) -
     )
 
 
-def _check_conflicting_defaults(scope: LimitRangeProbe) -> Iterator[Problem]:
+def _check_conflicting_defaults(scope: LimitRangeTrial) -> Iterator[Problem]:
     conflicts = find_conflicting_defaults(scope)
     steps = [step for conflicting in conflicts.values() for step in conflicting]
     if not steps:

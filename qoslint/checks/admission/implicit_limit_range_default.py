@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import groupby
 
-from qoslint.analysis.limit_ranges import probe_limit_ranges
+from qoslint.analysis.limit_ranges import try_limit_ranges
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import describe_defaults
@@ -18,7 +18,7 @@ def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:
     QOS204 covers LimitRanges that conflict or reject their own defaults.
     """
     checked = frozenset(obj.id for obj in cluster.cluster.objects)
-    for scope in probe_limit_ranges(cluster.cluster):
+    for scope in try_limit_ranges(cluster.cluster):
         if len(scope.outcomes) > 1 or scope.always_rejected:
             continue
         steps = sorted(

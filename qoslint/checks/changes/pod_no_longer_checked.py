@@ -9,7 +9,7 @@ from qoslint.cluster.admission.summary import explain_status
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import PARTIAL_APPLY, Workload
 from qoslint.core.findings import OBJECT, BuiltinProblem, FieldPart, Problem, Severity
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.text import join_truncated
 from qoslint.diff.coverage import CoverageLoss
 
@@ -21,7 +21,7 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             loss.before.field_ref(("kind",)),
             f"{OBJECT} is no longer checked, because its file can no longer be read.",
             help="Keep the file out of git-crypt and Git LFS, or check a clone that can read it.",
-            gap=(Cause.LOST, loss.label),
+            gap=(GapCause.LOST, loss.label),
         )
     elif loss.after is None:
         yield BuiltinProblem(
@@ -29,7 +29,7 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             f"{OBJECT} is still in this file, but is no longer checked.",
             help="Deploy it as a manifest again, or delete it. A file that is excluded, or is the "
             "values or data of another target, is not a manifest.",
-            gap=(Cause.LOST, loss.label),
+            gap=(GapCause.LOST, loss.label),
         )
     elif loss.entry_point:
         yield BuiltinProblem(
@@ -38,7 +38,7 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             f"through {loss.entry_point}.",
             help="Deploy it there again, or delete its manifests if nothing else uses them.",
             group_key=f"{loss.old_cluster} {loss.entry_point}",
-            gap=(Cause.LOST, loss.label),
+            gap=(GapCause.LOST, loss.label),
         )
     elif loss.evaluated and _has_lost_required_fields(loss.before, loss.evaluated.workload):
         yield Problem(

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import BuiltinProblem, FieldRef, ObjectId, Problem, Severity
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.remote.references import is_fetchable
-from qoslint.render.parsing import MISSING_VERSION_HELP
+from qoslint.renderers.parsing import MISSING_VERSION_HELP
 from qoslint.source.document import InvalidDocument
 
 
@@ -17,14 +17,14 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     A remote chart is only a note, because deploying published charts is common practice.
     """
     remote = document.remote
-    if remote is None or document.reason not in (Cause.REMOTE, Cause.FETCH_FAILED):
+    if remote is None or document.reason not in (GapCause.REMOTE, GapCause.FETCH_FAILED):
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
     if remote.local_remedy:
         advice = f"Its paths exist here, so {remote.local_remedy}."
     elif document.is_broken:  # The server has answered, so another try would not help.
         advice = MISSING_VERSION_HELP
-    elif document.reason is Cause.FETCH_FAILED:
+    elif document.reason is GapCause.FETCH_FAILED:
         advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."
     elif remote.undefined_source:
         advice = f"{remote.undefined_source} is not in Git. Add it, or correct the reference to it."

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 from qoslint.core.doubts import DoubtKind, select_doubts
 from qoslint.core.findings import BuiltinProblem, FieldRef, ObjectId, Problem
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.span import FILE_START
 from qoslint.core.verdicts import Fault
-from qoslint.render.parsing import (
+from qoslint.renderers.parsing import (
     INVALID_OUTPUT_HELP,
     MISSING_VERSION_HELP,
 )
@@ -32,7 +32,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
 
     Files that are not meant to parse, such as templates, are only listed as unchecked.
     """
-    if document.reason in (SkipReason.TEMPLATE, Cause.REMOTE, Cause.FETCH_FAILED):
+    if document.reason in (SkipReason.TEMPLATE, GapCause.REMOTE, GapCause.FETCH_FAILED):
         return
     message, group_key = document.message, ""
     if document.reason is None:
@@ -40,7 +40,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         subject = "the output of this template" if is_template else "this document"
         message = f"Cannot parse {subject}: {message}"
         advice = INVALID_OUTPUT_HELP if is_template else _SYNTAX_HELP
-    elif document.reason is Cause.NO_RENDERER:
+    elif document.reason is GapCause.NO_RENDERER:
         advice, group_key = "Run `qoslint doctor` to see the available renderers.", message
     else:
         advice = _get_help(document)
@@ -61,8 +61,8 @@ def _get_help(failure: InvalidDocument) -> str:
         return failure.full_help
     if failure.remote:
         return MISSING_VERSION_HELP
-    if failure.facts.fault is Fault.UNAVAILABLE:
-        if guesses := select_doubts(failure.facts.doubts, DoubtKind.GUESSED_OPTIONS):
+    if failure.evidence.fault is Fault.UNAVAILABLE:
+        if guesses := select_doubts(failure.evidence.doubts, DoubtKind.GUESSED_OPTIONS):
             return f"This may be because {guesses[0].reason}. If so, {guesses[0].remedy}."
         return "To check its pods anyway, render it yourself and pipe it to `qoslint check -`."
     files = failure.source.rendered.inputs if failure.source.rendered else ()

@@ -9,8 +9,8 @@ from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
-from qoslint.render.helm.value_use.suggestions import is_volume_size
-from qoslint.render.records import UnreadKey
+from qoslint.renderers.helm.value_use.suggestions import is_volume_size
+from qoslint.renderers.records import UnreadKey
 
 _MAX_KEYS = 3
 _UNREAD_HEADING = "These Helm values have no effect, because the chart does not use them."

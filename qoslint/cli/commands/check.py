@@ -30,16 +30,16 @@ from qoslint.engine.suppression.baseline import (
     prune_baseline,
     report_stale_entries,
 )
-from qoslint.output.formats.registry import load_reporter, render_report
-from qoslint.output.statistics import count_findings, render_statistics
 from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
 from qoslint.project.plugin_loader import load_plugins
-from qoslint.project.request import Needs
+from qoslint.project.run_spec import Needs
+from qoslint.reports.check.registry import load_reporter, render_report
+from qoslint.reports.common.statistics import count_findings, render_statistics
 from qoslint.source.worktree import WorkTree
 
 if TYPE_CHECKING:
-    from qoslint.project.change.gate import ChangeCheckResult
+    from qoslint.gate.gate import ChangeCheckResult
 
 
 def _write_baseline(file: str, report: Report, config: Config) -> Report:
@@ -173,8 +173,8 @@ def run_check(options: CheckOptions, needs: Needs) -> CheckRun | None:
 def _check_change(
     options: CheckOptions, since: str | None, until: str | None, needs: Needs
 ) -> CheckRun:
-    from qoslint.project.change.gate import check_change
-    from qoslint.project.change.revisions import RevisionArguments, check_out_revisions
+    from qoslint.gate.gate import check_change
+    from qoslint.gate.revisions import RevisionArguments, check_out_revisions
 
     arguments = RevisionArguments(
         options.overrides,
@@ -194,18 +194,18 @@ def _check_change(
         head = revisions.pairs[0].head
         options.check_baseline_option(head.own_config or head.config)
         change = check_change(revisions, cluster, needs)
-    project = Project(change.compared.head.request, change.compared.head)
+    project = Project(change.compared.head.run_spec, change.compared.head)
     return CheckRun(change.result, project, change)
 
 
 def _check_working_tree(options: CheckOptions, needs: Needs) -> CheckRun:
-    request = replace(options.load_project().request, needs=needs)
-    config = request.config
+    run_spec = replace(options.load_project().run_spec, needs=needs)
+    config = run_spec.config
     options.check_baseline_option(config)
     if options.stdin_filename:
-        edited = dict.fromkeys(request.selection.paths, read_stdin())
-        request = replace(request, tree=WorkTree(config.root, edited))
-    project = Project(request)
+        edited = dict.fromkeys(run_spec.selection.paths, read_stdin())
+        run_spec = replace(run_spec, tree=WorkTree(config.root, edited))
+    project = Project(run_spec)
     if options.fix:
         from qoslint.cli.fixing import run_fixes  # Most runs do not need its imports.
 

@@ -12,8 +12,8 @@ from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
 from qoslint.config.overrides import Options
 from qoslint.core.findings import Notice
-from qoslint.output.formats.gaps import count_gaps
-from qoslint.project.change.comparison import compare
+from qoslint.gate.comparison import compare
+from qoslint.reports.check.gaps import count_gaps
 from qoslint.reports.diff.text import render_diff, render_diff_markdown
 
 
@@ -31,7 +31,7 @@ from qoslint.reports.diff.text import render_diff, render_diff_markdown
 @click.option("--exact", is_flag=True, help="Compare with BASE itself, not with the merge base.")
 @load_options(*PROJECT_OPTIONS)
 @output_options("text", "json", "markdown")
-def command(options: Options, output: Output, **request: Any) -> int:  # noqa: ANN401
+def command(options: Options, output: Output, **run_spec: Any) -> int:  # noqa: ANN401
     """Show how a change affects QoS, priority and eviction order.
 
     BASE and HEAD are Git revisions, or one range. By default, the last commit is compared with the
@@ -44,7 +44,7 @@ def command(options: Options, output: Output, **request: Any) -> int:  # noqa: A
       qoslint diff main..HEAD -o markdown
     """
     with show_progress():
-        result = compare(**request, **options)
+        result = compare(**run_spec, **options)
     output.print(result.document, render_diff, render_diff_markdown)
     notices = list(result.notices)
     if gaps := count_gaps(result.base.unchecked):

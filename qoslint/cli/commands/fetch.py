@@ -11,9 +11,9 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.output.formats.gaps import format_remark
 from qoslint.project.api import load
 from qoslint.remote.lock import LOCK_FILE
+from qoslint.reports.check.gaps import format_remark
 from qoslint.reports.fetch.text import render_fetch
 
 

@@ -10,8 +10,8 @@ from qoslint.cli.output import Output, write_output
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import UsageError
 from qoslint.core.style import Style
-from qoslint.output.formats.registry import FORMATS
 from qoslint.project.api import Project
+from qoslint.reports.check.registry import FORMATS
 
 
 @click.command("report", cls=GroupedCommand)

@@ -22,8 +22,8 @@ from qoslint.core.errors import UsageError
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
 from qoslint.engine.plugin_validation import validate_pack
-from qoslint.output.console import render
 from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
+from qoslint.reports.common.console import render
 
 
 @click.command("test", cls=GroupedCommand)

@@ -27,7 +27,7 @@ from qoslint.cluster.assembly.members import (
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.assembly.standalone import StandaloneTargets
 from qoslint.core.errors import format_suggestion
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.roots import ClusterEvidence
@@ -221,7 +221,7 @@ def assign_members(
         if not spec.paths and spec.name not in names and not is_standalone_name(name):
             hint = format_suggestion(name, names) or "."
             message = f"Nothing is deployed to the configured cluster {name!r}{hint}"
-            notices = (Gap(Cause.EMPTY_CLUSTER, f"cluster {name}", message=message),)
+            notices = (Gap(GapCause.EMPTY_CLUSTER, f"cluster {name}", message=message),)
             evidence = ClusterEvidence("configuration", _CONFIGURATION)
             yield spec, ClusterMembers(spec.name, (), (), notices=notices, evidence=evidence)
 

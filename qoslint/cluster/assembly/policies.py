@@ -16,7 +16,7 @@ from qoslint.cluster.mutation.mutations import PolicyContext
 from qoslint.cluster.mutation.policies import POLICY_KINDS, find_mutating_policies, limit_policies
 from qoslint.cluster.mutation.webhooks import Webhooks
 from qoslint.core.findings import Remark
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.gitops.objects import apply_merge_patch
@@ -72,7 +72,7 @@ def load_policies(
             subject = f"{source.kind} {source.name}"
             line = None if source.is_rendered else source.document.line
             notices.append(
-                Gap(Cause.GENERATED_POLICY, subject, source.file, line, f"{subject} {problem}.")
+                Gap(GapCause.GENERATED_POLICY, subject, source.file, line, f"{subject} {problem}.")
             )
 
     size_objects = {}

@@ -16,8 +16,8 @@ from qoslint.cluster.nodes.kubelet_sources import NODE_KINDS
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.remote.context import ExternalContext
-from qoslint.render.parsing import KindFilter
-from qoslint.render.summary import GITOPS_KEYWORDS
+from qoslint.renderers.parsing import KindFilter
+from qoslint.renderers.summary import GITOPS_KEYWORDS
 
 PRIORITY_KEYWORD = "priorityClassName"
 EXPECTATION_KEYWORD = "qoslint.dev/expect-"

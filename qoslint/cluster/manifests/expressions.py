@@ -34,7 +34,7 @@ from qoslint.k8s.api.quantity import (
     quantity_from_json,
     quantity_from_nanos,
 )
-from qoslint.render.parsing import name_values_kind
+from qoslint.renderers.parsing import name_values_kind
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 

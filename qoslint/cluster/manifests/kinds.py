@@ -27,7 +27,7 @@ from qoslint.core.fields import as_list
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
-from qoslint.render.parsing import name_values_kind
+from qoslint.renderers.parsing import name_values_kind
 from qoslint.source.document import load_yaml
 
 KindTable: TypeAlias = Mapping[str, Any]

@@ -34,7 +34,7 @@ from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.render.parsing import has_setting
+from qoslint.renderers.parsing import has_setting
 
 _PRIORITY = "priorityClassName"
 _BLOCK_FIELDS = (*RESOURCE_LISTS, "claims")

@@ -22,7 +22,7 @@ from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.api.pod import ContainerType, ResourceList, Resources
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
-from qoslint.render.parsing import name_values_kind
+from qoslint.renderers.parsing import name_values_kind
 from qoslint.source.document import load_yaml
 
 ResourceField: TypeAlias = tuple[str, str]

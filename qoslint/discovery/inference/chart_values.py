@@ -27,13 +27,13 @@ from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
-from qoslint.render.options import RenderOptions
-from qoslint.render.records import ChartSpec, ValuesLayer
-from qoslint.render.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.records import ChartSpec, ValuesLayer
+from qoslint.renderers.target import RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.rendering.checkout import Checkout
 from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.recorder import Recorder
-from qoslint.targets.checkout import Checkout
 
 _VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
 _TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
@@ -288,7 +288,8 @@ def _add_help(result: RenderResult, advice: str) -> RenderResult:
 
 def _doubt_failures(result: RenderResult) -> RenderResult:
     failures = (
-        replace(item, facts=item.facts.add_doubts(_PARTIAL_VALUES)) for item in result.failures
+        replace(item, evidence=item.evidence.add_doubts(_PARTIAL_VALUES))
+        for item in result.failures
     )
     return result._replace(failures=tuple(failures))
 

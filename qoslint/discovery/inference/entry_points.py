@@ -25,8 +25,8 @@ from qoslint.discovery.inference.flux_clusters import (
 )
 from qoslint.discovery.inference.roots import CLUSTER_DIRECTORY, Entries, Target
 from qoslint.discovery.inference.variants import VariantIndex
-from qoslint.render.records import Overlay
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.renderers.records import Overlay
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.path_roles import SAMPLE_ROLES, PathRole
 from qoslint.source.paths import find_enclosing, is_under_any, iter_parents

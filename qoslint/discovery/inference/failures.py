@@ -1,7 +1,7 @@
-"""The facts that discovery knows about render failures, and the inputs that become doubtful.
+"""The evidence that discovery has about render failures, and the inputs that become doubtful.
 
 Repositories hold charts and kustomizations that were never meant to render on their own, such as a
-scaffold that a script completes. Each failure therefore gets the standing of its target, from which
+scaffold that a script completes. Each failure therefore gets the status of its target, from which
 `core.verdicts` decides whether it is a finding.
 
 A failure also casts doubt on the files that the target would have read. Suppose that overlays/prod
@@ -20,19 +20,19 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from qoslint.core.doubts import Doubt, DoubtKind, has_unknown_input, select_doubts
 from qoslint.core.fields import get_field
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FileLine
-from qoslint.core.verdicts import Facts, Fault, Standing
+from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault
+from qoslint.discovery.inference.deployment_status import DeploymentStatuses
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs
-from qoslint.discovery.inference.standing import Standings
 from qoslint.gitops.doubts import IGNORED_FILE
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.remote.references import is_fetchable
-from qoslint.render.errors import RenderError
-from qoslint.render.kustomize.kustomization import PATCH_FIELDS, InputRole
-from qoslint.render.parsing import ParsedFile, UnreadReason
-from qoslint.render.records import ChartSpec, Overlay, list_values_files
-from qoslint.render.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.kustomize.kustomization import PATCH_FIELDS, InputRole
+from qoslint.renderers.parsing import ParsedFile, UnreadReason
+from qoslint.renderers.records import ChartSpec, Overlay, list_values_files
+from qoslint.renderers.target import CommandSpec, RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.source.availability import explain_unavailable
 from qoslint.source.document import InvalidDocument, Source
 from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role
@@ -41,8 +41,8 @@ from qoslint.source.remote import RemoteSource
 
 if TYPE_CHECKING:
     from qoslint.gitops.repository import LocalRepository
-    from qoslint.targets.checkout import Checkout
-    from qoslint.targets.context import RenderContext
+    from qoslint.rendering.checkout import Checkout
+    from qoslint.rendering.context import RenderContext
 
 _ENTRY_POINT_KINDS = frozenset({"Application", "ApplicationSet", "FluxInstance", "Kustomization"})
 _GENERATOR_INPUT = Doubt(
@@ -53,7 +53,7 @@ _GENERATOR_INPUT = Doubt(
 _PATCHED_DEPLOYER = Doubt(
     DoubtKind.UNKNOWN_INPUT, "a kustomization that may patch it does not build", "repair that build"
 )
-_UNCLAIMED = (Standing.UNREACHED, Standing.IN_USE, Standing.STANDALONE)
+_UNCLAIMED = (DeploymentStatus.UNREACHED, DeploymentStatus.IN_USE, DeploymentStatus.STANDALONE)
 _MODIFYING_FIELDS = (*PATCH_FIELDS, "components", "replacements", "transformers")
 
 
@@ -82,7 +82,7 @@ def is_broken_standalone_overlay(result: RenderResult) -> bool:
     """Return whether a kustomization that nothing deploys has a mistake."""
     if result.target.deployer or not isinstance(result.target.spec, Overlay):
         return False
-    return any(failure.reason is Cause.RENDER_FAILED for failure in result.failures)
+    return any(failure.reason is GapCause.RENDER_FAILED for failure in result.failures)
 
 
 def list_target_inputs(target: RenderTarget, checkout: Checkout) -> Collection[str]:
@@ -110,7 +110,7 @@ class TargetOutcomes(NamedTuple):
 
     results: Sequence[RenderResult]
     unresolved: Sequence[UnresolvedTarget]
-    standings: Standings
+    deployment_statuses: DeploymentStatuses
     has_plain_workloads: bool
 
 
@@ -126,24 +126,28 @@ class ClassifiedFailures(NamedTuple):
 def classify_failures(
     outcomes: TargetOutcomes, failed: FailedInputs, context: RenderContext
 ) -> ClassifiedFailures:
-    """Complete the facts of each failure, and drop the output that depends on a failed build."""
-    checkout, standings = context.checkout, outcomes.standings
+    """Complete the evidence of each failure, and drop the output that depends on a failed build."""
+    checkout, deployment_statuses = context.checkout, outcomes.deployment_statuses
     has_output = outcomes.has_plain_workloads or any(not item.errors for item in outcomes.results)
     explained = [context.explain_fetch_failures(result) for result in outcomes.results]
     results = [
-        _add_standing(result, standings, checkout, is_only_input=not has_output)
+        _add_deployment_status(result, deployment_statuses, checkout, is_only_input=not has_output)
         for result in _withhold_dependents(explained, failed, context)
     ]
     return ClassifiedFailures(
         results=tuple(results),
         failures=tuple(_report_unresolved(outcomes, failed, context)),
         missing_sources=_find_missing_sources(outcomes, checkout),
-        raw_inputs=_classify_raw_inputs(failed, standings, checkout),
+        raw_inputs=_classify_raw_inputs(failed, deployment_statuses, checkout),
     )
 
 
-def _add_standing(
-    result: RenderResult, standings: Standings, checkout: Checkout, *, is_only_input: bool
+def _add_deployment_status(
+    result: RenderResult,
+    deployment_statuses: DeploymentStatuses,
+    checkout: Checkout,
+    *,
+    is_only_input: bool,
 ) -> RenderResult:
     if not (result.failures or any(parsed.invalid for parsed in result.parsed_files)):
         return result
@@ -151,25 +155,30 @@ def _add_standing(
     inputs = tuple(list_target_inputs(target, checkout))
     if isinstance(target.spec, ChartSpec):
         inputs += list_values_files(target.spec.layers)
-    standing = standings.find_for_target(target, inputs)
-    is_environment = _is_environment(target, standings.graph)
+    deployment_status = deployment_statuses.find_for_target(target, inputs)
+    is_environment = _is_environment(target, deployment_statuses.graph)
 
-    def complete(facts: Facts) -> Facts:
-        row = standing
-        if standing in _UNCLAIMED and _may_be_entry_point(target, facts.fault, checkout):
-            row = Standing.ENTRY_POINT
-        return facts._replace(
-            standing=row, is_environment=is_environment, is_only_input=is_only_input
+    def complete(evidence: Evidence) -> Evidence:
+        row = deployment_status
+        if deployment_status in _UNCLAIMED and _may_be_entry_point(
+            target, evidence.fault, checkout
+        ):
+            row = DeploymentStatus.ENTRY_POINT
+        return evidence._replace(
+            deployment_status=row, is_environment=is_environment, is_only_input=is_only_input
         )
 
     failed_inputs = inputs if result.errors else ()
     failures = [
-        replace(item, inputs=failed_inputs, facts=complete(item.facts)) for item in result.failures
+        replace(item, inputs=failed_inputs, evidence=complete(item.evidence))
+        for item in result.failures
     ]
-    output_facts = Facts(
+    output_evidence = Evidence(
         Fault.BROKEN_INPUT, doubts=select_doubts(target.doubts, DoubtKind.OTHER_REVISION)
     )
-    parsed_files = [set_facts(parsed, complete(output_facts)) for parsed in result.parsed_files]
+    parsed_files = [
+        set_evidence(parsed, complete(output_evidence)) for parsed in result.parsed_files
+    ]
     return result._replace(failures=tuple(failures), parsed_files=tuple(parsed_files))
 
 
@@ -191,17 +200,19 @@ def _may_be_entry_point(target: RenderTarget, fault: Fault, checkout: Checkout) 
     return is_complete and bool(find_deployers(target, checkout))
 
 
-def find_file_standing(source: Source, standings: Standings) -> Standing:
-    """Return the standing of a plain file that does not parse."""
-    standing = standings.find_for_file(source.path)
-    if standing not in _UNCLAIMED or find_directory_role(source.path, SAMPLE_ROLES):
-        return standing
-    return Standing.ENTRY_POINT if _find_deployer_kinds(source.text) else standing
+def find_file_status(source: Source, deployment_statuses: DeploymentStatuses) -> DeploymentStatus:
+    """Return the status of a plain file that does not parse."""
+    deployment_status = deployment_statuses.find_for_file(source.path)
+    if deployment_status not in _UNCLAIMED or find_directory_role(source.path, SAMPLE_ROLES):
+        return deployment_status
+    return DeploymentStatus.ENTRY_POINT if _find_deployer_kinds(source.text) else deployment_status
 
 
-def set_facts(parsed: ParsedFile, facts: Facts) -> ParsedFile:
-    """Return a parsed file with these facts for each of its syntax errors."""
-    return parsed._replace(invalid=tuple(replace(item, facts=facts) for item in parsed.invalid))
+def set_evidence(parsed: ParsedFile, evidence: Evidence) -> ParsedFile:
+    """Return a parsed file with this evidence for each of its syntax errors."""
+    return parsed._replace(
+        invalid=tuple(replace(item, evidence=evidence) for item in parsed.invalid)
+    )
 
 
 def _report_unresolved(
@@ -209,26 +220,32 @@ def _report_unresolved(
 ) -> Iterator[InvalidDocument]:
     loaded = [target for target in outcomes.unresolved if not target.digest]
     for target, failure in zip(loaded, context.report_unresolved(loaded), strict=True):
-        facts = failure.facts._replace(standing=outcomes.standings.find_for_target(target, ()))
+        evidence = failure.evidence._replace(
+            deployment_status=outcomes.deployment_statuses.find_for_target(target, ())
+        )
         if target.route.file in failed.patchers:
-            facts = facts.add_doubts(_PATCHED_DEPLOYER)
-        yield replace(failure, inputs=list_unresolved_inputs(target, context.checkout), facts=facts)
+            evidence = evidence.add_doubts(_PATCHED_DEPLOYER)
+        yield replace(
+            failure, inputs=list_unresolved_inputs(target, context.checkout), evidence=evidence
+        )
 
 
 def _classify_raw_inputs(
-    failed: FailedInputs, standings: Standings, checkout: Checkout
+    failed: FailedInputs, deployment_statuses: DeploymentStatuses, checkout: Checkout
 ) -> dict[str, StrEnum]:
     """Return, for each input of a failed target, the reason not to check the file as written."""
     targets = {target.id: target for readers in failed.readers.values() for target in readers}
     needed = set()
     for target in targets.values():
-        standing = standings.find_for_target(target, list_target_inputs(target, checkout))
-        if standing is Standing.DEPLOYED or not standings.graph.evidence:
+        deployment_status = deployment_statuses.find_for_target(
+            target, list_target_inputs(target, checkout)
+        )
+        if deployment_status is DeploymentStatus.DEPLOYED or not deployment_statuses.graph.evidence:
             needed.add(target.id)
     reasons: dict[str, StrEnum] = {}
     for file, readers in failed.readers.items():
         is_needed = any(reader.id in needed for reader in readers)
-        reasons[file] = Cause.RAW_INPUT if is_needed else UnreadReason.UNREACHED
+        reasons[file] = GapCause.RAW_INPUT if is_needed else UnreadReason.UNREACHED
     return reasons
 
 
@@ -246,7 +263,7 @@ def report_missing_files(
     for failure in result.failures:
         path = failure.missing_file
         if path and IGNORED_FILE in repository.find_path_doubts(path):
-            failure = replace(failure, facts=failure.facts.add_doubts(IGNORED_FILE))
+            failure = replace(failure, evidence=failure.evidence.add_doubts(IGNORED_FILE))
         failures.append(failure)
     gaps, waived = [], dict(result.waived)
     for path, entry in result.output.stubbed_files:
@@ -259,9 +276,11 @@ def report_missing_files(
         if not graph.is_deployed(target.route):
             error.doubts += (_GENERATOR_INPUT,)
         if error.doubts:
-            gaps.append(Gap(Cause.ASSUMED_EMPTY, path, *entry))
+            gaps.append(Gap(GapCause.ASSUMED_EMPTY, path, *entry))
             waived[path] = replace(
-                context.report_omitted(target, error), reason=Cause.ASSUMED_EMPTY, missing_file=path
+                context.report_omitted(target, error),
+                reason=GapCause.ASSUMED_EMPTY,
+                missing_file=path,
             )
         else:
             failures.append(context.report_omitted(target, error))

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from qoslint.discovery.inference.variants import VARIANT_PARENTS, is_stage
 from qoslint.gitops.objects import find_deploying_kinds
-from qoslint.render.options import RenderOptions
+from qoslint.renderers.options import RenderOptions
 from qoslint.source.path_roles import PathRole, find_ambiguous_role
 from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
 from qoslint.source.recorder import RecordingTree

@@ -37,9 +37,9 @@ from qoslint.discovery.inference.roots import (
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_NAME
 from qoslint.gitops.destinations import IN_CLUSTER, normalize_destination
-from qoslint.render.options import RenderOptions
-from qoslint.render.records import ArgoCluster, Overlay
-from qoslint.render.target import DirectorySpec, RenderTarget
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.records import ArgoCluster, Overlay
+from qoslint.renderers.target import DirectorySpec, RenderTarget
 from qoslint.source.document import Route
 from qoslint.source.path_roles import UNUSED_ROLES
 from qoslint.source.paths import PathSet, find_enclosing, iter_parents

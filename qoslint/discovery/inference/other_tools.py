@@ -26,9 +26,9 @@ from typing import Any, NamedTuple
 
 from qoslint.core.fields import Fields, as_mapping, get_str, iter_strings
 from qoslint.core.package_data import find_data_dir
-from qoslint.render.parsing import ParsedFile
-from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.parsing import ParsedFile
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Route, load_yaml
 from qoslint.source.encoding import read_text
 from qoslint.source.path_roles import is_vendored

@@ -16,8 +16,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
 from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
-from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderTarget, UnresolvedTarget
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.paths import iter_parents
 

@@ -23,15 +23,15 @@ from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, SHARED_NAMES
 from qoslint.discovery.layout import CHART_TESTS
-from qoslint.render.helm.charts import parse_dependencies
-from qoslint.render.helm.templates.data_flow import list_top_level_keys
-from qoslint.render.parsing import has_setting
+from qoslint.renderers.helm.charts import parse_dependencies
+from qoslint.renderers.helm.templates.data_flow import list_top_level_keys
+from qoslint.renderers.parsing import has_setting
+from qoslint.rendering.checkout import Checkout
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role, find_example_name
 from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import Recorder
-from qoslint.targets.checkout import Checkout
 
 _VALUES_WORD = re.compile(r"(?<![^._-])(?:values|overrides?)(?![^._-])")
 _VALUES_DIRECTORY = re.compile(

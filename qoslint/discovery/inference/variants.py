@@ -19,7 +19,7 @@ from functools import cached_property, lru_cache
 from itertools import pairwise
 from types import MappingProxyType
 
-from qoslint.render.kustomize.references import Kustomizations, index_includers, walk_paths
+from qoslint.renderers.kustomize.references import Kustomizations, index_includers, walk_paths
 from qoslint.source.document import Route
 from qoslint.source.path_roles import PathRole, Role, find_directory_role
 from qoslint.source.paths import find_enclosing, iter_parents

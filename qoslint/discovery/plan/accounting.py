@@ -23,14 +23,14 @@ from functools import partial
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.span import format_field_path
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.other_tools import is_other_format
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout
 from qoslint.discovery.plan.plain_files import may_affect_pods
 from qoslint.discovery.result import RenderBatch
-from qoslint.render.parsing import (
+from qoslint.renderers.parsing import (
     KindFilter,
     ParsedFile,
     UnreadReason,
@@ -38,8 +38,8 @@ from qoslint.render.parsing import (
     has_setting,
     parse_file_text,
 )
-from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderResult
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderResult
 from qoslint.source.document import Route, has_ignored_content, parse_valid_documents
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import find_field_line, find_overridden_keys
@@ -77,7 +77,7 @@ _CONTAINERS = re.compile(r"""\bcontainers["']?:""")
 class FileGaps(NamedTuple):
     """The files that may size pods, and that no target checks."""
 
-    unchecked: Mapping[str, Cause]
+    unchecked: Mapping[str, GapCause]
     left_out: Sequence[LeftOut]
     """The files that are only counted, because the path suggests that nobody applies them."""
 
@@ -103,8 +103,8 @@ class FileAccounts:
         used.update(data, self._iter_listed_inputs())
         unused = [file for file in files if file not in used and _is_unclaimed(file, files)]
         sizing = self.tree.recorder.search_files("sizing", unused, self._may_size_pods)
-        gaps = dict.fromkeys(hidden, Cause.ONLY_DATA)
-        gaps |= dict.fromkeys(self._find_shadowing(files, used), Cause.SHADOWED)
+        gaps = dict.fromkeys(hidden, GapCause.ONLY_DATA)
+        gaps |= dict.fromkeys(self._find_shadowing(files, used), GapCause.SHADOWED)
         left_out = []
         for file in sizing:
             if self._is_accounted_for(file, files[file], used):
@@ -114,7 +114,7 @@ class FileAccounts:
             else:
                 gaps[file] = self._name_reason(file)
         # Other values than settings can add pods, and these files are meant for a local chart.
-        gaps |= dict.fromkeys(files.keys() & self.batch.pairings, Cause.UNPAIRED)
+        gaps |= dict.fromkeys(files.keys() & self.batch.pairings, GapCause.UNPAIRED)
         return FileGaps(gaps, left_out)
 
     def find_excluded_inputs(
@@ -156,13 +156,13 @@ class FileAccounts:
         found = self.tree.search_texts("shadowed", candidates, format_shadowing_advice)
         return [file for file in found if not self._find_unused_role(file)]
 
-    def _name_reason(self, file: str) -> Cause:
+    def _name_reason(self, file: str) -> GapCause:
         if file in self.layout.kustomization_files:
-            return Cause.KUSTOMIZATION
+            return GapCause.KUSTOMIZATION
         if file in self.layout.references.patches:
-            return Cause.PATCH
+            return GapCause.PATCH
         is_patch = self.tree.search_texts("JSON patch", [file], _is_json_patch)
-        return Cause.JSON_PATCH if is_patch else Cause.NO_TARGET
+        return GapCause.JSON_PATCH if is_patch else GapCause.NO_TARGET
 
     def _split_inputs(self) -> tuple[set[str], set[str]]:
         """Return the inputs that count as checked, and the inputs that are only read as data."""

@@ -33,21 +33,21 @@ from qoslint.gitops.objects import (
     list_data_objects,
 )
 from qoslint.gitops.repository import LocalRepository
-from qoslint.render.options import RenderOptions
-from qoslint.render.parsing import ParsedFile
-from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.summary import ANY_LINK, GITOPS_KEYWORDS, TargetSummary
-from qoslint.render.target import (
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.parsing import ParsedFile
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.summary import ANY_LINK, GITOPS_KEYWORDS, TargetSummary
+from qoslint.renderers.target import (
     DirectorySpec,
     InlineSpec,
     RenderOutput,
     RenderResult,
     RenderTarget,
 )
+from qoslint.rendering.estimates import estimate_output, list_existing_inputs
+from qoslint.rendering.local_dependencies import DEPENDENCY_FILES
+from qoslint.rendering.runner import RenderRunner
 from qoslint.source.stream import CRD_KIND
-from qoslint.targets.estimates import estimate_output, list_existing_inputs
-from qoslint.targets.local_dependencies import DEPENDENCY_FILES
-from qoslint.targets.runner import RenderRunner
 
 # Kustomize has a kind Kustomization too, so Flux's kind is recognized by its API group.
 _DEPLOYER_KINDS = GITOPS_KINDS - DATA_KINDS - {"Kustomization"}

@@ -8,7 +8,7 @@ from collections.abc import Container, Iterator, Mapping
 from dataclasses import replace
 
 from qoslint.core.errors import UsageError
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.gitops.repository import (
     LocalRepository,
@@ -17,9 +17,9 @@ from qoslint.gitops.repository import (
     format_vendoring_advice,
     resolve_source_roots,
 )
-from qoslint.render.options import ChartEnvironment, RemoteRelease, RenderOptions
-from qoslint.render.records import ChartSpec, ValuesLayer, build_chart_remote
-from qoslint.render.target import MissingPath, RenderTarget, UnresolvedRelease, UnresolvedTarget
+from qoslint.renderers.options import ChartEnvironment, RemoteRelease, RenderOptions
+from qoslint.renderers.records import ChartSpec, ValuesLayer, build_chart_remote
+from qoslint.renderers.target import MissingPath, RenderTarget, UnresolvedRelease, UnresolvedTarget
 
 
 def iter_root_charts(
@@ -95,7 +95,7 @@ def _describe_missing_chart(
         release=UnresolvedRelease(chart.name, target.spec.layers, target.spec.parameters),
         parent_file="" if file == target.file else target.file,
         variant=target.variant,
-        failure_kind=Cause.REMOTE,
+        failure_kind=GapCause.REMOTE,
         is_configured=True,
     )
 

@@ -28,7 +28,7 @@ from qoslint.gitops.objects import (
     is_deploying_object,
     iter_data_references,
 )
-from qoslint.render.parsing import (
+from qoslint.renderers.parsing import (
     KindFilter,
     ParsedFile,
     UnreadReason,
@@ -36,7 +36,7 @@ from qoslint.render.parsing import (
     get_resource_id,
     has_any_kind,
 )
-from qoslint.render.summary import (
+from qoslint.renderers.summary import (
     TargetSummary,
     estimate_summary,
     find_keywords,

@@ -7,10 +7,10 @@ from dataclasses import replace
 from functools import lru_cache
 
 from qoslint.discovery.inference.graph import DeploymentGraph
-from qoslint.render.helm.capabilities import iter_crd_apis, strip_crd_schemas
-from qoslint.render.parsing import ParsedFile, get_kind
-from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.renderers.helm.capabilities import iter_crd_apis, strip_crd_schemas
+from qoslint.renderers.parsing import ParsedFile, get_kind
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderResult, RenderTarget
 from qoslint.source.document import Route, try_load_yaml
 from qoslint.source.stream import CRD_KIND
 

@@ -36,9 +36,12 @@ from qoslint.gitops.releases.helmfile import HelmfileResolver
 from qoslint.gitops.releases.helmfile_build import HelmfileProgram
 from qoslint.gitops.releases.k3s import resolve_k3s_targets
 from qoslint.gitops.repository import LocalRepository, limit_targets
-from qoslint.render.options import RenderOptions
-from qoslint.render.records import ChartSpec
-from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderResult, RenderTarget
+from qoslint.rendering.checkout import Checkout
+from qoslint.rendering.renderers import Renderers
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.attributes import has_git_crypt
 from qoslint.source.document import Document
 from qoslint.source.git_metadata import (
@@ -49,9 +52,6 @@ from qoslint.source.git_metadata import (
 )
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.remote import MOUNT_ROOT
-from qoslint.targets.checkout import Checkout
-from qoslint.targets.renderers import Renderers
-from qoslint.targets.shared_renders import SharedRenders
 
 
 class FileReleases(NamedTuple):

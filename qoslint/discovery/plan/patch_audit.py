@@ -15,18 +15,18 @@ from typing import NamedTuple
 from qoslint.core.doubts import has_unknown_input
 from qoslint.core.fields import as_list
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath, FileLine, get_line_span
 from qoslint.discovery.result import PatchAudit, PatchUse
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.argocd.clusters import has_placeholder_word
-from qoslint.render.kustomize.kustomization import PATCH_FIELDS
-from qoslint.render.records import Overlay, PatchResult
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.kustomize.kustomization import PATCH_FIELDS
+from qoslint.renderers.records import Overlay, PatchResult
+from qoslint.renderers.target import RenderTarget
+from qoslint.rendering.runner import RenderRunner
 from qoslint.source.document import LocationQuery, parse_valid_documents
 from qoslint.source.locations import locate_field, locate_queries
 from qoslint.source.remote import is_mounted
-from qoslint.targets.runner import RenderRunner
 
 
 class _User(NamedTuple):
@@ -230,4 +230,4 @@ def _may_differ(target: RenderTarget, patch: PatchResult) -> bool:
 def _report_undetermined(use: PatchUse) -> Gap:
     file, line = use.location.file, use.location.span.start.line
     subject = f"patch for {use.patch.target}"
-    return Gap(Cause.UNDETERMINED_PATCH, subject, file, line, digest=use.patch.digest)
+    return Gap(GapCause.UNDETERMINED_PATCH, subject, file, line, digest=use.patch.digest)

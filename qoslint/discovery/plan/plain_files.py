@@ -10,7 +10,7 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from qoslint.core.fields import get_field
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.layout import RepositoryLayout, classify_by_path, read_kustomization
 from qoslint.discovery.plan.contents import (
@@ -22,7 +22,7 @@ from qoslint.discovery.plan.contents import (
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import DEPLOYING_KINDS, GitOpsObject, Place
 from qoslint.gitops.releases.file_names import is_manifest
-from qoslint.render.parsing import (
+from qoslint.renderers.parsing import (
     KindFilter,
     ParsedFile,
     UnreadReason,
@@ -50,7 +50,7 @@ from qoslint.source.worktree import (
 
 # These files can look like complete objects. Files with any other role are still read if they
 # contain a workload.
-NEVER_PARSED = (Cause.PATCH, Cause.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
+NEVER_PARSED = (GapCause.PATCH, GapCause.CHART_TEMPLATE, UnreadReason.TEST_INPUT)
 
 _CONTEXT_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
 _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
@@ -59,7 +59,7 @@ _POD_SETTING = re.compile(r"""containers|\b(?:cpu|memory)["']?:""")
 class _Role(NamedTuple):
     """The facts of the layout that decide how a file is parsed."""
 
-    reason: UnreadReason | Cause | None
+    reason: UnreadReason | GapCause | None
     is_release_file: bool
     is_kustomization: bool
     is_below_kustomization: bool
@@ -236,11 +236,11 @@ class PlainFiles:
         )
         if is_unlisted and _has_cluster_object(parsed_file, kind_filter.relevant):
             if _has_cluster_object(parsed_file, _CONTEXT_KINDS):
-                return ParsedFile(reason=Cause.UNREFERENCED_CONTEXT)
+                return ParsedFile(reason=GapCause.UNREFERENCED_CONTEXT)
             # The file is usually a disabled patch, which can look like a complete object.
-            return ParsedFile(reason=Cause.UNREFERENCED)
+            return ParsedFile(reason=GapCause.UNREFERENCED)
         if _is_patch(parsed_file):
-            return ParsedFile(reason=Cause.PATCH)
+            return ParsedFile(reason=GapCause.PATCH)
         return parsed_file
 
 

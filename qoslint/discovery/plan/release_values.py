@@ -26,14 +26,14 @@ from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.repository import ReadText
-from qoslint.render.errors import RenderError
-from qoslint.render.helm.charts import parse_dependencies
-from qoslint.render.helm.values import build_release_values, is_dependency_enabled, merge_maps
-from qoslint.render.kustomize.chart_releases import iter_chart_specs
-from qoslint.render.parsing import KindFilter
-from qoslint.render.records import ChartSpec, Overlay, ValuesLayer, list_values_files
-from qoslint.render.summary import TargetSummary, merge_summaries
-from qoslint.render.target import TargetSpec, UnresolvedTarget
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.helm.charts import parse_dependencies
+from qoslint.renderers.helm.values import build_release_values, is_dependency_enabled, merge_maps
+from qoslint.renderers.kustomize.chart_releases import iter_chart_specs
+from qoslint.renderers.parsing import KindFilter
+from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer, list_values_files
+from qoslint.renderers.summary import TargetSummary, merge_summaries
+from qoslint.renderers.target import TargetSpec, UnresolvedTarget
 from qoslint.source.document import Document, parse_if_text
 
 

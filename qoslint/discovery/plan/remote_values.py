@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from qoslint.core.findings import Location
-from qoslint.render.errors import RenderError
-from qoslint.render.helm.sourcemap.value_keys import locate_key_in_layers
-from qoslint.render.helm.values import merge_layers
-from qoslint.render.records import ValuesLayer, list_values_files
-from qoslint.render.target import UnresolvedTarget
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.renderers.helm.values import merge_layers
+from qoslint.renderers.records import ValuesLayer, list_values_files
+from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import Document, LocationQuery, RenderInfo, Source
 
 

@@ -26,16 +26,16 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.progress import stage
 from qoslint.core.serialization import compute_digest
-from qoslint.core.verdicts import Facts, Fault, Standing
-from qoslint.discovery.inference.failures import find_file_standing, set_facts
+from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault
+from qoslint.discovery.inference.deployment_status import DeploymentStatuses
+from qoslint.discovery.inference.failures import find_file_status, set_evidence
 from qoslint.discovery.inference.fixtures import SampleDirectories, find_sample_directories
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.other_tools import CheckedInput, ToolFile, find_tool_files
-from qoslint.discovery.inference.standing import Standings
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.discovery.layout import (
     RepositoryLayout,
@@ -61,13 +61,14 @@ from qoslint.discovery.result import (
     build_discovery,
 )
 from qoslint.discovery.targets import VALUES_SUMMARY, Part, PartKey, TargetStatus
-from qoslint.render.options import RenderOptions
-from qoslint.render.parsing import (
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.parsing import (
     KindFilter,
     ParsedFile,
     UnreadReason,
 )
-from qoslint.render.target import RenderResult, RenderTarget
+from qoslint.renderers.target import RenderResult, RenderTarget
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, Route
 from qoslint.source.encoding import read_text
 from qoslint.source.exclusion import build_exclude_filter, format_exclude_pattern
@@ -84,7 +85,6 @@ from qoslint.source.worktree import (
     SkipReason,
     WorkTree,
 )
-from qoslint.targets.shared_renders import SharedRenders
 
 if TYPE_CHECKING:
     from qoslint.discovery.plan.work_list import WorkList
@@ -92,7 +92,7 @@ if TYPE_CHECKING:
 _Entry: TypeAlias = ManifestFile | SkippedFile
 
 _NEVER_FOR_A_TOOL = frozenset({*NEVER_PARSED, SkipReason.EXCLUDED, SkipReason.GIT})
-_UNUSED_IF_UNREACHED = (Cause.KUSTOMIZATION, Cause.PATCH)
+_UNUSED_IF_UNREACHED = (GapCause.KUSTOMIZATION, GapCause.PATCH)
 
 
 class Scanner:
@@ -220,18 +220,18 @@ class Scanner:
         ]
         tools = _find_other_tools(tree, entries, layout, files, batch)
         for file in tools:
-            files[file] = files[file]._replace(invalid=(), reason=Cause.OTHER_TOOL)
+            files[file] = files[file]._replace(invalid=(), reason=GapCause.OTHER_TOOL)
         gaps = self._find_unaccounted_files(files, batch)
         for file, reason in gaps.unchecked.items():
             files[file] = ParsedFile(reason=reason)
 
         discovery = build_discovery([(item.path, files[item.path]) for item in entries], layout)
-        unread = discovery.not_understood.get(Cause.NO_TARGET, ())
+        unread = discovery.not_understood.get(GapCause.NO_TARGET, ())
         values = tree.recorder.search_files(
             "values", unread, lambda file: may_be_values(file, read_text(tree, file) or "")
         )
         enclosing = self._work_list.find_enclosing_charts(values) if self._work_list else {}
-        shadowed = discovery.not_understood.get(Cause.SHADOWED, ())
+        shadowed = discovery.not_understood.get(GapCause.SHADOWED, ())
         advice = {file: format_shadowing_advice(read_text(tree, file) or "") for file in shadowed}
         return discovery._replace(
             possible_values={file: enclosing.get(file) for file in values},
@@ -429,8 +429,8 @@ def _find_other_tools(
 def _iter_unused_files(
     plain: Mapping[str, ParsedFile], batch: RenderBatch, named: frozenset[str]
 ) -> Iterator[tuple[str, ParsedFile]]:
-    """Give broken files their standing, and skip the components and patches that nothing uses."""
-    standings = Standings(batch.graph, named)
+    """Give broken files their status, and skip the components and patches that nothing uses."""
+    deployment_statuses = DeploymentStatuses(batch.graph, named)
     needed = PathSet.from_paths(_iter_needed_paths(batch))
     requested = batch.graph.drop_entry_directories(named)
     for file, parsed in plain.items():
@@ -438,8 +438,13 @@ def _iter_unused_files(
         if not (parsed.invalid or is_unbuilt) or needed.contains(file):
             continue
         if parsed.invalid:
-            standing = find_file_standing(parsed.invalid[0].source, standings)
-            yield file, set_facts(parsed, parsed.invalid[0].facts._replace(standing=standing))
+            deployment_status = find_file_status(parsed.invalid[0].source, deployment_statuses)
+            yield (
+                file,
+                set_evidence(
+                    parsed, parsed.invalid[0].evidence._replace(deployment_status=deployment_status)
+                ),
+            )
         elif batch.graph.is_unreached(Route(file)) and not requested.contains(file):
             yield file, parsed._replace(reason=UnreadReason.UNREACHED)
 
@@ -461,7 +466,9 @@ def _iter_needed_paths(batch: RenderBatch) -> Iterator[str]:
 def _withhold_objects(parsed_file: ParsedFile, reason: StrEnum) -> ParsedFile:
     """Drop the objects of a failed target's input, which a build could change in any way."""
     if reason is UnreadReason.UNREACHED:
-        invalid = set_facts(parsed_file, Facts(Fault.BROKEN_INPUT, Standing.UNREACHED)).invalid
+        invalid = set_evidence(
+            parsed_file, Evidence(Fault.BROKEN_INPUT, DeploymentStatus.UNREACHED)
+        ).invalid
         return ParsedFile(invalid=invalid, reason=reason)
     if not (parsed_file.documents or parsed_file.has_skipped_documents):
         return parsed_file

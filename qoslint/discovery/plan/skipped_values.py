@@ -17,7 +17,7 @@ from qoslint.discovery.inference.other_tools import is_other_format
 from qoslint.discovery.plan.accounting import is_yaml_template
 from qoslint.discovery.result import RenderBatch
 from qoslint.discovery.targets import TargetStatus
-from qoslint.render.parsing import ParsedFile, UnreadReason
+from qoslint.renderers.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Source, parse_documents
 from qoslint.source.encoding import read_text
 from qoslint.source.loader import AliasBudget, YamlError

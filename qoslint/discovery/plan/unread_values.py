@@ -19,31 +19,35 @@ from typing import NamedTuple
 from qoslint.core.cache import Cache
 from qoslint.core.fields import get_str
 from qoslint.core.findings import Location, Notice, NoticeKind
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.span import FieldPath, format_field_path, get_line_span, walk_fields
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery, UnreadValue
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, GITOPS_KINDS
-from qoslint.render.errors import RenderError
-from qoslint.render.helm.value_use.settings import Setting, iter_layer_settings, list_dropped_nulls
-from qoslint.render.helm.values import merge_layers
-from qoslint.render.kustomize.chart_releases import iter_chart_releases
-from qoslint.render.options import RenderOptions
-from qoslint.render.parsing import get_kind
-from qoslint.render.records import ChartSpec, HelmParameter, Overlay, UnreadKey, ValuesLayer
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.helm.value_use.settings import (
+    Setting,
+    iter_layer_settings,
+    list_dropped_nulls,
+)
+from qoslint.renderers.helm.values import merge_layers
+from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.parsing import get_kind
+from qoslint.renderers.records import ChartSpec, HelmParameter, Overlay, UnreadKey, ValuesLayer
+from qoslint.renderers.target import RenderTarget
+from qoslint.rendering.field_sources import enter_layer, get_document_target
+from qoslint.rendering.runner import RenderRunner
+from qoslint.rendering.source_maps import follow_layer
+from qoslint.rendering.value_use import ValueUse, ValueUseFinder
 from qoslint.source.document import Document, LocationQuery, Route
 from qoslint.source.edit.fields import SourceField, SourceFiles
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import PathSet
 from qoslint.source.remote import is_mounted
-from qoslint.targets.field_sources import enter_layer, get_document_target
-from qoslint.targets.runner import RenderRunner
-from qoslint.targets.source_maps import follow_layer
-from qoslint.targets.value_use import ValueUse, ValueUseFinder
 
-_RENDERED = (None, Cause.REMOTE, Cause.FETCH_FAILED)
+_RENDERED = (None, GapCause.REMOTE, GapCause.FETCH_FAILED)
 """The states of a target that may have output, even if a dependency is missing."""
 
 

@@ -26,10 +26,11 @@ from typing import NamedTuple
 
 from qoslint.core.cache import Cache
 from qoslint.core.findings import Notice, Remark
-from qoslint.core.gaps import Advice, Cause, Gap
+from qoslint.core.gaps import Advice, Gap, GapCause
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FileLine
 from qoslint.discovery.inference.chart_values import StandaloneCharts
+from qoslint.discovery.inference.deployment_status import DeploymentStatuses
 from qoslint.discovery.inference.failures import (
     TargetOutcomes,
     classify_failures,
@@ -40,7 +41,6 @@ from qoslint.discovery.inference.failures import (
     report_missing_files,
 )
 from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, build_graph
-from qoslint.discovery.inference.standing import Standings
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.discovery.plan.builds import Builds, DiscoveryNeeds
@@ -72,12 +72,12 @@ from qoslint.discovery.targets import VALUES_SUMMARY, Part, PartKey, TargetStatu
 from qoslint.gitops.argocd.resolver import list_registered_clusters
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import TargetResolution
-from qoslint.render.errors import LOAD_RESTRICTION
-from qoslint.render.kustomize.references import Kustomizations, find_root_kustomizations
-from qoslint.render.options import RenderOptions
-from qoslint.render.parsing import KindFilter, ParsedFile, UnreadReason
-from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.target import (
+from qoslint.renderers.errors import LOAD_RESTRICTION
+from qoslint.renderers.kustomize.references import Kustomizations, find_root_kustomizations
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.parsing import KindFilter, ParsedFile, UnreadReason
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.target import (
     CommandSpec,
     DirectorySpec,
     InlineSpec,
@@ -85,6 +85,19 @@ from qoslint.render.target import (
     RenderTarget,
     UnresolvedTarget,
 )
+from qoslint.rendering.checkout import Checkout, CopyLimitError
+from qoslint.rendering.commands import render_command_target
+from qoslint.rendering.context import RenderContext
+from qoslint.rendering.estimates import list_existing_inputs
+from qoslint.rendering.renderers import Renderers
+from qoslint.rendering.rendering import (
+    render_chart_targets,
+    render_directory_targets,
+    render_inline_targets,
+    render_overlay_targets,
+)
+from qoslint.rendering.runner import RenderRunner
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.attributes import uses_git_crypt
 from qoslint.source.document import Document, Route
 from qoslint.source.paths import PathSet
@@ -92,19 +105,6 @@ from qoslint.source.recorder import RecordingTree
 from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import CRD_KIND
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, WorkTree
-from qoslint.targets.checkout import Checkout, CopyLimitError
-from qoslint.targets.commands import render_command_target
-from qoslint.targets.context import RenderContext
-from qoslint.targets.estimates import list_existing_inputs
-from qoslint.targets.renderers import Renderers
-from qoslint.targets.rendering import (
-    render_chart_targets,
-    render_directory_targets,
-    render_inline_targets,
-    render_overlay_targets,
-)
-from qoslint.targets.runner import RenderRunner
-from qoslint.targets.shared_renders import SharedRenders
 
 _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""
@@ -344,7 +344,7 @@ class WorkList:
             if rounds_left == 0:
                 self._is_too_deep = True
                 last = (current or previous)[-1].target
-                gap = Gap(Cause.NESTED_TOO_DEEP, last.name, last.file, last.line, _TOO_DEEP)
+                gap = Gap(GapCause.NESTED_TOO_DEEP, last.name, last.file, last.line, _TOO_DEEP)
                 return current, [*plan.resolutions, gap]
             rounds_left -= 1
             history.append(current)
@@ -399,7 +399,7 @@ class WorkList:
         return [*self._unresolved, *_split_resolutions(self._resolutions)[1]]
 
     def build_batch(self, named: frozenset[str]) -> RenderBatch:
-        """Describe the last round, with the facts about its failures. `named` has the PATHs."""
+        """Describe the last round, with the evidence for its failures. `named` has the PATHs."""
         results, outlines = self._results, self._list_unresolved()
         if self._graph is None:
             self._graph = self._build_graph(results, outlines)
@@ -413,7 +413,7 @@ class WorkList:
         outcomes = TargetOutcomes(
             drop_overridden_objects(results),
             unresolved,
-            Standings(graph, named),
+            DeploymentStatuses(graph, named),
             self._has_plain_workloads(failed),
         )
         context = self._runner.context._replace(fetch_errors=self._options.mounts.errors)

@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.findings import Baseline, Finding, FindingKey, Notice, Report
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.text import format_count
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
@@ -144,7 +144,9 @@ def is_recordable(finding: Finding, strict: tuple[str, ...]) -> bool:
 
     An unfetched source says something about this machine's cache, and not about the repository.
     """
-    is_unfetched = any(cause in (Cause.REMOTE, Cause.FETCH_FAILED) for cause, _ in finding.gaps)
+    is_unfetched = any(
+        cause in (GapCause.REMOTE, GapCause.FETCH_FAILED) for cause, _ in finding.gaps
+    )
     return not (is_unfetched or finding.rule.startswith(strict))
 
 

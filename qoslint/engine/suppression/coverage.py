@@ -16,10 +16,10 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.discovery.result import Discovery
 from qoslint.engine.suppression.matching import qualify_label
-from qoslint.render.parsing import UnreadReason
+from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet
@@ -130,7 +130,7 @@ def _iter_unknown_workloads(clusters: Iterable[EvaluatedCluster]) -> Iterator[Ev
 def _list_chart_files(requested: Discovery) -> Iterator[str]:
     """Yield values files and templates, whose comments are validated even if unrendered."""
     yield from requested.skipped.get(UnreadReason.VALUES, ())
-    yield from requested.not_understood.get(Cause.CHART_TEMPLATE, ())
+    yield from requested.not_understood.get(GapCause.CHART_TEMPLATE, ())
 
 
 def _list_unchecked_files(requested: Discovery) -> Iterator[str]:

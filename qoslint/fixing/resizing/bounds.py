@@ -25,12 +25,12 @@ from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
-from qoslint.render.parsing import get_kind, get_resource_id
-from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.parsing import get_kind, get_resource_id
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.target import RenderTarget
+from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import Document
 from qoslint.source.paths import is_under_any
-from qoslint.targets.field_sources import get_document_target
 from qoslint.usage.guards import MEMORY_TARGET_FIXES, Amounts, describe_memory_target, is_autoscaled
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
 

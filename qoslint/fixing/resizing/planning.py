@@ -24,10 +24,10 @@ from qoslint.core.findings import FieldRef
 from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.bounds import SizeBounds
-from qoslint.render.records import Overlay
+from qoslint.renderers.records import Overlay
+from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.fields import SourceField
-from qoslint.targets.field_sources import FieldSources, get_document_target
 from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import MeasuredRequest
 

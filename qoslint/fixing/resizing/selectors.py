@@ -16,12 +16,12 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.schema import Json
-from qoslint.render.kustomize.kustomization import merge_additions
-from qoslint.render.parsing import ResourceId, get_resource_id
-from qoslint.render.records import Overlay
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.kustomize.kustomization import merge_additions
+from qoslint.renderers.parsing import ResourceId, get_resource_id
+from qoslint.renderers.records import Overlay
+from qoslint.renderers.target import RenderTarget
+from qoslint.rendering.location_cache import CachedSourceMap
 from qoslint.source.document import LocationQuery
-from qoslint.targets.location_cache import CachedSourceMap
 
 _MARKER_PREFIX = "qoslint-selector-"
 

@@ -17,14 +17,16 @@ from qoslint.fixing.resizing.bounds import ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.selectors import NewPatch, Selector, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
-from qoslint.render.kustomize.kustomization import (
+from qoslint.renderers.kustomize.kustomization import (
     choose_kustomization_file,
     merge_additions,
     strip_affixes,
 )
-from qoslint.render.parsing import get_resource_id
-from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.parsing import get_resource_id
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.target import RenderTarget
+from qoslint.rendering.field_sources import get_document_target
+from qoslint.rendering.patches import format_pointer
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceFiles
@@ -32,8 +34,6 @@ from qoslint.source.edit.splices import format_block, format_flow
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import is_under_templates
 from qoslint.source.remote import is_mounted
-from qoslint.targets.field_sources import get_document_target
-from qoslint.targets.patches import format_pointer
 from qoslint.usage.guards import is_generated
 
 

@@ -11,7 +11,7 @@ from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import join_with_and
 from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
-from qoslint.output.console import Table, render
+from qoslint.reports.common.console import Table, render
 from qoslint.usage.sizing import MEBIBYTE, MeasuredRequest, format_rounded
 
 _HISTORY_COLUMNS = ("KILLS", "DAYS")

@@ -31,8 +31,8 @@ from qoslint.gitops.repository import (
     SourceRoots,
     report_revision_mismatch,
 )
-from qoslint.render.records import ArgoCluster, ValuesLayer
-from qoslint.render.target import UnresolvedTarget
+from qoslint.renderers.records import ArgoCluster, ValuesLayer
+from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import RemoteDependency, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root

@@ -53,9 +53,9 @@ from qoslint.gitops.repository import (
     ReferencedPath,
     report_revision_mismatch,
 )
-from qoslint.render.errors import TemplateError
-from qoslint.render.helm.values import merge_maps
-from qoslint.render.secrets import iter_scalars
+from qoslint.renderers.errors import TemplateError
+from qoslint.renderers.helm.values import merge_maps
+from qoslint.renderers.secrets import iter_scalars
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root

@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from qoslint.core.fields import Fields, as_string_map, get_field, get_str
 from qoslint.gitops.destinations import normalize_destination
 from qoslint.k8s.api.metadata import LabelSelector
-from qoslint.render.records import ArgoCluster
-from qoslint.render.secrets import is_encrypted_value, read_data_entries
+from qoslint.renderers.records import ArgoCluster
+from qoslint.renderers.secrets import is_encrypted_value, read_data_entries
 
 SECRET_TYPE_LABEL = "argocd.argoproj.io/secret-type"
 _IDENTITY_ENTRIES = ("name", "server", "project")

@@ -46,10 +46,10 @@ from qoslint.gitops.objects import parse_selector
 from qoslint.gitops.repository import LocalRepository
 from qoslint.k8s.api.metadata import LabelSelector
 from qoslint.remote.references import build_argocd_source
-from qoslint.render.errors import TemplateError
-from qoslint.render.helm.values import merge_maps
-from qoslint.render.records import ArgoCluster
-from qoslint.render.secrets import iter_scalars
+from qoslint.renderers.errors import TemplateError
+from qoslint.renderers.helm.values import merge_maps
+from qoslint.renderers.records import ArgoCluster
+from qoslint.renderers.secrets import iter_scalars
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import RemoteSource, redact_url

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from qoslint.core.fields import as_string_map, get_field, get_str, iter_strings
 from qoslint.gitops.argocd.application import Application
-from qoslint.render.target import InlineManifest, InlineSpec, RenderTarget
+from qoslint.renderers.target import InlineManifest, InlineSpec, RenderTarget
 from qoslint.source.document import ApplyMethod
 
 _FIELD = ("spec", "syncPolicy", "managedNamespaceMetadata")

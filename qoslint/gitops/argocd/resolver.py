@@ -34,7 +34,7 @@ from qoslint.gitops.repository import (
     redact_paths,
     resolve_source_roots,
 )
-from qoslint.render.records import ArgoCluster
+from qoslint.renderers.records import ArgoCluster
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import redact_url
 

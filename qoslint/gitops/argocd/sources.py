@@ -79,16 +79,16 @@ from qoslint.remote.references import (
     build_file_source,
     format_remedy,
 )
-from qoslint.render.helm.resource_settings import iter_nulls
-from qoslint.render.records import (
+from qoslint.renderers.helm.resource_settings import iter_nulls
+from qoslint.renderers.records import (
     ChartSpec,
     HelmParameter,
     Overlay,
     ValuesLayer,
     build_chart_remote,
 )
-from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values
-from qoslint.render.target import (
+from qoslint.renderers.secrets import UNKNOWN_VALUE, mask_encrypted_values
+from qoslint.renderers.target import (
     ApplicationPart,
     DirectorySpec,
     RenderTarget,

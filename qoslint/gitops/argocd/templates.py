@@ -12,7 +12,7 @@ from typing import NamedTuple
 from qoslint.core.fields import Fields
 from qoslint.gitops.argocd.template_functions import NAMES, REPLACEMENTS
 from qoslint.gitops.go_templates import Dialect, GoTemplateEngine, join_output
-from qoslint.render.errors import TemplateError
+from qoslint.renderers.errors import TemplateError
 
 
 def format_go_value(value: object) -> str:

@@ -10,9 +10,9 @@ from qoslint.core.gaps import Advice
 from qoslint.core.verdicts import Fault
 from qoslint.gitops.flux.ignore import IGNORE_FILE
 from qoslint.gitops.repository import ReadText
-from qoslint.render.errors import RenderError
-from qoslint.render.records import Overlay
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.records import Overlay
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import is_mounted

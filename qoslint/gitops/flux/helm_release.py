@@ -64,11 +64,11 @@ from qoslint.gitops.repository import (
     name_remote_chart,
 )
 from qoslint.remote.references import RemoteChart, build_flux_source
-from qoslint.render.helm.values import keep_first_document, merge_maps
-from qoslint.render.parsing import has_setting
-from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
-from qoslint.render.secrets import UNKNOWN_VALUE, mask_encrypted_values, read_data_entries
-from qoslint.render.target import PostRenderer, RenderTarget, UnresolvedRelease, UnresolvedTarget
+from qoslint.renderers.helm.values import keep_first_document, merge_maps
+from qoslint.renderers.parsing import has_setting
+from qoslint.renderers.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
+from qoslint.renderers.secrets import UNKNOWN_VALUE, mask_encrypted_values, read_data_entries
+from qoslint.renderers.target import PostRenderer, RenderTarget, UnresolvedRelease, UnresolvedTarget
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import secure_join

@@ -36,11 +36,11 @@ from qoslint.gitops.flux.references import (
 from qoslint.gitops.flux.substitution import is_variable_name
 from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError
 from qoslint.gitops.repository import ReferencedPath, find_patch_origins
-from qoslint.render.kustomize.inputs import collect_build_inputs
-from qoslint.render.kustomize.kustomization import PATCH_FIELDS
-from qoslint.render.kustomize.unknown_fields import drop_unknown_fields, find_unknown_fields
-from qoslint.render.records import Overlay
-from qoslint.render.target import RenderTarget, Substitution
+from qoslint.renderers.kustomize.inputs import collect_build_inputs
+from qoslint.renderers.kustomize.kustomization import PATCH_FIELDS
+from qoslint.renderers.kustomize.unknown_fields import drop_unknown_fields, find_unknown_fields
+from qoslint.renderers.records import Overlay
+from qoslint.renderers.target import RenderTarget, Substitution
 from qoslint.source.locations import find_field_line
 from qoslint.source.paths import iter_parents
 from qoslint.source.remote import is_mounted

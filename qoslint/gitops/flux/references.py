@@ -25,9 +25,9 @@ from qoslint.gitops.repository import (
     report_revision_mismatch,
 )
 from qoslint.remote.references import build_flux_source, find_flux_ref_field
-from qoslint.render.kustomize.inputs import KustomizationLoader
-from qoslint.render.secrets import is_encrypted_value, read_data_entries
-from qoslint.render.target import UnresolvedTarget
+from qoslint.renderers.kustomize.inputs import KustomizationLoader
+from qoslint.renderers.secrets import is_encrypted_value, read_data_entries
+from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import LocationQuery
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, strip_credentials

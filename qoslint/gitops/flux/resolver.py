@@ -33,8 +33,8 @@ from qoslint.gitops.repository import (
     redact_paths,
     resolve_source_roots,
 )
-from qoslint.render.kustomize.inputs import KustomizationLoader
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.kustomize.inputs import KustomizationLoader
+from qoslint.renderers.target import RenderTarget
 
 _Resolve = Callable[[GitOpsObject, FluxContext], Iterator[RenderTarget | Notice]]
 _IterPaths = Callable[[GitOpsObject, FluxContext], Iterator[ReferencedPath]]

@@ -30,9 +30,9 @@ from qoslint.gitops.objects import (
     parse_selector,
 )
 from qoslint.gitops.repository import LimitError
-from qoslint.render.errors import TemplateError
-from qoslint.render.secrets import UNKNOWN_VALUE
-from qoslint.render.target import InlineManifest, InlineSpec
+from qoslint.renderers.errors import TemplateError
+from qoslint.renderers.secrets import UNKNOWN_VALUE
+from qoslint.renderers.target import InlineManifest, InlineSpec
 from qoslint.source.document import load_yaml
 from qoslint.source.dumper import dump_template
 from qoslint.source.loader import YamlError

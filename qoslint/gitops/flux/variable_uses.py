@@ -18,7 +18,7 @@ from typing import NamedTuple
 from qoslint.core.fields import as_mapping, iter_children
 from qoslint.core.span import FieldPath
 from qoslint.gitops.flux.substitution import is_substitution_disabled
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import parse_if_text
 
 _EXPRESSION = re.compile(r"(?<!\$)\$\{(?P<name>\w++)(?P<default>=|:[-=?+])?[^}\n]{0,999}\}")

@@ -24,10 +24,10 @@ from qoslint.gitops.releases.release import (
 )
 from qoslint.gitops.repository import LocalRepository
 from qoslint.remote.references import RemoteChart
-from qoslint.render.helm.values import keep_first_document
-from qoslint.render.records import Overlay, ValuesLayer
-from qoslint.render.secrets import UNKNOWN_VALUE
-from qoslint.render.target import DirectorySpec, UnresolvedTarget
+from qoslint.renderers.helm.values import keep_first_document
+from qoslint.renderers.records import Overlay, ValuesLayer
+from qoslint.renderers.secrets import UNKNOWN_VALUE
+from qoslint.renderers.target import DirectorySpec, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Source, parse_documents
 
 _BUNDLE_KEY = re.compile(

@@ -67,9 +67,9 @@ from qoslint.gitops.releases.release import (
 )
 from qoslint.gitops.repository import LimitError, LocalRepository, ScanBudget
 from qoslint.remote.references import RemoteChart
-from qoslint.render.records import HelmParameter, ValuesLayer
-from qoslint.render.secrets import UNKNOWN_VALUE
-from qoslint.render.target import UnresolvedTarget
+from qoslint.renderers.records import HelmParameter, ValuesLayer
+from qoslint.renderers.secrets import UNKNOWN_VALUE
+from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Source, parse_documents
 from qoslint.source.paths import join_path
 

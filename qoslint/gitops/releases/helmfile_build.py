@@ -19,7 +19,7 @@ from qoslint.core.fields import Fields, as_mapping, get_field
 from qoslint.core.process import run_process
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.text import truncate_start
-from qoslint.render.helm.values import merge_maps
+from qoslint.renderers.helm.values import merge_maps
 from qoslint.source.document import load_yaml, parse_valid_documents
 from qoslint.source.loader import YamlError
 

@@ -23,7 +23,7 @@ from qoslint.gitops.releases.release import (
     resolve_release,
 )
 from qoslint.gitops.repository import LocalRepository, limit_targets
-from qoslint.render.records import HelmParameter
+from qoslint.renderers.records import HelmParameter
 
 
 def resolve_k3s_targets(

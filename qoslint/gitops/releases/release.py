@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Location, Notice, Remark
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.span import FieldPath, Position, Span, get_at_path
 from qoslint.gitops.doubts import build_unreadable_doubt
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
@@ -21,9 +21,9 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.remote.references import FETCH_COMMAND, RemoteChart, build_chart_source
-from qoslint.render.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
-from qoslint.render.secrets import UNKNOWN_VALUE
-from qoslint.render.target import RenderTarget, UnresolvedRelease, UnresolvedTarget
+from qoslint.renderers.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
+from qoslint.renderers.secrets import UNKNOWN_VALUE
+from qoslint.renderers.target import RenderTarget, UnresolvedRelease, UnresolvedTarget
 from qoslint.source.document import ApplyMethod, InvalidDocument
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import is_mounted
@@ -73,7 +73,7 @@ def read_values_file(
 
 def describe_syntax_error(name: str, document: InvalidDocument) -> UnresolvedTarget:
     """Describe a helmfile or `fleet.yaml` that does not parse. A template is only unsupported."""
-    kind = Cause.UNSUPPORTED if document.reason else Cause.RENDER_FAILED
+    kind = GapCause.UNSUPPORTED if document.reason else GapCause.RENDER_FAILED
     file, line = document.source.path, document.span.start.line
     return UnresolvedTarget(name, file, document.message, line=line, failure_kind=kind)
 

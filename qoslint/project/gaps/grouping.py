@@ -27,7 +27,7 @@ from functools import cache, cached_property, partial
 from itertools import chain, takewhile
 
 from qoslint.core.fields import Fields, as_list
-from qoslint.core.gaps import SEE_FINDINGS, SEE_MESSAGES, Cause, Gap, GapGroup
+from qoslint.core.gaps import SEE_FINDINGS, SEE_MESSAGES, Gap, GapCause, GapGroup
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
@@ -36,7 +36,7 @@ from qoslint.source.paths import PathSet, iter_parents
 
 _SLOT = re.compile(r"\{(\w+)\}")
 _REPORT_SLOT = "{verbose_report}"
-_RANKS = {cause: rank for rank, cause in enumerate(Cause)}
+_RANKS = {cause: rank for rank, cause in enumerate(GapCause)}
 
 
 def group_gaps(gaps: Iterable[Gap], discovery: Discovery, checked: int) -> tuple[GapGroup, ...]:
@@ -70,8 +70,8 @@ def group_gaps(gaps: Iterable[Gap], discovery: Discovery, checked: int) -> tuple
 
 def _rank_gaps(gaps: Sequence[Gap], checked: int) -> list[Gap]:
     def is_downloadable(gap: Gap) -> bool:
-        is_unfetched = gap.cause is Cause.REMOTE and not (gap.is_unfetchable or gap.wording)
-        return is_unfetched or gap.cause is Cause.FETCH_FAILED
+        is_unfetched = gap.cause is GapCause.REMOTE and not (gap.is_unfetchable or gap.wording)
+        return is_unfetched or gap.cause is GapCause.FETCH_FAILED
 
     is_mostly_remote = sum(map(is_downloadable, gaps)) > checked
 
@@ -100,9 +100,11 @@ def _drop_implied_gaps(gaps: Sequence[Gap]) -> Iterator[Gap]:
     for gap in gaps:
         if gap.cause in TARGET_INPUT_REASONS and of_targets.contains(gap.subject):
             continue
-        if gap.cause is Cause.INVALID and gap.subject in of_targets.paths:
+        if gap.cause is GapCause.INVALID and gap.subject in of_targets.paths:
             continue
-        if gap.cause in (Cause.PATCH, Cause.CHART_TEMPLATE) and of_files.contains(gap.subject):
+        if gap.cause in (GapCause.PATCH, GapCause.CHART_TEMPLATE) and of_files.contains(
+            gap.subject
+        ):
             continue
         yield gap
 

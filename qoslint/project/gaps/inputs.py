@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from qoslint.core.findings import OBJECT
-from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Cause, Gap
+from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Gap, GapCause
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.inference.other_tools import get_tool_advice
 from qoslint.discovery.inference.variants import is_production
@@ -18,8 +18,8 @@ from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
 from qoslint.remote.references import FETCH_COMMAND
 from qoslint.remote.store import FetchFailure
-from qoslint.render.records import ChartSpec, Overlay
-from qoslint.render.target import DirectorySpec
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.target import DirectorySpec
 from qoslint.source.availability import list_empty_submodules
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.locations import DocumentIndex
@@ -30,11 +30,11 @@ _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _VALUES_REMEDY = (
     "If it has Helm values, run `qoslint check {chart} -f {file}` and list it under `charts`"
 )
-_LISTED_CAUSES = (Cause.RENDER_FAILED, Cause.UNSUPPORTED)
-_SKIP_CAUSES: Mapping[str, Cause] = {
-    SkipReason.TEMPLATE: Cause.TEMPLATE,
-    SkipReason.SOPS: Cause.SOPS,
-    SkipReason.GIT_CRYPT: Cause.GIT_CRYPT,
+_LISTED_CAUSES = (GapCause.RENDER_FAILED, GapCause.UNSUPPORTED)
+_SKIP_CAUSES: Mapping[str, GapCause] = {
+    SkipReason.TEMPLATE: GapCause.TEMPLATE,
+    SkipReason.SOPS: GapCause.SOPS,
+    SkipReason.GIT_CRYPT: GapCause.GIT_CRYPT,
 }
 """The reasons for skipping a file that have a remedy of their own."""
 
@@ -57,7 +57,7 @@ def iter_target_gaps(
     for target in selected.plan.unrendered:
         gap = _build_target_gap(target, _digest_target(target, documents, tree))
         # A failure that is only listed keeps its own cause.
-        causes = _LISTED_CAUSES if gap.cause is Cause.STANDALONE else (gap.cause,)
+        causes = _LISTED_CAUSES if gap.cause is GapCause.STANDALONE else (gap.cause,)
         keys = [((cause, gap.subject), target.route) for cause in causes]
         failure = next((failures[key] for key in keys if key in failures), None)
         if failure and not target.blocked_by:
@@ -69,28 +69,28 @@ def iter_target_gaps(
         remote = failure.remote if failure else None
         values_advice = failure.full_help if failure and failure.depends_on_values else ""
         if target.needs_program and not target.is_remote:
-            yield replace(gap, cause=Cause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
+            yield replace(gap, cause=GapCause.NEEDS_PROGRAM, remedy=get_tool_advice("helmfile"))
         elif failure and failure.wording and not target.blocked_by:
             message = failure.message.replace(OBJECT, "it")  # Not what the renderer made of it.
             yield replace(gap, message=message, wording=failure.wording, remedy=failure.help)
-        elif gap.cause is Cause.FETCH_FAILED and remote and remote.source:
+        elif gap.cause is GapCause.FETCH_FAILED and remote and remote.source:
             yield _explain_download(gap, fetch_errors[remote.source.id])
-        elif gap.cause is Cause.NO_RENDERER and install_errors:
+        elif gap.cause is GapCause.NO_RENDERER and install_errors:
             problems = {"problem": "; ".join(install_errors)}
             yield replace(
                 gap, wording="installing a renderer failed: {problem}", arguments=problems
             )
-        elif gap.cause is Cause.REMOTE and remote and remote.local_remedy:
+        elif gap.cause is GapCause.REMOTE and remote and remote.local_remedy:
             yield replace(
                 gap,
                 wording="its URL may be a former one of this repository",
                 remedy="If so, map the URL to `.` under `remotes`.",
             )
-        elif gap.cause is Cause.REMOTE and not has_untried_source:
+        elif gap.cause is GapCause.REMOTE and not has_untried_source:
             yield replace(gap, remedy=SEE_FINDINGS, is_unfetchable=True)
-        elif gap.cause is Cause.STANDALONE and values_advice:
+        elif gap.cause is GapCause.STANDALONE and values_advice:
             yield replace(gap, remedy=values_advice)
-        elif gap.cause is Cause.STANDALONE and is_root and directory not in used_directories:
+        elif gap.cause is GapCause.STANDALONE and is_root and directory not in used_directories:
             remedy = "Fix what `qoslint check {paths}` reports" + OR_EXCLUDE
             yield replace(
                 gap, remedy=remedy, arguments={**gap.arguments, "exclude": f"{directory}/"}
@@ -100,7 +100,7 @@ def iter_target_gaps(
 
 
 def _is_broken_file(failure: InvalidDocument) -> bool:
-    return failure.is_broken and failure.facts.fault.is_unavoidable
+    return failure.is_broken and failure.evidence.fault.is_unavoidable
 
 
 def _build_target_gap(target: TargetStatus, digest: str) -> Gap:
@@ -146,7 +146,7 @@ def _has_untried_source(discovery: Discovery) -> bool:
     """Return whether `qoslint fetch` would download a source that has not failed already."""
     untried = set(discovery.plan.missing_sources)
     for document in discovery.invalid:
-        if document.remote and document.reason is not Cause.REMOTE:
+        if document.remote and document.reason is not GapCause.REMOTE:
             untried.discard(document.remote.source)
     return bool(untried)
 
@@ -168,7 +168,7 @@ def iter_submodule_gaps(selected: Discovery, tree: WorkTree) -> Iterator[Gap]:
     for path in filter(PathSet.from_paths(directories).contains, list_empty_submodules(tree)):
         remedy = "Run `git submodule update --init`."
         yield Gap(
-            Cause.UNREADABLE, path, wording="submodule that is not initialized", remedy=remedy
+            GapCause.UNREADABLE, path, wording="submodule that is not initialized", remedy=remedy
         )
 
 
@@ -176,7 +176,7 @@ def iter_output_gaps(selected: Discovery) -> Iterator[Gap]:
     """Yield a gap for each target that rendered, but whose output does not all parse."""
     failures = {failure.gap_key: failure for failure in reversed(selected.invalid)}
     for (cause, name), failure in reversed(failures.items()):
-        if cause is Cause.INVALID_OUTPUT:
+        if cause is GapCause.INVALID_OUTPUT:
             file, digest = failure.source.path, compute_digest(failure.source.text)
             yield Gap(
                 cause, name, file, message=failure.message, arguments={"paths": file}, digest=digest
@@ -185,7 +185,7 @@ def iter_output_gaps(selected: Discovery) -> Iterator[Gap]:
 
 def iter_file_gaps(selected: Discovery, whole: Discovery, tree: WorkTree) -> Iterator[Gap]:
     """Yield a gap for each selected file that was not fully read, those for production first."""
-    tool_files = selected.not_understood.get(Cause.OTHER_TOOL, ())
+    tool_files = selected.not_understood.get(GapCause.OTHER_TOOL, ())
     helmfiles = {posixpath.dirname(file): file for file in filter(HELMFILE.search, tool_files)}
     failed_helmfiles = _find_failed_helmfiles(whole)
     failures = {failure.gap_key: failure for failure in reversed(selected.invalid)}
@@ -193,13 +193,13 @@ def iter_file_gaps(selected: Discovery, whole: Discovery, tree: WorkTree) -> Ite
         for file in sorted(files, key=lambda file: not is_production(file)):
             gap = build_file_gap(reason, file, tree)
             # Only helmfile can evaluate its templates for values.
-            is_values_template = gap.cause is Cause.NO_TARGET and file.endswith(".gotmpl")
-            if gap.cause is Cause.OTHER_TOOL:
+            is_values_template = gap.cause is GapCause.NO_TARGET and file.endswith(".gotmpl")
+            if gap.cause is GapCause.OTHER_TOOL:
                 yield _attribute_to_tool(gap, file, selected)
             elif is_values_template and (root := find_enclosing(file, helmfiles)) is not None:
                 yield _attribute_to_tool(gap, helmfiles[root], selected)
             elif is_values_template and find_enclosing(file, failed_helmfiles) is not None:
-                yield replace(gap, cause=Cause.RAW_INPUT)
+                yield replace(gap, cause=GapCause.RAW_INPUT)
             elif failure := failures.get((gap.cause, file)):
                 line, is_broken = failure.span.start.line, _is_broken_file(failure)
                 yield replace(gap, line=line, message=failure.message, is_broken=is_broken)
@@ -208,26 +208,28 @@ def iter_file_gaps(selected: Discovery, whole: Discovery, tree: WorkTree) -> Ite
 
 
 def build_file_gap(reason: str, file: str, tree: WorkTree) -> Gap:
-    """Return the gap of a file. `reason` is a `Cause` or a `SkipReason`."""
-    cause = reason if isinstance(reason, Cause) else _SKIP_CAUSES.get(reason, Cause.UNREADABLE)
+    """Return the gap of a file. `reason` is a `GapCause` or a `SkipReason`."""
+    cause = (
+        reason if isinstance(reason, GapCause) else _SKIP_CAUSES.get(reason, GapCause.UNREADABLE)
+    )
     directory = posixpath.dirname(file)
     return Gap(
         cause,
         file,
         file,
-        wording=str(reason) if cause is Cause.UNREADABLE else "",
+        wording=str(reason) if cause is GapCause.UNREADABLE else "",
         remedy="Run `git lfs pull`" + OR_EXCLUDE if reason is SkipReason.LFS else "",
         arguments={"file": shlex.quote(file), "exclude": _find_path_to_exclude(cause, file)},
         digest=tree.identify(file),
-        inputs=(directory,) if cause is Cause.KUSTOMIZATION and directory else (),
+        inputs=(directory,) if cause is GapCause.KUSTOMIZATION and directory else (),
     )
 
 
 def _find_path_to_exclude(cause: str, file: str) -> str:
     """Return the file, or its directory if its neighbors make no sense without it."""
-    if cause == Cause.CHART_TEMPLATE:
+    if cause == GapCause.CHART_TEMPLATE:
         return f"{file.rpartition('templates/')[0]}templates/"
-    if cause == Cause.KUSTOMIZATION and "/" in file:
+    if cause == GapCause.KUSTOMIZATION and "/" in file:
         return f"{posixpath.dirname(file)}/"
     return file
 
@@ -243,10 +245,10 @@ def _find_failed_helmfiles(discovery: Discovery) -> set[str]:
 
 def _attribute_to_tool(gap: Gap, tool_file: str, discovery: Discovery) -> Gap:
     tool = discovery.tools[tool_file]
-    templates = discovery.not_understood.get(Cause.CHART_TEMPLATE, ())
+    templates = discovery.not_understood.get(GapCause.CHART_TEMPLATE, ())
     return replace(
         gap,
-        cause=Cause.OTHER_TOOL,
+        cause=GapCause.OTHER_TOOL,
         wording="qoslint does not run {tools}",
         remedy=tool.remedy,
         arguments={**gap.arguments, "tools": tool.tool},

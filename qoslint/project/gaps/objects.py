@@ -15,22 +15,22 @@ from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.stray_settings import find_stray_settings
 from qoslint.cluster.mutation.injectors import Injector, load_injectors
-from qoslint.core.gaps import ADD_TO_CONTEXT, Cause, Gap
+from qoslint.core.gaps import ADD_TO_CONTEXT, Gap, GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.discovery.result import Discovery
 from qoslint.gitops.objects import DataReference, list_data_objects
-from qoslint.render.parsing import find_data_settings
+from qoslint.renderers.parsing import find_data_settings
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _HASH_SUFFIX = re.compile(r"-[a-z0-9]{10}$")
 _EXCLUSION_REMEDIES = {
-    Cause.EXTERNAL_PODS: (
+    GapCause.EXTERNAL_PODS: (
         "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`, then pass `{exclude}`."
     ),
-    Cause.RUN_TEMPLATE: "Check the runs that use it instead, and pass `{exclude}`.",
+    GapCause.RUN_TEMPLATE: "Check the runs that use it instead, and pass `{exclude}`.",
 }
 """The remedies for plain manifests. They fail for others, because renderers read excluded files."""
 
@@ -45,25 +45,25 @@ def iter_workload_gaps(clusters: Sequence[EvaluatedCluster]) -> Iterator[Gap]:
                 yield _build_workload_gap(cause, evaluated, options)
 
 
-def _find_workload_cause(evaluated: EvaluatedWorkload) -> Cause | None:
+def _find_workload_cause(evaluated: EvaluatedWorkload) -> GapCause | None:
     workload = evaluated.workload
     if workload.unknown_pods and workload.unknown_pods.is_external:
-        return Cause.EXTERNAL_PODS
+        return GapCause.EXTERNAL_PODS
     if workload.is_unmodeled:
-        return Cause.NO_MODEL
+        return GapCause.NO_MODEL
     is_class_known = get_pod_status(evaluated) != UNKNOWN
     if is_class_known and evaluated.admitted is not None:
         return None
     if workload.is_run_template:
-        return Cause.RUN_TEMPLATE
-    return Cause.UNKNOWN_ADMISSION if is_class_known else Cause.UNKNOWN_CLASS
+        return GapCause.RUN_TEMPLATE
+    return GapCause.UNKNOWN_ADMISSION if is_class_known else GapCause.UNKNOWN_CLASS
 
 
 def _build_workload_gap(
-    cause: Cause, evaluated: EvaluatedWorkload, explain_options: Sequence[str]
+    cause: GapCause, evaluated: EvaluatedWorkload, explain_options: Sequence[str]
 ) -> Gap:
     obj = evaluated.workload.object
-    if cause in (Cause.UNKNOWN_CLASS, Cause.UNKNOWN_ADMISSION):
+    if cause in (GapCause.UNKNOWN_CLASS, GapCause.UNKNOWN_ADMISSION):
         remedy = _find_pod_remedy(evaluated)
     else:
         remedy = "" if obj.is_rendered else _EXCLUSION_REMEDIES.get(cause, "")
@@ -111,7 +111,7 @@ def iter_stray_setting_gaps(clusters: Iterable[EvaluatedCluster]) -> Iterator[Ga
         for obj in cluster.objects:
             for stray in find_stray_settings(obj, cluster.kinds.get(obj), workloads.get(obj, [])):
                 if not stray.destinations:
-                    cause = Cause.TEXT_SETTING if stray.is_text else Cause.STRAY_SETTING
+                    cause = GapCause.TEXT_SETTING if stray.is_text else GapCause.STRAY_SETTING
                     yield _build_setting_gap(cause, obj, stray.path, cluster.qualified_name(obj))
 
 
@@ -147,17 +147,17 @@ def _iter_config_map_gaps(
             continue  # `discovery.plan.accounting` decides about the file that was copied.
         referenced = list_data_objects(references)
         if (obj.kind, obj.name) in referenced:
-            cause = Cause.UNNAMED_KEY
+            cause = GapCause.UNNAMED_KEY
         elif (obj.kind, stem) in referenced:
-            cause = Cause.HASH_SUFFIX
+            cause = GapCause.HASH_SUFFIX
         else:
-            cause = Cause.DATA_SETTING
+            cause = GapCause.DATA_SETTING
         gap = _build_setting_gap(cause, obj, ("data", key), name)
         # The render cache does not store the data, so a cold and a warm run would differ.
         yield replace(gap, digest="") if obj.is_rendered else gap
 
 
-def _build_setting_gap(cause: Cause, obj: KubeObject, path: FieldPath, object_name: str) -> Gap:
+def _build_setting_gap(cause: GapCause, obj: KubeObject, path: FieldPath, object_name: str) -> Gap:
     field = ".".join(step for step in path if isinstance(step, str))
     explain = (
         "kubectl",
@@ -165,7 +165,7 @@ def _build_setting_gap(cause: Cause, obj: KubeObject, path: FieldPath, object_na
         f"{obj.kind.lower()}.{field}",
         f"--api-version={obj.api_version}",
     )
-    if cause is Cause.HASH_SUFFIX:
+    if cause is GapCause.HASH_SUFFIX:
         arguments = {"names": obj.origin_file}
     else:
         arguments = {"fields": f"{obj.kind}.{field}", "command": shlex.join(explain)}

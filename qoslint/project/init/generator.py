@@ -17,14 +17,14 @@ from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
 from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal, build_proposal
 from qoslint.project.init.verification import comment_out_changes
-from qoslint.project.load import load_request
+from qoslint.project.load import load_run
 from qoslint.project.placement import format_values_path
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
+from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.source.document import Route
-from qoslint.targets.shared_renders import SharedRenders
 
 _INDENT = "    "
 _MAX_NODES = 8
@@ -40,7 +40,7 @@ def generate_config(defaults: Config, directory: str = ".") -> str:
 
     def load(proposal: Proposal) -> ProjectState:
         config = _parse_config(_format_config(proposal, (), directory), defaults, directory)
-        return load_request(Request(config, Selection((directory,))), shared)
+        return load_run(RunSpec(config, Selection((directory,))), shared)
 
     state = load(Proposal([], []))
     proposal = build_proposal(state)

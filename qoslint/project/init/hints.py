@@ -18,7 +18,7 @@ from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.schema import validate_json
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import Discovery
-from qoslint.render.parsing import UnreadReason
+from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.document import Route, load_yaml
 from qoslint.source.encoding import NotTextError, decode_text
 from qoslint.source.loader import YamlError

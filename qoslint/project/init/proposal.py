@@ -19,7 +19,7 @@ from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.standalone import lacks_namespace
 from qoslint.cluster.mutation.policies import POLICY_KINDS
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.targets import TargetStatus
@@ -29,7 +29,7 @@ from qoslint.source.document import Route
 from qoslint.source.paths import find_enclosing, iter_parents
 
 _MAX_NAME_LENGTH = 253
-_FAILURES = (Cause.RENDER_FAILED, Cause.STANDALONE)
+_FAILURES = (GapCause.RENDER_FAILED, GapCause.STANDALONE)
 _DOES_NOT_RENDER = "it does not render"
 
 

@@ -26,7 +26,7 @@ from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.cluster.mutation.policies import VALIDATING_KINDS
 from qoslint.config.loader import Config
 from qoslint.core.fields import get_field, get_str
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.progress import stage
 from qoslint.core.span import split_lines
@@ -35,8 +35,8 @@ from qoslint.discovery.plan.crds import read_crd_apis
 from qoslint.discovery.targets import Part, Plan
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import find_provided_data, list_data_objects
-from qoslint.project.loader import RevisionLoader
-from qoslint.project.request import Request
+from qoslint.project.revision_loader import RevisionLoader
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.demand import load_needed_parts
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.selection.selector import Selector
@@ -49,8 +49,8 @@ from qoslint.project.selection.types import (
     name_target,
 )
 from qoslint.project.state import ProjectState
-from qoslint.render.parsing import UnreadReason, get_kind
-from qoslint.render.records import ChartSpec
+from qoslint.renderers.parsing import UnreadReason, get_kind
+from qoslint.renderers.records import ChartSpec
 from qoslint.source.document import Document, Route, SkippedDocument
 from qoslint.source.encoding import read_text
 from qoslint.source.line_diff import find_changed_lines
@@ -60,52 +60,52 @@ from qoslint.source.stream import CRD_KIND
 _Value = TypeVar("_Value")
 _PartName: TypeAlias = tuple[str, Route, str]
 """The name of a target ("" for a plain file), its route, and `Part.file`."""
-_Admit: TypeAlias = Callable[[Iterable[tuple[RevisionLoader, Request]]], ProjectState]
+_Admit: TypeAlias = Callable[[Iterable[tuple[RevisionLoader, RunSpec]]], ProjectState]
 """Admits the pods that are loaded at each revision."""
 
 _FORMATTING = re.compile(r"""#.*|["' \t]""")
 
 
-def load_change(before: RevisionLoader, after: RevisionLoader, admit: _Admit) -> Sequence[Request]:
-    """Load what a change can affect, and return the request of each revision for only that."""
-    requests = _narrow_to_change(before, after)
-    _load_both(before, after, requests)
-    widened = _widen_to_priorities((before, after), requests, admit)
-    if widened is not requests:
+def load_change(before: RevisionLoader, after: RevisionLoader, admit: _Admit) -> Sequence[RunSpec]:
+    """Load what a change can affect, and return the run spec of each revision for only that."""
+    run_specs = _narrow_to_change(before, after)
+    _load_both(before, after, run_specs)
+    widened = _widen_to_priorities((before, after), run_specs, admit)
+    if widened is not run_specs:
         _load_both(before, after, widened)
     return widened
 
 
-def _load_both(before: RevisionLoader, after: RevisionLoader, requests: Sequence[Request]) -> None:
+def _load_both(before: RevisionLoader, after: RevisionLoader, run_specs: Sequence[RunSpec]) -> None:
     while True:
-        for revision, request in zip((before, after), requests, strict=True):
-            load_needed_parts(revision, request)
+        for revision, run_spec in zip((before, after), run_specs, strict=True):
+            load_needed_parts(revision, run_spec)
         if not _load_counterparts(before, after):
             return
 
 
-def _narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Request, Request]:
-    """Return the requests of both revisions for only what the change can affect.
+def _narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[RunSpec, RunSpec]:
+    """Return the run specs of both revisions for only what the change can affect.
 
     Nothing is left out if the change may affect anything. Changed context under the paths also
     selects the affected objects elsewhere. The changed parts are loaded in both revisions.
     """
-    request = after.request
+    run_spec = after.run_spec
     # The first or last deployer changes the verdict on every target that it does not reach.
     had_gitops, has_gitops = (bool(item.discovery.plan.graph.evidence) for item in (before, after))
     is_narrowed = (
-        not request.needs.unchanged
-        and request.find_extent() is not Extent.PROJECT
-        and has_same_settings(before.request.config, request.config)
+        not run_spec.needs.unchanged
+        and run_spec.find_extent() is not Extent.PROJECT
+        and has_same_settings(before.run_spec.config, run_spec.config)
         and had_gitops == has_gitops
     )
-    if not is_narrowed and request.has_all_paths:
-        return before.request, request
+    if not is_narrowed and run_spec.has_all_paths:
+        return before.run_spec, run_spec
     change = _find_change(before, after)
-    reach = frozenset(() if request.has_all_paths else _find_reach(before, after, change))
-    former = frozenset() if request.has_all_paths else change.targets & _select_targets(before)
+    reach = frozenset(() if run_spec.has_all_paths else _find_reach(before, after, change))
+    former = frozenset() if run_spec.has_all_paths else change.targets & _select_targets(before)
 
-    def narrow(whole: Request) -> Request:
+    def narrow(whole: RunSpec) -> RunSpec:
         selection = replace(
             whole.selection,
             change=change if is_narrowed else None,
@@ -114,33 +114,33 @@ def _narrow_to_change(before: RevisionLoader, after: RevisionLoader) -> tuple[Re
         )
         return replace(whole, selection=selection)
 
-    return narrow(before.request), narrow(request)
+    return narrow(before.run_spec), narrow(run_spec)
 
 
 def _widen_to_priorities(
-    revisions: Sequence[RevisionLoader], requests: Sequence[Request], admit: _Admit
-) -> Sequence[Request]:
+    revisions: Sequence[RevisionLoader], run_specs: Sequence[RunSpec], admit: _Admit
+) -> Sequence[RunSpec]:
     """Add the clusters in which a rule compares priorities, if the change alters a priority.
 
-    Only admission can tell, so what the requests select must be loaded. A new image changes no
+    Only admission can tell, so what the run specs select must be loaded. A new image changes no
     priority, and selects nothing more.
     """
-    head, change = revisions[-1], requests[-1].selection.change
+    head, change = revisions[-1], run_specs[-1].selection.change
     if change is None or change.footprints != change.own_footprints:
-        return requests  # Its clusters are selected already.
+        return run_specs  # Its clusters are selected already.
     skipped = [part.summary for part in head.discovery.plan.skipped]
-    extent = max(_build_selector(head).reader.extent, head.request.find_extent(skipped))
+    extent = max(_build_selector(head).reader.extent, head.run_spec.find_extent(skipped))
     if extent < Extent.PRIORITIES:
-        return requests
-    state = admit(zip(revisions, requests, strict=True))
+        return run_specs
+    state = admit(zip(revisions, run_specs, strict=True))
     assert state.base is not None
     before, after = (set(iter_priorities(item.all_clusters)) for item in (state.base, state))
     names = frozenset(name for name, _ in before ^ after)
     clusters = Footprint(names, frozenset(), is_cluster_wide=True)
     if not names or _find_extent(head, clusters, Extent.PRIORITIES) < Extent.PRIORITIES:
-        return requests
+        return run_specs
     change = replace(change, footprints=change.footprints | {clusters})
-    return [replace(item, selection=replace(item.selection, change=change)) for item in requests]
+    return [replace(item, selection=replace(item.selection, change=change)) for item in run_specs]
 
 
 def _load_counterparts(before: RevisionLoader, after: RevisionLoader) -> bool:
@@ -172,7 +172,7 @@ def has_same_settings(base: Config, head: Config) -> bool:
 
 
 def _build_selector(revision: RevisionLoader) -> Selector:
-    return Selector(revision.request, revision.discovery)
+    return Selector(revision.run_spec, revision.discovery)
 
 
 def _select_targets(revision: RevisionLoader) -> set[TargetName]:
@@ -224,7 +224,7 @@ def _narrow_to_readers(
     for keywords, group in group_by(operators, lambda item: item.operator_keywords).items():
         clusters = frozenset(chain.from_iterable(item.clusters for item in group))
         for revision in revisions:
-            kinds = revision.request.config.plugins.kinds.find_readers(keywords)
+            kinds = revision.run_spec.config.plugins.kinds.find_readers(keywords)
             footprints.update(_load_kinds(revision, kinds, clusters))
     return frozenset(footprints)
 
@@ -339,7 +339,7 @@ def _index_unread_files(revision: RevisionLoader) -> dict[Hashable, str]:
         "left out": [item.file for item in discovery.left_out if item.kind is LeftOutKind.FILE],
         UnreadReason.VALUES: discovery.skipped.get(UnreadReason.VALUES, ()),
         UnreadReason.CONFIG: discovery.skipped.get(UnreadReason.CONFIG, ()),
-        Cause.UNSUPPORTED: discovery.tool_files,
+        GapCause.UNSUPPORTED: discovery.tool_files,
     }
     index: dict[Hashable, str] = {}
     for reason, files in unread.items():
@@ -355,15 +355,15 @@ def _load_parts(revision: RevisionLoader, changed: set[_PartName]) -> None:
 
 def _find_extent(revision: RevisionLoader, touched: Footprint, wanted: Extent) -> Extent:
     """Return the extent of the rules, after loading the parts that may raise it to `wanted`."""
-    request, router = revision.request, _build_selector(revision).router
+    run_spec, router = revision.run_spec, _build_selector(revision).router
     # Only its output can tell whether a rule reads the whole cluster because of a part.
     parts = [
         part
         for part in revision.discovery.plan.skipped
-        if request.reads(wanted, [part.summary])
+        if run_spec.reads(wanted, [part.summary])
         and may_overlap(touched.clusters, router.find_names(part.route))
     ]
-    if parts and not request.reads(wanted, ()):
+    if parts and not run_spec.reads(wanted, ()):
         revision.load_parts(parts)
     return _build_selector(revision).reader.extent
 

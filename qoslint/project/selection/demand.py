@@ -26,40 +26,40 @@ from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import DEPLOYING_KINDS
-from qoslint.project.loader import RevisionLoader
-from qoslint.project.request import Request
+from qoslint.project.revision_loader import RevisionLoader
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.footprint import FootprintReader, collect_context_paths
 from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Footprint
-from qoslint.render.parsing import get_kind
-from qoslint.render.summary import ANY_LINK
+from qoslint.renderers.parsing import get_kind
+from qoslint.renderers.summary import ANY_LINK
 from qoslint.source.document import DocumentKey
 from qoslint.source.paths import PathSet
 
 
 @stage("loading the selection and its context")
-def load_needed_parts(revision: RevisionLoader, request: Request) -> None:
-    """Load skipped parts until the selection of `request` needs no further part.
+def load_needed_parts(revision: RevisionLoader, run_spec: RunSpec) -> None:
+    """Load skipped parts until the selection of `run_spec` needs no further part.
 
     That takes several steps, because the context is derived from the selected objects that are
     loaded: first the selected parts, then the parts that their objects depend on.
     """
-    while needed := _find_needed(request, revision.discovery):
+    while needed := _find_needed(run_spec, revision.discovery):
         revision.load_parts(needed)
 
 
-def _find_needed(request: Request, discovery: Discovery) -> list[Part]:
+def _find_needed(run_spec: RunSpec, discovery: Discovery) -> list[Part]:
     skipped = discovery.plan.skipped
     if not skipped:
         return []
-    selector = Selector(request, discovery)
+    selector = Selector(run_spec, discovery)
     if _is_every_cluster_needed(selector, discovery):
         return skipped
-    demand = _build_demand(selector, request, discovery)
+    demand = _build_demand(selector, run_spec, discovery)
     needed = []
     for part in skipped:
         # A path selects all that its GitOps objects deploy.
-        may_select = not request.has_all_paths and part.summary.has_any_kind(DEPLOYING_KINDS)
+        may_select = not run_spec.has_all_paths and part.summary.has_any_kind(DEPLOYING_KINDS)
         is_declarer = may_select and selector.has_part_under_paths(part)
         if is_declarer or selector.may_have_objects(part) or demand.is_context(part):
             needed.append(part)
@@ -83,7 +83,7 @@ def _is_every_cluster_needed(selector: Selector, discovery: Discovery) -> bool:
 class _Demand:
     """What the selected documents that are loaded so far need from other targets."""
 
-    request: Request
+    run_spec: RunSpec
     reader: FootprintReader
     footprint: Footprint
     context_paths: PathSet
@@ -108,7 +108,7 @@ class _Demand:
             return True
         if part.target and part.target.declared_by in self.scaled_releases:
             return True
-        if self.has_priority_class and self.request.reads(Extent.PRIORITIES, [summary]):
+        if self.has_priority_class and self.run_spec.reads(Extent.PRIORITIES, [summary]):
             return True
         if summary.keywords and not self.has_operator_pods:  # No other pod depends on its settings.
             summary = summary._replace(keywords=summary.keywords - self.reader.operator_keywords)
@@ -126,7 +126,7 @@ class _Demand:
         )
 
 
-def _build_demand(selector: Selector, request: Request, discovery: Discovery) -> _Demand:
+def _build_demand(selector: Selector, run_spec: RunSpec, discovery: Discovery) -> _Demand:
     reader, selected = selector.reader, selector.restrict_discovery()
     clusters: set[str] = set()
     namespaces: set[str] = set()
@@ -154,7 +154,7 @@ def _build_demand(selector: Selector, request: Request, discovery: Discovery) ->
     is_cluster_wide = reader.extent >= Extent.CLUSTER or reader.reads(Extent.PRIORITIES, jobs)
     foreign_workloads = list_foreign_workloads(selected.documents)
     return _Demand(
-        request,
+        run_spec,
         reader,
         Footprint(
             frozenset(clusters),
@@ -163,7 +163,7 @@ def _build_demand(selector: Selector, request: Request, discovery: Discovery) ->
             has_only_charts,
             reads=frozenset(reads),
         ),
-        collect_context_paths(request.config),
+        collect_context_paths(run_spec.config),
         has_priority_class,
         reader.has_operator_pods(frozenset(namespaces)),
         foreign_workloads,

@@ -25,10 +25,10 @@ from qoslint.discovery.plan.contents import hash_links, summarize_document
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
 from qoslint.engine.kinds import Extent
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import CHART_NAMESPACES, Footprint, may_overlap
-from qoslint.render.summary import ANY, ANY_LINK, TargetSummary
-from qoslint.render.target import RenderTarget
+from qoslint.renderers.summary import ANY, ANY_LINK, TargetSummary
+from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
 from qoslint.source.paths import PathSet
 
@@ -52,11 +52,11 @@ def collect_context_paths(config: Config) -> PathSet:
 class FootprintReader:
     """The footprints of the documents and targets of one revision."""
 
-    def __init__(self, discovery: Discovery, router: ClusterRouter, request: Request) -> None:
+    def __init__(self, discovery: Discovery, router: ClusterRouter, run_spec: RunSpec) -> None:
         """Collect what acts on a whole cluster under this configuration."""
         self.graph, self.router = discovery.plan.graph, router
-        self._discovery, self._request = discovery, request
-        config = request.config
+        self._discovery, self._run_spec = discovery, run_spec
+        config = run_spec.config
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
         self._context_paths = collect_context_paths(config)
         self.operator_keywords = config.plugins.kinds.lookup_keywords
@@ -125,8 +125,8 @@ class FootprintReader:
     @cached_property
     def _totaled_namespaces(self) -> frozenset[str]:
         """The namespaces that a rule reads as a whole, given the documents that are loaded."""
-        request = self._request
-        if request.reads(Extent.NAMESPACE, ()):
+        run_spec = self._run_spec
+        if run_spec.reads(Extent.NAMESPACE, ()):
             return frozenset([ANY])
         namespaces: set[str] = set()
         for document in self._discovery.documents:
@@ -141,7 +141,7 @@ class FootprintReader:
     def reads(self, extent: Extent, documents: Iterable[Document]) -> bool:
         """Return whether a rule reads exactly this extent, given these documents."""
         summaries = {_summarize(document, self._kind_filter) for document in documents}
-        return self._request.reads(extent, summaries)
+        return self._run_spec.reads(extent, summaries)
 
     def has_any_kind(self, document: Document, kinds: Iterable[str]) -> bool:
         """Return whether a document may have an object of one of the kinds."""
@@ -161,7 +161,7 @@ class FootprintReader:
 
     def has_operator_pods(self, namespaces: frozenset[str]) -> bool:
         """Return whether an operator builds the pods of a loaded object in the namespaces."""
-        kinds = self._request.config.plugins.kinds
+        kinds = self._run_spec.config.plugins.kinds
         modeled = {key for key, kind in kinds.table.items() if kind.roles}
         names = {name for _, name in modeled}
         for document in self._discovery.documents:
@@ -175,7 +175,7 @@ class FootprintReader:
     @cached_property
     def extent(self) -> Extent:
         """How much the run reads, given the documents that are loaded."""
-        return self._request.find_extent(self._loaded_contents)
+        return self._run_spec.find_extent(self._loaded_contents)
 
     @cached_property
     def _loaded_contents(self) -> set[TargetSummary]:
@@ -184,11 +184,11 @@ class FootprintReader:
     @cached_property
     def _has_independent_charts(self) -> bool:
         """Whether no rule adds up the pods that standalone charts create in `default`."""
-        request = self._request
+        run_spec = self._run_spec
         if self._context_paths.paths or self._default_namespaces != CHART_NAMESPACES:
             return False
         skipped = (part.summary for part in self._discovery.plan.skipped)
-        return not request.reads(Extent.NAMESPACE, [*skipped, *self._loaded_contents])
+        return not run_spec.reads(Extent.NAMESPACE, [*skipped, *self._loaded_contents])
 
     def _is_independent_chart(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
@@ -225,7 +225,7 @@ class FootprintReader:
 
     def _compute_kind_links(self, kinds: frozenset[str]) -> tuple[frozenset[int], frozenset[int]]:
         """Return the links that objects provide and read because of their kinds alone."""
-        lookups = self._request.config.plugins.kinds.looked_up_kinds
+        lookups = self._run_spec.config.plugins.kinds.looked_up_kinds
         provides = set(hash_links(kinds - {""}))
         if not kinds.isdisjoint(_NAMESPACE_WIDE_KINDS):
             provides.add(ANY_LINK)

@@ -17,7 +17,7 @@ import posixpath
 from collections.abc import Iterable
 
 from qoslint.discovery.targets import TargetStatus
-from qoslint.render.kustomize.references import Kustomizations, walk_includes
+from qoslint.renderers.kustomize.references import Kustomizations, walk_includes
 from qoslint.source.document import DocumentKey, RenderInfo, Source
 from qoslint.source.paths import PathSet, find_enclosing
 from qoslint.source.remote import is_mounted

@@ -23,14 +23,14 @@ from functools import cache, cached_property
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.core.findings import OBJECT, Remark
-from qoslint.core.gaps import Cause, Gap
-from qoslint.core.verdicts import Facts, Fault
+from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.verdicts import Evidence, Fault
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part, TargetStatus
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.gitops.releases.file_names import HELMFILE
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.footprint import FootprintReader
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.selection.types import Selection, get_route
@@ -44,16 +44,16 @@ _CONTEXT_KINDS = frozenset({*SCOPE_KINDS, "Namespace", "ClusterPolicy"})
 class Selector:
     """A selection, applied to the documents and targets of one revision."""
 
-    def __init__(self, request: Request, discovery: Discovery) -> None:
+    def __init__(self, run_spec: RunSpec, discovery: Discovery) -> None:
         """Store the arguments."""
-        self.selection = selection = request.selection
-        config = request.config
+        self.selection = selection = run_spec.selection
+        config = run_spec.config
         self.router = ClusterRouter(
             config.clusters, discovery.plan.graph, discovery.plan.detected_variants
         )
         self.paths = PathSet.from_paths(selection.paths)
         self._discovery = discovery
-        self._request = request
+        self._run_spec = run_spec
         self._is_release = config.is_release
         self.locate_route = cache(self._locate_route)
         self._affected: dict[Document, bool] = {}
@@ -63,7 +63,7 @@ class Selector:
     @cached_property
     def reader(self) -> FootprintReader:
         """The footprints of the documents and targets."""
-        return FootprintReader(self._discovery, self.router, self._request)
+        return FootprintReader(self._discovery, self.router, self._run_spec)
 
     def has_cluster(self, name: str) -> bool:
         """Return whether a cluster is selected.
@@ -166,7 +166,7 @@ class Selector:
 
     def _iter_tool_files(self, discovery: Discovery, routes: set[Route]) -> Iterator[str]:
         """Yield the files of other tools that are gaps in the selection, even outside its paths."""
-        templates = discovery.not_understood.get(Cause.CHART_TEMPLATE, ())
+        templates = discovery.not_understood.get(GapCause.CHART_TEMPLATE, ())
         has_unrendered_chart = any(map(self._has_file, templates))
         for file, gap in discovery.tools.items():
             is_named = gap.named & routes or any(map(self._has_file, gap.bases))
@@ -216,7 +216,7 @@ class Selector:
             discovery.not_understood, lambda file: file in tool_files or self._has_file(file)
         )
         if self._is_release:  # The chart's other values files are not asked for.
-            for reason in (Cause.NO_TARGET, Cause.UNPAIRED):
+            for reason in (GapCause.NO_TARGET, GapCause.UNPAIRED):
                 not_understood.pop(reason, None)
         return discovery._replace(
             documents=tuple(filter(has_document, discovery.documents)),
@@ -259,8 +259,8 @@ class Selector:
                 yield replace(
                     item,
                     message=message,
-                    reason=Cause.BROKEN_CONTEXT,
-                    facts=Facts(Fault.UNAVAILABLE),
+                    reason=GapCause.BROKEN_CONTEXT,
+                    evidence=Evidence(Fault.UNAVAILABLE),
                 )
 
     def _may_apply_in(self, route: Route, clusters: set[str]) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
 
-from qoslint.render.summary import ANY, ANY_LINK
+from qoslint.renderers.summary import ANY, ANY_LINK
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route, SkippedDocument
 
 TargetName: TypeAlias = tuple[str, Route]

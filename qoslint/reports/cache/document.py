@@ -2,7 +2,7 @@
 
 from typing import Annotated, Literal, TypedDict
 
-from qoslint.output.documents import Choices
+from qoslint.reports.common.documents import Choices
 
 
 class CacheSection(TypedDict):

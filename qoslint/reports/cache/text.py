@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from qoslint.core.style import Style
-from qoslint.output.console import Table, render
 from qoslint.reports.cache.document import CacheDocument
+from qoslint.reports.common.console import Table, render
 
 
 def render_cache(document: CacheDocument, style: Style) -> str:

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.style import Style
 from qoslint.core.text import join_truncated
-from qoslint.output.console import Block, Column, Table, join, render, styled
 from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument
+from qoslint.reports.common.console import Block, Column, Table, join, render, styled
 
 _COLUMNS = (
     *(Column(header, "right") for header in ("WORKLOADS", "TARGETS", "INCOMPLETE")),

@@ -29,7 +29,7 @@ from qoslint.diff.records import (
 from qoslint.diff.upgrades import Upgrade
 from qoslint.eviction.node_ranking import format_qualified_name
 from qoslint.k8s.api.pod import ContainerType
-from qoslint.output.documents import (
+from qoslint.reports.common.documents import (
     Choices,
     LocationJson,
     QosClassJson,

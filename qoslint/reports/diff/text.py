@@ -20,9 +20,9 @@ from qoslint.diff.messages import (
 )
 from qoslint.diff.records import MEMORY_THRESHOLD, ExposureChange
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.output.console import Cell, render, styled
-from qoslint.output.markdown_blocks import escape_cell
-from qoslint.output.prose import format_container_label, format_file_line
+from qoslint.reports.common.console import Cell, render, styled
+from qoslint.reports.common.markdown_blocks import escape_cell
+from qoslint.reports.common.prose import format_container_label, format_file_line
 from qoslint.reports.diff.document import (
     COMMIT_ID,
     SHORT_ID_LENGTH,

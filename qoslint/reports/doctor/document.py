@@ -5,7 +5,7 @@
 
 from typing import Annotated, Literal, TypedDict
 
-from qoslint.output.documents import Choices
+from qoslint.reports.common.documents import Choices
 
 
 class RendererJson(TypedDict):

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
-from qoslint.output.console import join, render, styled
+from qoslint.reports.common.console import join, render, styled
 from qoslint.reports.doctor.document import ConfinementJson, DoctorDocument, is_healthy
 
 

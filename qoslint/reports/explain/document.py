@@ -65,7 +65,7 @@ from qoslint.k8s.kubelet.oom import (
     compute_burstable_score,
     get_container_oom_score_adjust,
 )
-from qoslint.output.documents import (
+from qoslint.reports.common.documents import (
     Choices,
     LocationJson,
     QosClassJson,

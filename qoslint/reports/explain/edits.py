@@ -15,7 +15,7 @@ from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import Pod, ResourceList
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import ZERO, Quantity, QuantityError, parse_quantity
-from qoslint.output.documents import (
+from qoslint.reports.common.documents import (
     HelmValueJson,
     LocationJson,
     QuantitiesJson,

@@ -41,7 +41,7 @@ from qoslint.k8s.eviction.node_logs import (
 from qoslint.k8s.kubelet.cgroups import get_container_limit
 from qoslint.k8s.kubelet.oom import infer_qos_class
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
-from qoslint.output.documents import Choices, LocationJson, QosClassJson, defer_location
+from qoslint.reports.common.documents import Choices, LocationJson, QosClassJson, defer_location
 from qoslint.reports.facts.document import EvaluationJson, get_created_pod, serialize_evaluation
 
 

@@ -20,7 +20,7 @@ from qoslint.k8s.api.pod_resources import aggregate_container_limits, aggregate_
 from qoslint.k8s.api.qos import GuaranteedObstacle, QOSClass, find_guaranteed_obstacles
 from qoslint.k8s.api.quantity import ZERO, parse_quantity
 from qoslint.k8s.kubelet.oom import GUARANTEED_OOM_SCORE_ADJ
-from qoslint.output.documents import RejectionJson, serialize_rejections
+from qoslint.reports.common.documents import RejectionJson, serialize_rejections
 from qoslint.reports.explain.edits import CostJson, EditSetJson, serialize_cost, serialize_edit_set
 from qoslint.usage.sizing import MeasuredRequest
 

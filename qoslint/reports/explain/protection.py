@@ -11,7 +11,7 @@ from qoslint.cluster.manifests.autoscalers import ScaledAmounts
 from qoslint.eviction.exposure import MemoryBounds
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.quantity import format_bytes
-from qoslint.output.documents import Choices, LocationJson, defer_location
+from qoslint.reports.common.documents import Choices, LocationJson, defer_location
 from qoslint.reports.explain.edits import (
     CostJson,
     EditJson,

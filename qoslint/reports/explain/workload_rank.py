@@ -15,7 +15,7 @@ from qoslint.k8s.eviction.pod_stats import PodStats
 from qoslint.k8s.eviction.ranking import usage_to_quantity
 from qoslint.k8s.eviction.simulation import sample_pod_stats
 from qoslint.k8s.kubelet.thresholds import StarvedResource, signal_to_resource
-from qoslint.output.documents import Choices
+from qoslint.reports.common.documents import Choices
 from qoslint.reports.rank.document import (
     MAX_LISTED_PODS,
     PodListJson,

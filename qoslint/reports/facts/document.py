@@ -32,7 +32,7 @@ from qoslint.k8s.kubelet.cgroups import (
     cpu_shares_to_quadratic_weight,
 )
 from qoslint.k8s.kubelet.oom import get_container_oom_score_adjust
-from qoslint.output.documents import (
+from qoslint.reports.common.documents import (
     Choices,
     LocationJson,
     QosClassJson,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypeAlias, TypedDict
 
-from qoslint.output.documents import Choices
+from qoslint.reports.common.documents import Choices
 
 SourceStatus: TypeAlias = Literal["fetched", "cached", "failed"]
 

@@ -6,7 +6,7 @@ from collections import Counter
 
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
-from qoslint.output.console import Block, Table, join, render, styled
+from qoslint.reports.common.console import Block, Table, join, render, styled
 from qoslint.reports.fetch.document import FetchDocument
 
 

@@ -39,7 +39,7 @@ from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
 from qoslint.k8s.api.qos import iter_qos_blocks, uses_pod_level_qos
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, divide_amounts
 from qoslint.k8s.kubelet.thresholds import Signal, get_threshold_quantity
-from qoslint.output.documents import QuantitiesJson, serialize_quantities
+from qoslint.reports.common.documents import QuantitiesJson, serialize_quantities
 from qoslint.reports.pods.document import iter_pod_rows
 from qoslint.reports.usage import ContainerUsageJson, serialize_usage
 from qoslint.usage.measurements import ClusterMeasurements

@@ -15,7 +15,7 @@ from qoslint.core.fields import map_leaves
 from qoslint.core.findings import Location, Report
 from qoslint.core.gaps import GapGroup
 from qoslint.core.text import join_with_and
-from qoslint.output.formats.findings import (
+from qoslint.reports.check.findings import (
     LineLookup,
     describe_affected,
     format_location,
@@ -24,7 +24,7 @@ from qoslint.output.formats.findings import (
     make_line_lookup,
     prepare_findings_by_severity,
 )
-from qoslint.output.formats.gaps import describe_groups
+from qoslint.reports.check.gaps import describe_groups
 from qoslint.reports.html.document import ExplorerDocument
 
 _STATIC = Path(__file__).with_name("static")

@@ -31,7 +31,7 @@ from qoslint.k8s.kubelet.thresholds import (
     Threshold,
     get_default_eviction_hard,
 )
-from qoslint.output.documents import (
+from qoslint.reports.common.documents import (
     Choices,
     LocationJson,
     QuantitiesJson,

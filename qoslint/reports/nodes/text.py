@@ -8,9 +8,9 @@ from qoslint.cluster.admission.wording import format_size, format_size_range
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.kubelet.thresholds import Signal
-from qoslint.output.console import Block, Column, Table, render, styled
-from qoslint.output.documents import LocationJson
-from qoslint.output.prose import format_file_line
+from qoslint.reports.common.console import Block, Column, Table, render, styled
+from qoslint.reports.common.documents import LocationJson
+from qoslint.reports.common.prose import format_file_line
 from qoslint.reports.nodes.document import (
     MAX_KUBELET_SKEW,
     NodeProfileJson,

@@ -19,7 +19,7 @@ from qoslint.k8s.api.pod import CPU, MEMORY, ContainerType, is_node_critical_pod
 from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.kubelet.oom import BEST_EFFORT_OOM_SCORE_ADJ, GUARANTEED_OOM_SCORE_ADJ
-from qoslint.output.documents import Choices
+from qoslint.reports.common.documents import Choices
 from qoslint.reports.usage import format_memory_peak
 from qoslint.source.remote import is_mounted
 from qoslint.usage.measurements import ClusterMeasurements

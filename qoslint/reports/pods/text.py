@@ -12,7 +12,7 @@ from qoslint.cluster.admission.cluster_evaluation import SHORT_KIND_NAMES
 from qoslint.core.escaping import escape_hidden
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_with_and
-from qoslint.output.console import Block, Cell, Column, Role, Table, render, styled
+from qoslint.reports.common.console import Block, Cell, Column, Role, Table, render, styled
 from qoslint.reports.pods.document import QOS_VALUES, PodRow, PodsDocument
 
 _ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}

@@ -10,7 +10,7 @@ from qoslint.cluster.admission.wording import format_exact_bytes
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.gocompat.integers import MAX_INT64
-from qoslint.output.console import Cell, Column, Table, styled
+from qoslint.reports.common.console import Cell, Column, Table, styled
 from qoslint.reports.rank.document import (
     MAX_LISTED_PODS,
     PodListJson,

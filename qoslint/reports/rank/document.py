@@ -25,7 +25,12 @@ from qoslint.k8s.eviction.manager import GarbageKind, get_reclaimable_garbage
 from qoslint.k8s.eviction.ranking import get_signal_request, usage_to_quantity
 from qoslint.k8s.gocompat.duration import format_duration
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal, Threshold
-from qoslint.output.documents import Choices, QosClassJson, QuantitiesJson, serialize_quantities
+from qoslint.reports.common.documents import (
+    Choices,
+    QosClassJson,
+    QuantitiesJson,
+    serialize_quantities,
+)
 
 MAX_LISTED_PODS = 20
 """Lists of pod names are truncated to keep the document's size linear."""

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from qoslint.core.text import format_count, join_with_and
 from qoslint.eviction.population import ExclusionCause
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.output.prose import format_mebibytes
+from qoslint.reports.common.prose import format_mebibytes
 from qoslint.reports.rank.document import (
     PopulationJson,
     SignalPressureJson,

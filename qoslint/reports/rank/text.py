@@ -16,8 +16,8 @@ from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.core.text import format_count, join_with_and, join_with_or
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
-from qoslint.output.console import Cell, Column, Table, render, styled
-from qoslint.output.markdown_blocks import render_markdown
+from qoslint.reports.common.console import Cell, Column, Table, render, styled
+from qoslint.reports.common.markdown_blocks import render_markdown
 from qoslint.reports.rank.details import (
     WORKLOAD_COLUMN,
     describe_details,

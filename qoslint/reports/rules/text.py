@@ -10,8 +10,8 @@ from rich.markdown import Markdown
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.escaping import escape_hidden_multiline
 from qoslint.core.style import Style
-from qoslint.output.console import Block, Cell, Column, Role, Table, join, render, styled
-from qoslint.output.documents import Choices
+from qoslint.reports.common.console import Block, Cell, Column, Role, Table, join, render, styled
+from qoslint.reports.common.documents import Choices
 
 SCHEMA_VERSION: Final = 1
 """Incremented on incompatible changes."""

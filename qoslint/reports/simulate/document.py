@@ -59,7 +59,7 @@ from qoslint.k8s.kubelet.thresholds import (
     get_threshold_quantity,
     signal_to_resource,
 )
-from qoslint.output.documents import Choices, QosClassJson
+from qoslint.reports.common.documents import Choices, QosClassJson
 from qoslint.reports.rank.document import PopulationJson, SortKeysJson, serialize_population
 
 _MAX_LISTED = 5

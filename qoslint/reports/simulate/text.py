@@ -16,9 +16,9 @@ from qoslint.eviction.timing import SLOW_STOP_SECONDS, TimingFactor
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.simulation import MONITORING_PERIOD_SECONDS
 from qoslint.k8s.kubelet.thresholds import Signal
-from qoslint.output.console import Cell, Column, Table, render, styled
-from qoslint.output.markdown_blocks import render_markdown
-from qoslint.output.prose import format_mebibytes
+from qoslint.reports.common.console import Cell, Column, Table, render, styled
+from qoslint.reports.common.markdown_blocks import render_markdown
+from qoslint.reports.common.prose import format_mebibytes
 from qoslint.reports.rank.prose import (
     describe_deciding_key,
     describe_exclusions,

@@ -14,7 +14,7 @@ from qoslint.config.snapshot import Snapshot
 from qoslint.core.errors import ConfigError, format_suggestion_sentence
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice, NoticeKind, Remark
-from qoslint.core.gaps import Cause, Gap
+from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.span import FieldPath
 from qoslint.core.text import format_count, join_truncated, join_with_and
@@ -231,7 +231,7 @@ def _read_arguments(
             remedy = f"Name its cluster with --usage NAME={argument}."
             notices.append(
                 Gap(
-                    Cause.UNMATCHED_USAGE,
+                    GapCause.UNMATCHED_USAGE,
                     argument,
                     argument,
                     message=f"{ambiguous}.",

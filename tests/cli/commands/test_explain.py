@@ -13,7 +13,7 @@ from qoslint.core.schema import validate_json
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.reports.rules.text import build_rule_page_document, render_rule_page
 
@@ -44,7 +44,7 @@ def shop(repository):
 def test_accepts_every_workload_name_form(shop, name):
     project = find_project([str(shop.root)])
     document = (
-        Project(Request(load_config(project, load_builtin_plugins()), Selection(project.paths)))
+        Project(RunSpec(load_config(project, load_builtin_plugins()), Selection(project.paths)))
         .explain(name)
         .document
     )

@@ -13,7 +13,7 @@ from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
 from qoslint.discovery.layout import read_layout
 from qoslint.discovery.result import build_discovery
-from qoslint.render.parsing import parse_file_text
+from qoslint.renderers.parsing import parse_file_text
 from qoslint.source.recorder import Recorder, RecordingTree
 from qoslint.source.worktree import WorkTree
 

@@ -4,8 +4,8 @@ import pytest
 
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.core.findings import OBJECT
-from qoslint.render.options import ChartEnvironment
-from qoslint.render.records import HelmParameter
+from qoslint.renderers.options import ChartEnvironment
+from qoslint.renderers.records import HelmParameter
 
 DEPLOYMENT = """\
 apiVersion: apps/v1

@@ -5,8 +5,8 @@ import pytest
 from qoslint.config import charts
 from qoslint.core.findings import Location
 from qoslint.core.span import Position, Span
-from qoslint.render.options import ChartEnvironment
-from qoslint.render.records import HelmParameter
+from qoslint.renderers.options import ChartEnvironment
+from qoslint.renderers.records import HelmParameter
 
 
 @pytest.fixture

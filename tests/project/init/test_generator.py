@@ -13,7 +13,7 @@ import pytest
 from qoslint.core import schema
 from qoslint.project.api import Project
 from qoslint.project.init.generator import generate_config
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.source.document import load_yaml
 from tests.project.init.builders import (
     application,
@@ -168,7 +168,7 @@ def uncomment(text):
 
 
 def collect_findings(root, text=""):
-    report = Project(Request(make_config(root, text))).check().report
+    report = Project(RunSpec(make_config(root, text))).check().report
     assert not report.failed_checks
     return {
         (finding.rule, finding.location.file, finding.location.span) for finding in report.findings

@@ -10,7 +10,7 @@ from qoslint.config.lookup import ProjectInputs
 from qoslint.project.api import Project
 from qoslint.project.init.generator import generate_config
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from tests.corpus import CORPUS
 
 pytestmark = pytest.mark.slow
@@ -37,7 +37,7 @@ def test_generated_config_loses_no_finding(root, tmp_path):
 
 def collect_findings(config):
     """Return the findings except render failures, which depend on machine load."""
-    report = Project(Request(config)).check().report
+    report = Project(RunSpec(config)).check().report
     assert not report.failed_checks
     return {
         (finding.rule, finding.location.file, finding.location.span)

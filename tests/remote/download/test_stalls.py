@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.project.loader import RevisionLoader
+from qoslint.project.revision_loader import RevisionLoader
 from qoslint.remote import waiting
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download import git

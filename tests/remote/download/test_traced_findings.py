@@ -6,8 +6,8 @@ from unittest import mock
 
 import pytest
 
-from qoslint.render.helm.renderers import build_helm_request
-from qoslint.render.helm.sourcemap import trials
+from qoslint.renderers.helm.renderers import build_helm_request
+from qoslint.renderers.helm.sourcemap import trials
 from tests.remote.download.builders import application, chart_files, pod
 from tests.remote.download.servers import pack
 
@@ -22,9 +22,9 @@ def check(qoslint, repository):
     repository.write(chart_files(name="web") | chart_files(name="api")).commit()
 
     def run(*arguments):
-        with mock.patch.object(trials, "build_helm_request", wraps=build_helm_request) as probes:
+        with mock.patch.object(trials, "build_helm_request", wraps=build_helm_request) as renders:
             output = qoslint("check", "--no-cache", *arguments).stdout
-        return output, {call.args[0].chart.directory for call in probes.call_args_list}
+        return output, {call.args[0].chart.directory for call in renders.call_args_list}
 
     return run
 
@@ -102,9 +102,9 @@ def check_releases(project, server):
     )
 
     def run(*arguments):
-        with mock.patch.object(trials, "build_helm_request", wraps=build_helm_request) as probes:
+        with mock.patch.object(trials, "build_helm_request", wraps=build_helm_request) as renders:
             output = project.run("check", "--fetch", "--no-cache", *arguments).stdout
-        return output, sorted({call.args[0].chart.release for call in probes.call_args_list})
+        return output, sorted({call.args[0].chart.release for call in renders.call_args_list})
 
     return run
 

@@ -6,7 +6,7 @@ from qoslint.core.schema import validate_json
 from qoslint.core.style import Style
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.text.workload import render_explanation
 
@@ -25,7 +25,7 @@ CONFIG = """
 def build_explanation(directory, name, *what_if):
     project = find_project([str(directory)])
     return (
-        Project(Request(load_config(project, load_builtin_plugins()), Selection(project.paths)))
+        Project(RunSpec(load_config(project, load_builtin_plugins()), Selection(project.paths)))
         .explain(name, what_if=what_if)
         .document
     )

@@ -15,9 +15,9 @@ from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import ZERO, parse_quantity
 from qoslint.k8s.kubelet.thresholds import Signal
-from qoslint.project.load import load_request
+from qoslint.project.load import load_run
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.guaranteed import propose_guaranteed_edits
 from qoslint.usage.measurements import NO_MEASUREMENTS
@@ -118,8 +118,8 @@ def evaluate_objects(directory, items, version):
     config = f'kubernetes: "{version}"\nclusters: [{{name: c, paths: [.]}}]\n'
     (directory / ".qoslint.yaml").write_text(config, "utf-8")
     discovered = find_project([str(directory)])
-    for cluster in load_request(
-        Request(load_config(discovered, load_builtin_plugins()), Selection(discovered.paths))
+    for cluster in load_run(
+        RunSpec(load_config(discovered, load_builtin_plugins()), Selection(discovered.paths))
     ).clusters:
         for evaluated in cluster.workloads:
             yield evaluated, cluster

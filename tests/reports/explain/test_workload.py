@@ -19,7 +19,7 @@ from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.project.request import Request
+from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.text.workload import render_explanation
 from tests.reports.explain.builders import build_explanation, explain_manifest, make_pod
@@ -64,7 +64,7 @@ def test_explanation_matches_golden_file(shop, golden, name, what_if, style):
 def test_numbers_match_facts(shop, name):
     project = find_project([str(shop)])
     facts = (
-        Project(Request(load_config(project, load_builtin_plugins()), Selection(project.paths)))
+        Project(RunSpec(load_config(project, load_builtin_plugins()), Selection(project.paths)))
         .facts()
         .document
     )

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.render.builders import CANARY, assert_second_run_is_cached, make_cached_runner
+from tests.renderers.builders import CANARY, assert_second_run_is_cached, make_cached_runner
 from tests.usage.snapshot.builders import build_object, deployment, memory
 
 BIG, SMALL = "-Xmx3g", "-Xmx1g"

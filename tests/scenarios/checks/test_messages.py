@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from qoslint.cli.main import cli
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from tests.scenarios.builders import format_with_help
 
 POD = """
@@ -134,7 +134,7 @@ def test_order_dependent_rejection_names_order(repository, first, second):
     )
     report, pods = check_pods(repository, text)
     assert pods["p"].status == "unknown"
-    assert [gap.cause for gap in report.coverage.gaps] == [Cause.UNKNOWN_CLASS]
+    assert [gap.cause for gap in report.coverage.gaps] == [GapCause.UNKNOWN_CLASS]
     (finding,) = (item for item in report.findings if item.rule == "QOS202")
     order = "b comes before a" if second == "100m" else "a comes before b"
     assert finding.message.endswith(f"if LimitRange {order}.")
@@ -173,7 +173,7 @@ def test_class_can_be_known_while_admission_is_unknown(repository):
     text = text.replace("spec:", "spec:\n  priorityClassName: elsewhere", 1)
     report, pods = check_pods(repository, text)
     assert pods["p"].status == "Burstable"
-    assert [gap.cause for gap in report.coverage.gaps] == [Cause.UNKNOWN_ADMISSION]
+    assert [gap.cause for gap in report.coverage.gaps] == [GapCause.UNKNOWN_ADMISSION]
 
 
 @pytest.mark.parametrize(("first", "second"), [("1Gi", "3Gi"), ("3Gi", "1Gi")])

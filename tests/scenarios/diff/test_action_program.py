@@ -8,7 +8,7 @@ import pytest
 
 from qoslint.cli.action import Job, build_arguments, run_action
 from qoslint.core.errors import UsageError
-from qoslint.project.loader import RevisionLoader
+from qoslint.project.revision_loader import RevisionLoader
 from qoslint.source.document import load_yaml
 from tests.builders import format_container, format_memory, format_workload
 from tests.scenarios.diff.builders import REMOTE_RELEASE

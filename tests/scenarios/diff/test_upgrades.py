@@ -5,11 +5,11 @@ from unittest import mock
 
 import pytest
 
-from qoslint.render.errors import HelmCause
-from qoslint.render.helm import rendering
-from qoslint.render.helm.error_keys import find_named_key
-from qoslint.render.helm.sourcemap import trials
-from qoslint.render.records import ValuesLayer
+from qoslint.renderers.errors import HelmCause
+from qoslint.renderers.helm import rendering
+from qoslint.renderers.helm.error_keys import find_named_key
+from qoslint.renderers.helm.sourcemap import trials
+from qoslint.renderers.records import ValuesLayer
 from tests.project import builders
 
 slow = pytest.mark.slow
@@ -272,13 +272,13 @@ def test_an_upgrade_that_changes_no_pod_needs_no_probe(history, upgrade, values,
         mock.patch.object(
             rendering, "build_helm_request", wraps=rendering.build_helm_request
         ) as renders,
-        mock.patch.object(trials, "build_helm_request", wraps=trials.build_helm_request) as probes,
+        mock.patch.object(trials, "build_helm_request", wraps=trials.build_helm_request) as renders,
     ):
         report = json.loads(history.run("check", "--since=HEAD~1", "--format=json").stdout)
 
     assert [item["rule"] for item in report["findings"]] == rules
     if not rules:
-        assert (renders.call_count, probes.call_count) == (2, 0)
+        assert (renders.call_count, renders.call_count) == (2, 0)
     for finding in report["findings"]:
         assert finding["at"]["exact"]
 

@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 
 POD = """
 apiVersion: v1
@@ -29,12 +29,12 @@ def test_fully_checked_repository_has_no_gaps(repository):
 @pytest.mark.slow
 def test_render_failures_are_gaps(repository):
     files = CHART | {"k/kustomization.yaml": "resources: [none.yaml]\n"}
-    assert collect_gaps(repository, files) == {Cause.RENDER_FAILED: 2}
+    assert collect_gaps(repository, files) == {GapCause.RENDER_FAILED: 2}
 
 
 def test_unrendered_application_is_a_gap(repository):
     text = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: a}\n"
-    assert collect_gaps(repository, {"a.yaml": text}) == {Cause.UNSUPPORTED: 1}
+    assert collect_gaps(repository, {"a.yaml": text}) == {GapCause.UNSUPPORTED: 1}
 
 
 def test_workload_outside_clusters_is_a_gap(repository):
@@ -43,7 +43,7 @@ def test_workload_outside_clusters_is_a_gap(repository):
         "a/a.yaml": POD.format(name="a"),
         "b/b.yaml": POD.format(name="b"),
     }
-    assert collect_gaps(repository, files) == {Cause.NO_CLUSTER: 1}
+    assert collect_gaps(repository, files) == {GapCause.NO_CLUSTER: 1}
 
 
 def test_duplicate_workload_is_not_a_gap(repository):
@@ -53,7 +53,7 @@ def test_duplicate_workload_is_not_a_gap(repository):
 
 def test_placeholder_makes_pod_unknown(repository):
     text = POD.format(name="a").replace("64Mi", '"${MEMORY}"')
-    assert collect_gaps(repository, {"a.yaml": text}) == {Cause.UNKNOWN_CLASS: 1}
+    assert collect_gaps(repository, {"a.yaml": text}) == {GapCause.UNKNOWN_CLASS: 1}
 
 
 def test_counts_requested_paths_with_cluster_as_context(repository):

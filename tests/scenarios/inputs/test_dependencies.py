@@ -5,7 +5,7 @@ import json
 import pytest
 
 from qoslint.core.findings import Severity
-from tests.render.builders import make_application
+from tests.renderers.builders import make_application
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.core.findings import Severity
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.core.schema import validate_json
 from tests.scenarios.inputs.builders import (
     LIMITS,
@@ -490,7 +490,8 @@ def test_resource_set_in_a_standalone_kustomization(repository):
     repository.write({"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": pod("b") + text})
     assert sorted(list_pods(repository)["default"].split()) == ["a", "b"]
     assert all(
-        group.cause is not Cause.NESTED_TOO_DEEP for group in repository.check().coverage.unchecked
+        group.cause is not GapCause.NESTED_TOO_DEEP
+        for group in repository.check().coverage.unchecked
     )
 
 
@@ -524,7 +525,7 @@ def test_applications_that_deploy_each_other(repository, length):
     files = {f"d{n}/app.yaml": app(f"n{n}", f"d{(n + 1) % length}") for n in range(length)}
     repository.write({**PODS, **files, "d0/apps.yaml": FLEET["argo/apps.yaml"]})
     report = repository.check()
-    assert all(group.cause is not Cause.NESTED_TOO_DEEP for group in report.coverage.unchecked)
+    assert all(group.cause is not GapCause.NESTED_TOO_DEEP for group in report.coverage.unchecked)
     assert report.coverage.targets == length + 2
     assert list_pods(repository) == {**SPLIT, "in-cluster": ""}
 
@@ -538,7 +539,7 @@ def test_application_that_deploys_the_rest_of_its_own_kustomization(repository):
         "c/pod.yaml": pod("c"),
     }
     report = repository.write(FLEET | files).check()
-    assert all(group.cause is not Cause.NESTED_TOO_DEEP for group in report.coverage.unchecked)
+    assert all(group.cause is not GapCause.NESTED_TOO_DEEP for group in report.coverage.unchecked)
     assert list_pods(repository) == {**SPLIT, "in-cluster": "c"}
 
 
@@ -563,7 +564,7 @@ def test_invalid_output_is_an_error_only_if_deployed(repository):
     repository.write(FLEET | chart(pod("x", spec="hostname: a: b")))
     report = repository.check()
     assert "QOS901" not in {finding.rule for finding in report.findings}
-    assert [gap.cause for gap in report.coverage.gaps] == [Cause.INVALID_OUTPUT]
+    assert [gap.cause for gap in report.coverage.gaps] == [GapCause.INVALID_OUTPUT]
     assert list_rules(repository.write({"argo/x.yaml": app("x", "chart")})) == ["QOS901"]
 
 

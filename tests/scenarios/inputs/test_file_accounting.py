@@ -2,9 +2,9 @@
 
 import pytest
 
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.discovery.plan.accounting import may_be_values
-from qoslint.render.parsing import has_setting
+from qoslint.renderers.parsing import has_setting
 from tests.project import builders
 
 SIZED = "agent:\n  resources:\n    limits: {memory: 1Gi}\n"
@@ -68,7 +68,7 @@ def test_setting_is_recognized_without_parsing(text, expected):
     ],
 )
 def test_file_that_no_target_reads_is_listed(repository, file, text):
-    assert list_gaps(repository, {"web.yaml": WEB, file: text}) == {file: Cause.NO_TARGET}
+    assert list_gaps(repository, {"web.yaml": WEB, file: text}) == {file: GapCause.NO_TARGET}
 
 
 @pytest.mark.parametrize(
@@ -139,7 +139,7 @@ def test_patch_that_an_own_kustomization_drops_is_listed(repository, directory, 
         file: f"resources: [web.yaml]\n---\npatches:\n- patch: |\n    {RAISE}",
         f"{directory}/web.yaml": WEB,
     }
-    assert list_gaps(repository, files) == ({file: Cause.SHADOWED} if is_listed else {})
+    assert list_gaps(repository, files) == ({file: GapCause.SHADOWED} if is_listed else {})
 
 
 def test_unused_component_is_listed_with_its_own_cause(repository):
@@ -151,8 +151,8 @@ def test_unused_component_is_listed_with_its_own_cause(repository):
         "raise.yaml": RAISE,
     }
     assert list_gaps(repository, files) == {
-        "large/kustomization.yaml": Cause.KUSTOMIZATION,
-        "raise.yaml": Cause.PATCH,
+        "large/kustomization.yaml": GapCause.KUSTOMIZATION,
+        "raise.yaml": GapCause.PATCH,
     }
 
 
@@ -166,7 +166,7 @@ def test_only_the_unused_values_of_a_deployed_chart_are_listed(repository):
         "charts/web/ci/large-values.yaml": f"{SIZED}agent: {{}}",
         "charts/web/files/agent.yaml": SIZED,
     }
-    assert list_gaps(repository, files) == {"charts/web/values-qa.yaml": Cause.NO_TARGET}
+    assert list_gaps(repository, files) == {"charts/web/values-qa.yaml": GapCause.NO_TARGET}
 
 
 @pytest.mark.slow
@@ -175,7 +175,7 @@ def test_values_of_a_failed_chart_are_not_listed_again(repository):
         "web/templates/broken.yaml": '{{ fail "no" }}',
         "web/values-qa.yaml": SIZED,
     }
-    assert Cause.NO_TARGET not in list_gaps(repository, files).values()
+    assert GapCause.NO_TARGET not in list_gaps(repository, files).values()
 
 
 @pytest.mark.slow
@@ -231,7 +231,7 @@ def test_data_is_no_gap(repository, files):
 def test_custom_resource_read_as_data_is_listed_if_it_has_settings(repository, spec, is_listed):
     cache = builders.manifest("example.com/v1", "Cache", "miner", "shop", spec=spec)
     gaps = list_gaps(repository, {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": cache})
-    assert (gaps.get("k8s/miner.yaml") == Cause.ONLY_DATA) == is_listed
+    assert (gaps.get("k8s/miner.yaml") == GapCause.ONLY_DATA) == is_listed
 
 
 @pytest.mark.slow
@@ -339,7 +339,7 @@ SERVICE = "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: []}
 
 @pytest.mark.parametrize(("text", "is_listed"), [(POD + SERVICE, True), (SERVICE + POD, False)])
 def test_workload_that_a_missing_separator_hides_is_listed(repository, text, is_listed):
-    expected = {"a.yaml": Cause.JOINED} if is_listed else {}
+    expected = {"a.yaml": GapCause.JOINED} if is_listed else {}
     assert list_gaps(repository, {"a.yaml": text}) == expected
 
 
@@ -395,7 +395,7 @@ def test_value_that_joins_workloads_is_a_new_gap(history):
 def test_setting_that_a_values_file_drops_is_listed(repository, text, lines):
     repository.write(builders.chart("web") | {"web/values-prod.yaml": text})
     groups = repository.check().coverage.unchecked
-    assert [group.cause for group in groups] == [Cause.SHADOWED] * len(lines)
+    assert [group.cause for group in groups] == [GapCause.SHADOWED] * len(lines)
     for group, line in zip(groups, lines, strict=True):
         assert f" at line {line} " in group.remedy
 
@@ -423,13 +423,13 @@ RAISE = "- {op: add, path: /spec/template/spec/containers/0/resources/limits/cpu
 
 def test_json_patch_is_not_taken_for_values(repository):
     gaps = list_gaps(repository, {"web.yaml": WEB, "raise.yaml": f"# More CPU\n---\n{RAISE}"})
-    assert gaps == {"raise.yaml": Cause.JSON_PATCH}
+    assert gaps == {"raise.yaml": GapCause.JSON_PATCH}
 
 
 @pytest.mark.parametrize(("rest", "is_listed"), [(SIZED, True), ("owner: shop", False)])
 def test_document_without_a_kind_is_listed_if_it_has_settings(repository, rest, is_listed):
     gaps = list_gaps(repository, {"web.yaml": f"{WEB}\n---\n{rest}"})
-    assert gaps == ({"web.yaml": Cause.FRAGMENT} if is_listed else {})
+    assert gaps == ({"web.yaml": GapCause.FRAGMENT} if is_listed else {})
     assert sum(repository.check().coverage.pods.values()) == 1
 
 
@@ -536,7 +536,7 @@ def test_patch_for_a_namespace_that_is_set_later(repository, base, namespace, is
 def test_manifest_that_kustomize_passes_to_helm_is_listed(repository):
     inflation = "helmCharts: [{name: web, releaseName: web, valuesFile: miner.yaml}]"
     files = builders.chart("charts/web") | {"kustomization.yaml": inflation, "miner.yaml": MINER}
-    assert list_gaps(repository, files) == {"miner.yaml": Cause.ONLY_DATA}
+    assert list_gaps(repository, files) == {"miner.yaml": GapCause.ONLY_DATA}
 
 
 @pytest.mark.slow
@@ -546,7 +546,7 @@ def test_computed_file_name_does_not_account_for_values(repository):
         "web/templates/notes.yaml": "{{ $_ := .Files.Get .Release.Name }}",
         "web/values-qa.yaml": SIZED,
     }
-    assert list_gaps(repository, files) == {"web/values-qa.yaml": Cause.NO_TARGET}
+    assert list_gaps(repository, files) == {"web/values-qa.yaml": GapCause.NO_TARGET}
 
 
 def test_installed_packages_are_not_counted_as_left_out(repository):
@@ -559,13 +559,13 @@ def test_project_inside_an_examples_directory_has_gaps(repository):
     files = {".qoslint.yaml": "{}", "web.yaml": WEB, "agent.yaml": SIZED}
     repository.write({f"examples/shop/{name}": text for name, text in files.items()}).commit()
     [group] = repository.check("examples/shop").coverage.unchecked
-    assert group.cause == Cause.NO_TARGET
+    assert group.cause == GapCause.NO_TARGET
 
 
 def test_broken_manifest_outside_gitops_is_listed_once(repository):
     files = {"root.yaml": builders.application("web", "web"), "web/web.yaml": WEB}
     files["miner.yaml"] = f"apiVersion: v1\nkind: Pod\n{SIZED}\t- ["
-    assert Cause.NO_TARGET not in list_gaps(repository, files).values()
+    assert GapCause.NO_TARGET not in list_gaps(repository, files).values()
 
 
 @pytest.mark.slow

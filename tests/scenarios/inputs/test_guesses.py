@@ -5,7 +5,7 @@ import pytest
 from qoslint.core.findings import NoticeKind, Severity
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
-from qoslint.output.formats.json import build_report_document
+from qoslint.reports.check.json import build_report_document
 from qoslint.source.document import load_yaml
 from tests.scenarios.inputs.builders import (
     LIMITS,

@@ -3,8 +3,8 @@
 import pytest
 
 from qoslint.core.span import FileLine
-from qoslint.render.helm.charts import ChartTree
-from qoslint.render.helm.templates.lookups import may_depend_on_lookup
+from qoslint.renderers.helm.charts import ChartTree
+from qoslint.renderers.helm.templates.lookups import may_depend_on_lookup
 
 LOOKUP = 'lookup "v1" "Secret" "shop" "db"'
 HELPERS = (

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.render.builders import CHART
+from tests.renderers.builders import CHART
 
 pytestmark = pytest.mark.slow
 

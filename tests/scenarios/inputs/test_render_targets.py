@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from tests.builders import format_workload
 
 CHART = "{apiVersion: v2, name: web, version: 1.0.0}\n"
@@ -174,7 +174,7 @@ def test_encrypted_object_does_not_hide_rest_of_kustomization(run_check):
         }
     )
     assert list_pods(report) == ["default/web"]
-    assert [gap.cause for gap in report.coverage.gaps] == [Cause.ENCRYPTED_OUTPUT]
+    assert [gap.cause for gap in report.coverage.gaps] == [GapCause.ENCRYPTED_OUTPUT]
 
 
 def test_counts_only_application_of_requested_path(run_check):

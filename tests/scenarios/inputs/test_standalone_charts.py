@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from tests.programs import require_variable
 
 pytestmark = pytest.mark.slow
@@ -544,7 +544,7 @@ def test_missing_value_is_not_blamed_on_the_template_alone(repository):
 def test_values_of_a_test_suite_are_no_environment(repository):
     repository.write({**chart(), "suite/v1/cases/upgrade/values.yaml": LIMIT % "2Gi"})
     assert list_pods(repository) == {"default web 1Gi"}
-    assert [gap.cause for gap in repository.check().coverage.gaps] == [Cause.UNPAIRED]
+    assert [gap.cause for gap in repository.check().coverage.gaps] == [GapCause.UNPAIRED]
 
 
 def test_files_with_another_purpose_are_no_environments(repository):

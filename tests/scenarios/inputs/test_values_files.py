@@ -3,9 +3,9 @@
 import pytest
 
 from qoslint.discovery.inference.values_files import ChartMatcher
+from qoslint.rendering.checkout import Checkout
 from qoslint.source.recorder import Recorder
 from qoslint.source.worktree import WorkTree
-from qoslint.targets.checkout import Checkout
 
 SIZED = "resources: {limits: {memory: 1Gi}}\n"
 DEFAULTS = {

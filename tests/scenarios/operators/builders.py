@@ -2,7 +2,7 @@
 
 import json
 
-from qoslint.project.load import load_request
+from qoslint.project.load import load_run
 
 API_VERSIONS = {
     "monitoring.coreos.com/v1": "Prometheus Alertmanager ThanosRuler",
@@ -62,7 +62,7 @@ def make_prometheus_operator(*flags):
 def evaluate(repository, *manifests):
     """Return the evaluated workloads by name and role."""
     repository.write({"a.yaml": "".join(manifests)})
-    (cluster,) = load_request(repository.build_request()).clusters
+    (cluster,) = load_run(repository.build_run_spec()).clusters
     return {evaluated.workload.name: evaluated for evaluated in cluster.workloads}
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
-from qoslint.core.gaps import Cause
+from qoslint.core.gaps import GapCause
 from qoslint.project.api import load
 from qoslint.reports.html.document import build_explorer_document
 from qoslint.usage.measurements import ClusterMeasurements
@@ -311,7 +311,7 @@ def test_unknown_kind_is_unchecked_and_gets_only_warnings(repository, kind):
 def test_unknown_kind_is_not_counted_as_a_pod(repository):
     report = check(repository, make("Cache", "{resources: EQUAL}") + VM)
     assert report.coverage.pods == {"Burstable": 1}
-    assert [gap.cause for gap in report.coverage.gaps] == [Cause.NO_MODEL]
+    assert [gap.cause for gap in report.coverage.gaps] == [GapCause.NO_MODEL]
     assert [pod.kind for pod in report.pods] == ["VirtualMachine"]
 
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from qoslint.project.change import gate
+from qoslint.gate import gate
 from qoslint.project.check import run_rules
 from tests.scenarios.builders import (
     RULES,

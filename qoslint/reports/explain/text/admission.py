@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.text import join_with_and
-from qoslint.output.prose import append_location, format_amount, format_file_line
+from qoslint.reports.common.prose import append_location, format_amount, format_file_line
 from qoslint.reports.explain.document import (
     AdmissionJson,
     AuthoredJson,

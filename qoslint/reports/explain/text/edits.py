@@ -8,8 +8,8 @@ from operator import itemgetter
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import CPU
-from qoslint.output.documents import QuantitiesJson
-from qoslint.output.prose import format_file_line, format_mebibytes
+from qoslint.reports.common.documents import QuantitiesJson
+from qoslint.reports.common.prose import format_file_line, format_mebibytes
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.edits import CostJson, EditJson, EditSetJson
 from qoslint.reports.explain.text.labels import label_container

@@ -14,8 +14,8 @@ from qoslint.core.text import format_count, join_with_and
 from qoslint.eviction.causes import EvictionCause
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.node_logs import Disruption, KillScope
-from qoslint.output.console import Block, Table, render, styled
-from qoslint.output.prose import BYTE_RESOURCES, format_file_line, format_mebibytes
+from qoslint.reports.common.console import Block, Table, render, styled
+from qoslint.reports.common.prose import BYTE_RESOURCES, format_file_line, format_mebibytes
 from qoslint.reports.explain.eviction_message import (
     AboveLimitDocument,
     ComparedPodJson,

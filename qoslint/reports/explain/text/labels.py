@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from qoslint.output.console import Block, styled
+from qoslint.reports.common.console import Block, styled
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.facts.document import ContainerJson
 

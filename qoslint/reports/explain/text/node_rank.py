@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from qoslint.core.text import join_truncated, join_with_and
-from qoslint.output.console import Block, Table, join, styled
+from qoslint.reports.common.console import Block, Table, join, styled
 from qoslint.reports.explain.workload_rank import SignalRankJson, WorkloadRankJson
 from qoslint.reports.rank.document import RankingRowJson
 from qoslint.reports.rank.prose import (

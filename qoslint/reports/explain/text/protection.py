@@ -8,8 +8,8 @@ from qoslint.cluster.admission.wording import format_size
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.pod import MEMORY
-from qoslint.output.console import Block, Role, join, styled
-from qoslint.output.prose import format_file_line
+from qoslint.reports.common.console import Block, Role, join, styled
+from qoslint.reports.common.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.protection import PriorityAdviceJson, ProtectionJson, ResizeJson
 from qoslint.reports.explain.text.edits import (

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import EPHEMERAL_STORAGE, MEMORY
 from qoslint.k8s.api.quantity import format_bytes
-from qoslint.output.console import Block, Table
-from qoslint.output.prose import (
+from qoslint.reports.common.console import Block, Table
+from qoslint.reports.common.prose import (
     format_amounts,
     format_exact_amount,
     format_exact_amounts,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.output.console import Block, Table
-from qoslint.output.prose import append_location, format_amount
+from qoslint.reports.common.console import Block, Table
+from qoslint.reports.common.prose import append_location, format_amount
 from qoslint.reports.explain.document import AdmissionJson, PodExplanation, WhatIfJson
 from qoslint.reports.explain.edits import EditJson
 from qoslint.reports.explain.text.admission import describe_unknowns, format_rejection

@@ -8,8 +8,8 @@ from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
-from qoslint.output.console import Block, Column, Role, Table, join, render, styled
-from qoslint.output.prose import BYTE_RESOURCES, format_file_line
+from qoslint.reports.common.console import Block, Column, Role, Table, join, render, styled
+from qoslint.reports.common.prose import BYTE_RESOURCES, format_file_line
 from qoslint.reports.explain.document import (
     ExplainDocument,
     PodExplanation,

@@ -1,0 +1,211 @@
+"""What a change leaves unchecked: its own gaps, and the objects that it no longer deploys."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from itertools import chain
+
+from qoslint.cluster.manifests.objects import KubeObject, iter_objects
+from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind, select_notices
+from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.span import FILE_START
+from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
+from qoslint.diff.records import Comparison
+from qoslint.discovery.inference.left_out import name_left_out, report_left_out
+from qoslint.project.gaps.inputs import build_file_gap
+from qoslint.project.selection.types import TargetName, name_target
+from qoslint.project.state import ProjectState
+from qoslint.source.availability import find_stand_in
+from qoslint.source.document import Document, InvalidDocument, parse_valid_documents
+from qoslint.source.locations import locate_field
+
+_CONTEXT_CAUSES = (GapCause.BROKEN_CONTEXT, GapCause.MISSING_CONTEXT, GapCause.INVALID_SNAPSHOT)
+
+
+def select_change_gaps(
+    base: ProjectState, head: ProjectState, losses: Iterable[CoverageLoss]
+) -> list[Gap]:
+    """Return the gaps that a change adds or edits, or that may hide context of what it affects."""
+    # Each old gap excuses one gap at the head, so a second copy is new.
+    known = Counter(gap.identity for gap in _iter_gaps(base))
+    gaps = []
+    for gap in _iter_gaps(head):
+        known[gap.identity] -= 1
+        if known[gap.identity] < 0 or _is_context(gap, head):
+            gaps.append(gap)
+    for loss in losses:
+        if loss.entry_point or not loss.after:  # An unknown pod already has a gap.
+            wording = f"no longer in {loss.old_cluster}"
+            gaps.append(Gap(GapCause.LOST, loss.label, loss.before.file, wording=wording))
+    for notice in _list_new_assumptions(base, head):
+        if notice.may_hide_pods and notice in head.notices:
+            subject = notice.file or ""
+            gaps.append(
+                Gap(GapCause.NEW_CONDITION, subject, notice.file, notice.line, notice.message)
+            )
+    return [*gaps, *_iter_reassigned_entries(base, head)]
+
+
+def _is_context(gap: Gap, head: ProjectState) -> bool:
+    """Return whether even an old gap may hide context of what a change affects."""
+    change = head.selection.change
+    if change and gap.cause in (GapCause.OTHER_TOOL, GapCause.GENERATED_POLICY):
+        # Unless it changed itself, it is selected because it concerns an affected target.
+        return gap.subject not in change.files
+    return gap.cause in _CONTEXT_CAUSES
+
+
+def _iter_gaps(state: ProjectState) -> Iterator[Gap]:
+    yield from state.gaps
+    yield from state.patches.gaps
+    # A full run lists only the main file of a tool, but an edit to a library is unchecked too.
+    listed = {path for gap in state.gaps for path in (gap.subject, *gap.inputs)}
+    for file in state.selected.tool_files:
+        if file not in listed:
+            yield build_file_gap(GapCause.OTHER_TOOL, file, state.loader.tree)
+
+
+def list_uncompared_input(base: ProjectState, head: ProjectState) -> list[str]:
+    """Name the changed targets, files and submodules whose pods one of the revisions lacks."""
+    before, after = set(_iter_unread_input(base)), set(_iter_unread_input(head))
+    return sorted({name for name, _ in before ^ after})
+
+
+def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, str]]:
+    """Yield the name and digest of each unread target, file and submodule."""
+    for gap in state.build_coverage(_iter_gaps(state)).gaps:
+        if gap.cause.kind in ("target", "file") or gap.cause is GapCause.CHANGED_SUBMODULE:
+            yield gap.subject, gap.digest
+
+
+def drop_uncompared_workloads(
+    comparison: Comparison, base: ProjectState, head: ProjectState
+) -> Comparison:
+    """Leave out the workloads that one revision lacks only because of unreadable input."""
+    unread_at_base, unread_at_head = _find_unread_parts(base), _find_unread_parts(head)
+    changes = []
+    for change in comparison.workloads:
+        document = change.subject.workload.object.document
+        if change.after is None and not unread_at_head.isdisjoint(_iter_parts(document, base)):
+            continue
+        if change.before is None and not unread_at_base.isdisjoint(_iter_parts(document, head)):
+            continue
+        changes.append(change)
+    return replace(comparison, workloads=tuple(changes))
+
+
+def _find_unread_parts(state: ProjectState) -> set[TargetName | str]:
+    """Return the targets that do not render, and the files that do not parse."""
+    discovery = state.discovery
+    targets = ((target.name, target.route) for target in discovery.plan.unrendered)
+    broken = (item.source for item in discovery.invalid if item.reason is None)
+    return {*targets, *(source.name or source.path for source in broken)}
+
+
+def _iter_parts(document: Document, state: ProjectState) -> Iterator[TargetName | str]:
+    """Yield the target and file of a document, and of each deployer above the document."""
+    seen = set()
+    current: Document | InvalidDocument | None = document
+    while current is not None and id(current) not in seen:
+        seen.add(id(current))
+        source = current.source
+        yield from (name_target(current), source.name or source.path)
+        parent = source.rendered and source.rendered.declared_by
+        current = state.documents.get(parent) if parent else None
+
+
+def select_coverage_losses(base: ProjectState, head: ProjectState) -> Iterator[CoverageLoss]:
+    """Yield the objects that `head` checks less, if selected at either revision."""
+    plan = head.discovery.plan
+    entry_points = {route.file for route in plan.graph.routes}
+    # A target that is skipped or fails may still deploy its inputs.
+    unloaded: set[str] = set()
+    for target in plan.targets:
+        if target.is_skipped or target.reason:
+            unloaded.update(target.inputs)
+    unloaded.update(part.file for part in plan.skipped)
+
+    def locate(obj: KubeObject) -> Location | None:
+        file = obj.origin_file
+        if obj.is_rendered and file in unloaded:
+            return None
+        if find_stand_in(head.loader.tree, file):  # Nothing shows that the object is gone.
+            return Location(file, FILE_START, exact=False)
+        for document in parse_valid_documents(file, head.read_text(file) or ""):
+            for item in iter_objects(document):
+                if item.kind == obj.kind and item.name in obj.name:  # Kustomize adds affixes.
+                    return Location(file, locate_field(document, ("kind",), FieldPart.ENTRY)[0])
+        return None
+
+    def has_lost_entry_point(obj: KubeObject) -> bool:
+        rendered, entry_point = obj.document.source.rendered, obj.route.file
+        files = set(rendered.inputs if rendered else ()) - {entry_point}
+        is_complete = all(head.read_text(file) is not None for file in files)
+        return is_complete and entry_point not in entry_points
+
+    selected = {obj for item in (*base.clusters, *head.clusters) for obj in item.cluster.objects}
+    for loss in chain(
+        find_lost_workloads(base.all_clusters, head.all_clusters, has_lost_entry_point),
+        find_lost_objects(base.all_clusters, head.all_clusters, locate),
+    ):
+        if loss.before in selected or loss.after in selected:
+            yield loss
+
+
+def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator[Gap]:
+    """Yield each entry point that still exists, but has left a cluster of `base`.
+
+    Clusters are detected from all files, so a new file could otherwise separate existing pods from
+    their LimitRanges, quotas and configured nodes.
+    """
+    graph = head.discovery.plan.graph
+    for route, before in base.discovery.plan.graph.routes.items():
+        if route in graph.routes:
+            routes = [route]
+        elif route.destination or route.variant:
+            continue
+        else:  # The file was deleted, or is now deployed by another entry point.
+            routes = [
+                item.route
+                for item in head.discovery.plan.targets
+                if route.file in (*item.files, *item.inputs)
+            ]
+        if routes and (lost := before.difference(*map(graph.find_clusters, routes))):
+            wording = f"no longer in cluster {min(lost)}"
+            yield Gap(GapCause.LEFT_CLUSTER, route.file, route.file, wording=wording)
+
+
+def select_change_notices(
+    notices: tuple[Notice, ...], base: ProjectState, head: ProjectState
+) -> Iterator[Notice]:
+    """Yield the notices, making the rendering assumptions that a change adds visible.
+
+    A hint about the configuration is left to the full run, unless the change causes the hint.
+    """
+    new = _list_new_assumptions(base, head)
+    left_out = head.selected.left_out
+    summaries = [item for item in report_left_out(left_out) if item.kind is NoticeKind.HINT]
+    for notice in notices:
+        if notice in summaries:
+            yield name_left_out(left_out)
+        elif notice in new and not notice.may_hide_pods:  # The others are gaps.
+            yield replace(notice, kind=NoticeKind.HINT)
+        elif notice.kind is not NoticeKind.HINT or notice not in base.discovery.assumptions:
+            yield notice
+
+
+def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice]:
+    """Return the assumptions that a change adds, and does not merely move to another file."""
+    before = select_notices(base.discovery.assumptions)
+    after = select_notices(head.discovery.assumptions)
+    added = Counter(notice.message for notice in after)
+    added -= Counter(notice.message for notice in before)
+    old_places = {(notice.message, notice.file) for notice in before}
+    new = []
+    for notice in after:
+        is_new = notice.message in added and (notice.message, notice.file) not in old_places
+        if is_new and notice.kind is NoticeKind.ASSUMPTION:
+            new.append(notice)
+    return new

@@ -1,0 +1,391 @@
+"""`check --since` and `--staged`: the findings that a change is responsible for.
+
+A finding is reported if it is new, if its severity rose, or if the change edits its line or an
+input of its failed target. Rules about changes, such as the rule for broken references, run with
+the head. So after a LimitRange's maximum is lowered, the newly rejected pods are reported, although
+their files did not change. A pod that was already rejected is not reported.
+
+A merge is checked against each parent, and a change to the configuration under each version.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import NamedTuple
+
+from qoslint.core.errors import QoslintError
+from qoslint.core.findings import (
+    Finding,
+    Notice,
+    Report,
+    Severity,
+    fold_chart_defaults,
+    select_gaps,
+)
+from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.text import format_count, join_truncated
+from qoslint.core.verdicts import History
+from qoslint.engine.deduplication import ViolationGroups, build_findings
+from qoslint.engine.kinds import Input
+from qoslint.engine.runner import Violation
+from qoslint.engine.suppression.filtering import filter_suppression_rules
+from qoslint.gate.causing_edits import EditFinder
+from qoslint.gate.comparison import ComparedRevisions, compare_revisions
+from qoslint.gate.findings import RepairedInput, is_touched, list_new_groups
+from qoslint.gate.gaps import select_change_gaps, select_change_notices
+from qoslint.gate.history import BaseEvidence
+from qoslint.gate.overlap import list_explained_groups
+from qoslint.gate.revisions import RevisionPair, Revisions
+from qoslint.gate.suppression_audit import AuditedChange, report_new_suppressions
+from qoslint.gate.unchanged_releases import find_unchanged_releases
+from qoslint.gate.upgrades import report_uncompared_upgrades
+from qoslint.project.check import CheckResult, RuleRun, build_report, run_rules, trace_findings
+from qoslint.project.load import load_run
+from qoslint.project.run_spec import Needs
+from qoslint.project.selection.types import TargetName
+from qoslint.rendering.shared_renders import SharedRenders
+
+
+class ChangeCheckResult(NamedTuple):
+    """The findings of a change, and the unfiltered report of the head revision."""
+
+    result: CheckResult
+    full_report: Report
+    """The head's report, without the rules that compare revisions."""
+    compared: ComparedRevisions
+
+    def select_change_findings(self) -> Report:
+        """Return the part of the report that only a comparison finds, and `full_report` lacks."""
+        report, known = self.result.report, set(map(_identify, self.full_report.findings))
+        findings = tuple(item for item in report.findings if _identify(item) not in known)
+        return replace(report, findings=findings)
+
+
+def check_change(revisions: Revisions, cluster: str, needs: Needs) -> ChangeCheckResult:
+    """Check a change against all its parents, under all the configurations that apply."""
+    shared = SharedRenders()
+    checked = _check_against_parents(revisions.pairs, cluster, needs, shared)
+    if not revisions.own_pairs:
+        return checked
+    try:
+        own = _check_against_parents(revisions.own_pairs, cluster, needs, shared)
+    except QoslintError as error:
+        report = replace(checked.result.report, config_error=f"at the change: {error}")
+        return checked._replace(result=replace(checked.result, report=report))
+    return checked._replace(result=_combine(checked, own.result, revisions.config_from))
+
+
+def _check_against_parents(
+    pairs: Sequence[RevisionPair], cluster: str, needs: Needs, shared: SharedRenders
+) -> ChangeCheckResult:
+    """Keep what is new to every parent. The result describes the first parent."""
+    first, *others = (_check_against(pair, cluster, needs, shared) for pair in pairs)
+    report = first.result.report
+    for other in (item.result.report for item in others):
+        keys = set(chain.from_iterable(finding.occurrences for finding in other.findings))
+        identities = {gap.identity for gap in other.coverage.gaps}
+        gaps = [gap for gap in report.coverage.gaps if gap.identity in identities]
+        report = replace(
+            report,
+            findings=tuple(item for item in report.findings if keys.intersection(item.occurrences)),
+            coverage=first.compared.head.build_coverage(gaps),
+        )
+    return first._replace(result=replace(first.result, report=report))
+
+
+def _check_against(
+    pair: RevisionPair, cluster: str, needs: Needs, shared: SharedRenders
+) -> ChangeCheckResult:
+    compared = compare_revisions(pair, load_run(pair.build_run_spec(cluster, needs), shared))
+    base, head = compared.base, compared.head
+
+    unchanged = find_unchanged_releases(compared)
+    run = run_rules(head, head.run_spec.rules, compared.build_check_input(), unchanged)
+    base_groups = _run_rules_at_base(run.baseline_match.new, compared, unchanged)
+    reported = _iter_possibly_reported(run.baseline_match.new, base_groups, compared)
+    run = trace_findings(run, reported, head)
+    result = build_report(run, head)
+    compared_findings = _compare_findings(
+        result.report.findings, run.baseline_match.new, base_groups, compared
+    )
+    selected, omissions = _select_findings(compared_findings, compared)
+    findings = [item.finding for item in selected]
+    gaps = select_change_gaps(base, head, compared.losses)
+    gaps += select_gaps(run.remarks)
+    gaps += list(_iter_lowered_errors(findings, gaps))
+    report = replace(
+        result.report,
+        findings=_drop_superseded(findings, _list_change_rules(run)),
+        notices=(
+            *omissions,
+            *report_uncompared_upgrades(base, head),
+            *select_change_notices(result.report.notices, base, head),
+        ),
+        coverage=head.build_coverage(gaps),
+        is_change=True,
+        overview=compared.build_overview(),
+        config_error=pair.head.config_error,
+    )
+
+    audited = AuditedChange(
+        base_name=pair.base.revision.label,
+        base_config=pair.base.config,
+        base_state=base,
+        head_config=pair.head.own_config or pair.head.config,
+        head_state=head,
+        head_run=run,
+        touches=compared.files.is_near_edit_or_indent,
+    )
+    gated = report_new_suppressions(replace(result, report=report), audited)
+    gated = _add_causing_edits(gated, selected, compared)
+    return ChangeCheckResult(gated, _drop_change_rules(result.report, run), compared)
+
+
+class _ComparedFinding(NamedTuple):
+    """A finding at the head, and how it relates to the change."""
+
+    finding: Finding
+    violations: Sequence[Violation]
+    is_edited: bool
+    is_new: bool
+
+
+def _add_causing_edits(
+    result: CheckResult, selected: Sequence[_ComparedFinding], compared: ComparedRevisions
+) -> CheckResult:
+    finder, head = EditFinder(compared), compared.head
+    violations = {_identify(item.finding): item.violations for item in selected}
+    findings, texts = [], dict(result.texts)
+    for finding in result.report.findings:
+        edit = finder.find(finding.location, violations.get(_identify(finding), ()))
+        findings.append(replace(finding, causing_edit=edit))
+        if edit and edit.line and edit.file not in texts and not head.is_secret(edit.file):
+            texts[edit.file] = head.read_text(edit.file) or ""
+    return CheckResult(replace(result.report, findings=tuple(findings)), texts)
+
+
+def _select_findings(
+    findings: Iterable[_ComparedFinding], compared: ComparedRevisions
+) -> tuple[list[_ComparedFinding], list[Notice]]:
+    """Keep the findings that the change touches or the base lacks, and count the rest."""
+    repaired = RepairedInput(compared)
+    reported, existing, uncovered = [], [], []
+    for item in findings:
+        is_minor = item.finding.severity is not Severity.ERROR
+        if not (item.is_edited or item.is_new):
+            existing.append(item.finding)
+        elif is_minor and not item.is_edited and repaired.is_uncovered(item.violations):
+            uncovered.append(item.finding)
+        else:
+            reported.append(item)
+
+    selected = []
+    explained = list_explained_groups([item.violations for item in reported], compared)
+    for item, is_explained in zip(reported, explained, strict=True):
+        if not is_explained:
+            selected.append(item)
+    shown = [item.finding for item in selected]
+
+    notices = []
+    if uncovered:
+        count = format_count(len(fold_chart_defaults(uncovered)), "older finding")
+        names = join_truncated(repaired.names)
+        notices.append(
+            Notice(f"Repairing {names} uncovers {count}. Run `qoslint check` for the list.")
+        )
+    # All notes on chart defaults count as one, which is not hidden if any of them is shown.
+    omitted = len(fold_chart_defaults(shown + existing)) - len(fold_chart_defaults(shown))
+    if omitted:
+        count = format_count(omitted, "existing finding")
+        base_name = compared.pair.base.revision.label
+        notices.append(Notice(f"{count} hidden (unchanged since {base_name})."))
+    return selected, notices
+
+
+def _iter_possibly_reported(
+    groups: ViolationGroups, base_groups: ViolationGroups, compared: ComparedRevisions
+) -> Iterator[Violation]:
+    """Yield the violations of each finding that is new, edited, or no longer an error."""
+    is_new = list_new_groups(groups, base_groups, compared)
+    was_error = _list_former_errors(groups, base_groups, compared)
+    for index, group in enumerate(groups):
+        is_lowered = _is_lowered_by_change(group, was_error=was_error[index])
+        if is_new[index] or is_lowered or is_touched(group, compared):
+            yield from group
+
+
+def _compare_findings(
+    findings: Sequence[Finding],
+    groups: ViolationGroups,
+    base_groups: ViolationGroups,
+    compared: ComparedRevisions,
+) -> Iterator[_ComparedFinding]:
+    """Match the findings with those of the base. `groups` has the violations of each finding."""
+    touched = [is_touched(group, compared) for group in groups]
+    is_new = list_new_groups(groups, base_groups, compared)
+    was_error = _list_former_errors(groups, base_groups, compared)
+
+    evidence = BaseEvidence(compared.base, compared.head, compared.files)
+    for index, (finding, group) in enumerate(zip(findings, groups, strict=True)):
+        if is_new[index] and _is_lowered(group):
+            # If it worked at the base, a doubt may not be the cause. Decide the verdict again.
+            group = [evidence.complete_violation(violation) for violation in group]
+            [decided] = build_findings([group], compared.head.documents)
+            finding = replace(
+                finding, severity=decided.severity, help=decided.help, wording=decided.wording
+            )
+        if _is_lowered_by_change(group, was_error=was_error[index]):
+            keys = {(GapCause.LOWERED_ERROR, label) for label in finding.objects}
+            finding = replace(finding, gaps=finding.gaps | keys)
+            touched[index] = True  # The edit is the doubt, wherever it is written.
+        yield _ComparedFinding(finding, group, touched[index], is_new[index])
+
+
+def _list_former_errors(
+    groups: ViolationGroups, base_groups: ViolationGroups, compared: ComparedRevisions
+) -> list[bool]:
+    """Return, for each finding, whether the base has all its occurrences as errors."""
+    base_errors = [_select_errors(group) for group in base_groups]
+    return [not is_absent for is_absent in list_new_groups(groups, base_errors, compared)]
+
+
+def _select_errors(violations: Sequence[Violation]) -> list[Violation]:
+    return [violation for violation in violations if violation.severity is Severity.ERROR]
+
+
+def _is_lowered(group: Sequence[Violation]) -> bool:
+    return any(violation.verdict.explanation for violation in group)
+
+
+def _is_lowered_by_change(group: Sequence[Violation], *, was_error: bool) -> bool:
+    """Return whether a finding would be an error without a doubt that the change adds."""
+    if _select_errors(group):
+        return False
+    for violation in group:
+        evidence, doubt = violation.evidence, violation.verdict.doubt
+        if evidence is None or doubt is None:
+            continue
+        if was_error or (evidence.history is History.BROKEN and evidence.is_new(doubt)):
+            return True
+    return False
+
+
+def _iter_lowered_errors(findings: Sequence[Finding], gaps: Sequence[Gap]) -> Iterator[Gap]:
+    """Yield a gap for each error that the change lowers, unless its subject already has one."""
+    subjects = {gap.subject for gap in gaps}
+    for finding in findings:
+        file, line = finding.location.file, finding.location.span.start.line
+        for cause, subject in sorted(finding.gaps):
+            if cause is GapCause.LOWERED_ERROR and subject not in subjects:
+                subjects.add(subject)
+                yield Gap(cause, subject, file, line)
+
+
+def _run_rules_at_base(
+    groups: ViolationGroups, compared: ComparedRevisions, unchanged: Collection[TargetName]
+) -> ViolationGroups:
+    """Run the rules that have findings at the head, if the base's configuration selects them."""
+    codes = set()
+    for group in groups:
+        # An edited finding is always reported, so the base matters only for its severity.
+        if not is_touched(group, compared) or _is_lowered(group):
+            codes.add(group[0].rule.page.code)
+    base = compared.base
+    all_rules = [
+        rule for rule in base.run_spec.rules if rule.check.kind.requires is not Input.CHANGE
+    ]
+    rules = [rule for rule in all_rules if rule.page.code in codes]
+    # Whether a suppression is used depends on the findings of all other rules.
+    if any(filter_suppression_rules(rules)):
+        rules = all_rules
+    if not rules:
+        return ()
+    return run_rules(base, rules, unchanged_releases=unchanged).baseline_match.new
+
+
+def _list_change_rules(run: RuleRun) -> set[str]:
+    return {rule.page.code for rule in run.rules if rule.check.kind.requires is Input.CHANGE}
+
+
+def _drop_change_rules(report: Report, run: RuleRun) -> Report:
+    codes = _list_change_rules(run)
+    return replace(
+        report,
+        findings=tuple(item for item in report.findings if item.rule not in codes),
+        rules=tuple(item for item in report.rules if item.code not in codes),
+    )
+
+
+def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tuple[Finding, ...]:
+    """Drop the warnings and notes about a field for which a rule about changes has an error.
+
+    Also drop the failure of a target that lacks a path, if a rule about changes explains the path.
+    """
+    failing: set[tuple[str, str]] = set()
+    for finding in findings:
+        if finding.rule in codes and finding.severity is Severity.ERROR:
+            failing |= _list_fields(finding)
+    kept, dropped = [], []
+    for finding in findings:
+        is_failed_target = not finding.field and finding.rule not in codes
+        may_give_way = finding.severity is not Severity.ERROR or is_failed_target
+        if may_give_way and _list_fields(finding) <= failing:
+            dropped.append(finding)
+        else:
+            kept.append(finding)
+    for index, finding in enumerate(kept):
+        if finding.rule in codes:
+            kept[index] = _inherit_gaps(finding, dropped)
+    return tuple(kept)
+
+
+def _inherit_gaps(finding: Finding, dropped: Iterable[Finding]) -> Finding:
+    """Let a finding report the gaps of those that it replaces, so that the text has each once."""
+    fields, gaps = _list_fields(finding), finding.gaps
+    for other in dropped:
+        if other.gaps and not fields.isdisjoint(_list_fields(other)):
+            gaps |= other.gaps
+    return replace(finding, gaps=gaps)
+
+
+def _list_fields(finding: Finding) -> set[tuple[str, str]]:
+    return {(key.object, key.field) for key in finding.occurrences}
+
+
+def _combine(trusted: ChangeCheckResult, own: CheckResult, config_from: str) -> CheckResult:
+    """Join the results under both configurations, and mark the findings of only one."""
+    first, second = trusted.result.report, own.report
+    rules = {rule.code: rule for rule in (*second.rules, *first.rules)}
+
+    def mark(finding: Finding, remark: str) -> Finding:
+        general, wording = rules[finding.rule].help, finding.wording
+        if wording:
+            wording = replace(wording, advice=f"{wording.advice or general} {remark}")
+        return replace(finding, help=f"{finding.help or general} {remark}", wording=wording)
+
+    old_only = f"Found only with the configuration and context of {config_from}."
+    if all(finding.severity is not Severity.ERROR for finding in second.findings):
+        old_only += " To use the new configuration, merge it in a separate pull request first."
+    in_first, in_second = set(map(_identify, first.findings)), set(map(_identify, second.findings))
+    findings = []
+    for item in first.findings:
+        findings.append(item if _identify(item) in in_second else mark(item, old_only))
+    for item in second.findings:
+        if _identify(item) not in in_first:
+            findings.append(mark(item, "Found only with this change's configuration and context."))
+    known_gaps = {gap.identity for gap in first.coverage.gaps}
+    added_gaps = [gap for gap in second.coverage.gaps if gap.identity not in known_gaps]
+    report = replace(
+        first,
+        findings=tuple(findings),
+        rules=tuple(rules[code] for code in sorted(rules)),
+        failed_checks=(*first.failed_checks, *second.failed_checks),
+        coverage=trusted.compared.head.build_coverage([*first.coverage.gaps, *added_gaps]),
+    )
+    return CheckResult(report, {**trusted.result.texts, **own.texts})
+
+
+def _identify(finding: Finding) -> object:
+    return finding.rule, finding.severity, finding.location, frozenset(finding.objects)

@@ -1,1 +1,0 @@
-"""The formats of findings, and the console."""

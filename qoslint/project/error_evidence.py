@@ -1,0 +1,164 @@
+"""The evidence that the project has about each error, from which `core.verdicts` decides."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+
+from qoslint.cluster.assembly.spec import build_kind_filter
+from qoslint.config.rule_pages import RuleTrait
+from qoslint.core.doubts import ASSUMED_VERSION, Doubt, DoubtKind, Doubts
+from qoslint.core.findings import FieldRef, Severity
+from qoslint.core.span import get_at_path
+from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault
+from qoslint.discovery.inference.deployment_status import DeploymentStatuses
+from qoslint.discovery.targets import TargetStatus
+from qoslint.engine.kinds import Input
+from qoslint.engine.runner import Violation
+from qoslint.project.selection.footprint import collect_context_paths
+from qoslint.project.selection.types import TargetName, get_route, name_target
+from qoslint.project.state import ProjectState
+from qoslint.source.document import Document, InvalidDocument, Route
+from qoslint.source.paths import PathSet
+
+_INVALID_OBJECT_RULES = ("QOS213", "QOS214")
+_TEMPLATE_DEFAULTS = Doubt(
+    DoubtKind.GUESSED_VALUES,
+    "it rests on the default of a Template's parameter",
+    "pipe the output of `oc process` to `qoslint check -`",
+)
+
+
+class ErrorEvidence:
+    """The status and the doubts of the objects and failures of one revision."""
+
+    def __init__(self, state: ProjectState) -> None:
+        """Store the state. Nothing is computed unless there is an error."""
+        self._state = state
+        self._deployment_statuses = DeploymentStatuses(
+            state.discovery.plan.graph, frozenset(state.selection.paths)
+        )
+
+    def apply(self, violation: Violation) -> Violation:
+        """Return the violation with its evidence, and so with its verdict."""
+        rule = violation.rule
+        # The user's choice is final, and a rule about changes has the base as its own evidence.
+        is_final = rule.configured_severity or rule.check.kind.requires is Input.CHANGE
+        if violation.severity is not Severity.ERROR or is_final:
+            return violation
+        document = find_subject_document(violation, self._state)
+        if isinstance(document, InvalidDocument):
+            guesses = self._find_guesses(get_route(document)) if document.depends_on_values else ()
+            evidence = self._drop_stated_version(document.evidence, get_route(document))
+            return violation.with_evidence(evidence.add_doubts(*guesses))
+        fault = Fault.INVALID_OBJECT if rule.page.code in _INVALID_OBJECT_RULES else Fault.RESOURCES
+        evidence = Evidence(fault, doubts=violation.doubts)
+        if document is not None:
+            is_only_input = self._inputs <= {_identify_input(*name_target(document))}
+            evidence = evidence._replace(
+                deployment_status=self._find_deployment_status(document),
+                is_only_input=is_only_input,
+            )
+            if RuleTrait.ADMISSION in rule.page.traits:
+                evidence = evidence.add_doubts(*self._iter_doubts(document, violation.ref, fault))
+        return violation.with_evidence(evidence)
+
+    def _drop_stated_version(self, evidence: Evidence, route: Route) -> Evidence:
+        """Remove the doubt about the Kubernetes version, if a cluster of the route states one."""
+        router = self._state.selector.router
+        specs = filter(None, map(router.find_spec, router.find_names(route)))
+        if not any(spec.is_version_stated for spec in specs):
+            return evidence
+        return evidence._replace(
+            doubts=tuple(item for item in evidence.doubts if item != ASSUMED_VERSION)
+        )
+
+    def _find_deployment_status(self, document: Document) -> DeploymentStatus:
+        source = document.source
+        target = self._targets.get(name_target(document))
+        if target and target.definition and source.rendered:
+            return self._deployment_statuses.find_for_target(
+                target.definition, source.rendered.inputs
+            )
+        # The configuration names the rest, such as snapshots, context and node profiles.
+        is_discovered = source.path in self._files and not self._context.contains(source.path)
+        return (
+            self._deployment_statuses.find_for_file(source.path)
+            if is_discovered
+            else DeploymentStatus.DEPLOYED
+        )
+
+    def _iter_doubts(self, document: Document, ref: FieldRef, fault: Fault) -> Iterator[Doubt]:
+        yield from self._find_guesses(document.source.route)
+        if _has_template_parameter(document, ref):
+            yield _TEMPLATE_DEFAULTS
+        # Values that qoslint cannot read may fill a blank, but what is written here is deployed.
+        is_blank = not get_at_path(document.data, (*ref.object.root, *ref.path))
+        if document.source.rendered and (is_blank or fault is Fault.RESOURCES):
+            yield from document.source.rendered.doubts
+
+    def _find_guesses(self, route: Route) -> Doubts:
+        if route not in self._guessed_routes:
+            return ()
+        reason = f"the values are guessed, and {self._guessed_routes[route]} may set others"
+        return (Doubt(DoubtKind.GUESSED_VALUES, reason, "list them under `charts`"),)
+
+    @cached_property
+    def _guessed_routes(self) -> Mapping[Route, str]:
+        return self._state.discovery.guessed_routes
+
+    @cached_property
+    def _targets(self) -> Mapping[TargetName, TargetStatus]:
+        targets = self._state.discovery.plan.targets
+        return {(target.name, target.route): target for target in targets if target.definition}
+
+    @cached_property
+    def _inputs(self) -> set[TargetName]:
+        """The targets that render, and the directories with plain manifests that affect pods."""
+        config = self._state.config
+        relevant = build_kind_filter(config.plugins.kinds, config.clusters).relevant
+        inputs = set()
+        for part in self._state.discovery.plan.parts:
+            if part.target is None and part.summary.has_any_kind(relevant):
+                inputs.add(_identify_input("", part.route))
+            elif part.target and part.target.reason is None:
+                inputs.add(_identify_input(part.target.name, part.route))
+        return inputs
+
+    @cached_property
+    def _files(self) -> set[str]:
+        configured = {document.source.path for document in self._state.config.extra_documents}
+        return set(self._state.discovery.files) - configured
+
+    @cached_property
+    def _context(self) -> PathSet:
+        return collect_context_paths(self._state.config)
+
+
+def find_subject_document(
+    violation: Violation, state: ProjectState
+) -> Document | InvalidDocument | None:
+    """Return the document that a violation harms, which need not be the one that it points at."""
+    if evaluated := violation.affected.evaluated:
+        return evaluated.workload.object.document
+    key = violation.ref.object.source, violation.ref.object.document
+    for failure in state.broken_context:
+        if (failure.source.id, failure.number) == key:
+            return failure
+    return state.documents.get(key)
+
+
+def _identify_input(name: str, route: Route) -> TargetName:
+    """Return the identity of a target. The plain manifests of a directory count as one."""
+    return (name, route) if name else ("", Route(posixpath.dirname(route.file)))
+
+
+def _has_template_parameter(document: Document, ref: FieldRef) -> bool:
+    """Return whether a parameter of an OpenShift Template reaches a field."""
+    if ref.object.root[:1] != ("objects",):
+        return False
+    path = ref.path
+    if "resources" in path:  # A request can be rejected because of the limit beside it.
+        path = path[: path.index("resources") + 1]
+    return "${" in str(get_at_path(document.data, (*ref.object.root, *path)))

@@ -1,0 +1,113 @@
+"""The loader of one revision: its scanner, its remote sources and its external context."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+
+from qoslint.cluster.assembly.spec import build_kind_filter
+from qoslint.core.errors import UsageError
+from qoslint.core.findings import select_notices
+from qoslint.discovery.plan.scanner import Scanner
+from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import Part
+from qoslint.project.external_context import read_external_context, replace_with_trusted_context
+from qoslint.project.fetching import Fetcher, FetchMode
+from qoslint.project.run_spec import RunSpec
+from qoslint.rendering.shared_renders import SharedRenders
+from qoslint.source.paths import PathSet
+from qoslint.source.worktree import WorkTree
+
+
+class RevisionLoader:
+    """A revision whose plan is known after `discover`, although not every part is loaded."""
+
+    scanner: Scanner
+    discovery: Discovery
+    """What is loaded so far."""
+
+    def __init__(
+        self, run_spec: RunSpec, wanted: PathSet, shared: SharedRenders, mode: FetchMode = "missing"
+    ) -> None:
+        """Store the arguments. The targets declared under `wanted` are loaded at once."""
+        config = run_spec.config
+        self.run_spec = run_spec
+        self.tree = run_spec.tree or WorkTree(config.root, stdin=config.stdin)
+        self.fetcher = Fetcher(
+            self.tree, run_spec.selection.paths, config.rendering, mode, shared.waiting
+        )
+        self._wanted = wanted
+        self._shared = shared
+        self._remotes = dict(config.rendering.remotes)
+        self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
+
+    def discover(self) -> Discovery:
+        """Find all targets and their clusters, with the remote sources that are fetched so far."""
+        config, named = self.run_spec.config, self.run_spec.selection.paths
+        paths = [*named, *config.context_paths]
+        if config.directory is not None:
+            project_paths = (config.directory, *config.rendering.cluster_paths)
+            paths += (path for path in project_paths if os.path.lexists(self.tree.root / path))
+        options = config.rendering._replace(
+            mounts=self.fetcher.mounts, wanted=self._wanted, remotes=self._remotes
+        )
+        self.scanner = Scanner(
+            self.tree, paths, self._kind_filter, options, self._shared, frozenset(named)
+        )
+        self._read_external_context()
+        self._update(self.scanner.discover())
+        return self.discovery
+
+    def keep_assumed_remotes(self, base: Discovery) -> None:
+        """Discover again if `base` took a URL for this repository, and this revision does not.
+
+        The evidence for such a URL is that its paths exist here. A change that deletes those paths
+        breaks their deployers, and does not make the URL another repository.
+        """
+        known = self._remotes | _find_assumed_remotes(self.discovery)
+        lost = {url: root for url, root in _find_assumed_remotes(base).items() if url not in known}
+        if lost:
+            self._remotes = self._remotes | lost
+            self.discover()
+
+    def fetch_missing(self) -> bool:
+        """Fetch what `discovery` lacks. If the result is True, call `discover` again.
+
+        Raises:
+            UsageError: A PATH argument is a chart that cannot be fetched, or the lock is stale.
+        """
+        failures = self.fetcher.mounts.errors
+        known = len(failures)
+        has_arrivals = self.fetcher.fetch_missing(self.discovery)
+        for release in self.run_spec.config.rendering.remote_releases:
+            source = release.chart.source
+            if not release.declaration and source and source.id in failures:
+                raise UsageError(f"cannot fetch {source.title}: {failures[source.id].message}")
+        if len(failures) > known and not has_arrivals:
+            self._read_external_context()
+            self._update(self.scanner.describe())
+        return has_arrivals
+
+    def _read_external_context(self) -> None:
+        config = self.run_spec.config
+        options = config.rendering._replace(mounts=self.fetcher.mounts)
+        self._external = read_external_context(
+            config.external_context, self._kind_filter, options, self._shared
+        )
+
+    def load_parts(self, parts: Iterable[Part]) -> None:
+        """Add the documents of skipped parts to `discovery`."""
+        self._update(self.scanner.load([part.key for part in parts]))
+
+    def _update(self, found: Discovery) -> None:
+        self.discovery = self._external.add_to(found).add_notices(self.fetcher.notices)
+
+    def use_trusted_context(self) -> Discovery:
+        """Return what is loaded, with the `context` files from the revision of --config-from."""
+        config = self.run_spec.config
+        return replace_with_trusted_context(self.discovery, config, self._kind_filter, self._shared)
+
+
+def _find_assumed_remotes(discovery: Discovery) -> dict[str, str]:
+    notices = select_notices(discovery.assumptions)
+    return dict(notice.assumed_remote for notice in notices if notice.assumed_remote)

@@ -1,0 +1,93 @@
+"""The run spec: what a command selects, and what its rules and its output need."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from qoslint.config.loader import Config
+from qoslint.engine.kinds import CheckKind, Extent, Input
+from qoslint.engine.registry import Rule, filter_runnable, select_rules
+from qoslint.project.selection.types import Selection
+from qoslint.renderers.summary import TargetSummary
+from qoslint.source.paths import is_under_any
+from qoslint.source.worktree import WorkTree
+
+
+@dataclass(frozen=True)
+class Needs:
+    """What the output of a command needs."""
+
+    extent: Extent = Extent.OBJECT
+    """How much the output reads around the selected objects. A ranking reads their clusters."""
+    all_lines: bool = True
+    """The line of every finding. The default text only counts most missing requests."""
+    unchanged: bool = False
+    """In a comparison, also the results that the change cannot affect."""
+
+
+RANKING_NEEDS = Needs(Extent.CLUSTER, unchanged=True)
+"""The needs of a ranking, a diff or the HTML report."""
+
+
+@dataclass(frozen=True)
+class RunSpec:
+    """All that `load_run` needs to know about a command."""
+
+    config: Config
+    selection: Selection = field(default_factory=Selection)
+    needs: Needs = Needs()
+    tree: WorkTree | None = None
+    """None for the files on disk and standard input."""
+    base: RunSpec | None = None
+    """The same run at the revision to compare with."""
+
+    @property
+    def has_all_paths(self) -> bool:
+        """Whether the selected paths cover the project."""
+        return is_under_any(self.selection.paths, self.config.directory or ".")
+
+    @cached_property
+    def rules(self) -> tuple[Rule, ...]:
+        """The selected rules that have their input."""
+        config, inputs = self.config, set()
+        if config.usage or config.snapshots:
+            inputs.add(Input.USAGE)
+        if self.base or self.selection.change:
+            inputs.add(Input.CHANGE)
+        return filter_runnable(select_rules(config.rules, config.plugins.rule_packs), inputs)
+
+    def find_extent(self, contents: Collection[TargetSummary] = ()) -> Extent:
+        """Return how much the run reads, if the project has targets with these contents."""
+        config = self.config
+        # Usage is matched against all workloads, and any target can make the lock file stale.
+        if config.usage or config.snapshots or config.rendering.fetch.locked:
+            return Extent.PROJECT
+        extent = self.needs.extent
+        if any(spec.complete for spec in config.clusters):
+            # Any target that fails makes a missing class uncertain.
+            extent = max(extent, Extent.CLUSTER)
+        for wider in Extent:
+            if wider > extent and self.reads(wider, contents):
+                extent = wider
+        return extent
+
+    def reads(self, extent: Extent, contents: Collection[TargetSummary]) -> bool:
+        """Return whether a rule reads exactly this extent, given targets with these contents."""
+        for summary in (TargetSummary(), *contents):
+            key = summary.kinds, summary.keywords  # A condition tests nothing else.
+            if key not in self._extents:
+                kinds = (kind for kind in self._kinds if kind.condition(self.config, summary))
+                self._extents[key] = {kind.reads for kind in kinds}
+            if extent in self._extents[key]:
+                return True
+        return False
+
+    @cached_property
+    def _extents(self) -> dict[object, set[Extent]]:
+        return {}
+
+    @cached_property
+    def _kinds(self) -> set[CheckKind]:
+        return {rule.check.kind for rule in self.rules}

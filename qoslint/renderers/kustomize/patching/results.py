@@ -1,0 +1,113 @@
+"""The results of the marked patches of a build, read from its output."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from qoslint.core.fields import get_str
+from qoslint.core.serialization import compute_digest
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.kustomize.patching.dropped import iter_dropped_settings
+from qoslint.renderers.kustomize.patching.markers import (
+    Marker,
+    Patch,
+    build_tripwire,
+    find_markers,
+    remove_markers,
+)
+from qoslint.renderers.kustomize.patching.nearest import describe_target, explain_miss
+from qoslint.renderers.kustomize.patching.writes import build_setting, iter_settings
+from qoslint.renderers.records import DroppedSettings, PatchResult, PatchSetting
+from qoslint.source.document import try_load_yaml
+from qoslint.source.remote import is_mounted
+
+_MAX_TRIPWIRE_BUILDS = 10
+
+
+def is_reportable(patch: Patch) -> bool:
+    """Return whether it is a finding if a patch selects nothing."""
+    is_editable = patch.owner is None or not is_mounted(patch.owner.source.path)
+    return patch.target is not None and patch.has_setting and is_editable
+
+
+def run_tripwires(
+    patches: Mapping[int, Patch], build: Callable[[Sequence[Marker]], object]
+) -> dict[int, bool | None]:
+    """Return whether each patch selects an object, or None. `build` raises RenderError.
+
+    A build stops at the first tripwire that selects anything, so each of those takes one build.
+    """
+    remaining = dict(patches)
+    verdicts: dict[int, bool | None] = dict.fromkeys(patches)
+    for _ in range(min(len(patches), _MAX_TRIPWIRE_BUILDS)):
+        try:
+            build([build_tripwire(patch, number) for number, patch in remaining.items()])
+        except RenderError as error:
+            tripped = set(find_markers(error.message))
+            if len(tripped) != 1:
+                break
+            del remaining[min(tripped)]
+            verdicts[min(tripped)] = True
+        else:
+            return verdicts | dict.fromkeys(remaining, False)
+    return verdicts
+
+
+def iter_patch_results(
+    patches: Sequence[Patch],
+    verdicts: Mapping[int, bool | None],
+    texts: Sequence[str],
+    read_source: Callable[[int], object],
+) -> Iterator[PatchResult]:
+    """Yield a result for each patch that has a verdict or drops a setting.
+
+    `texts` has the built documents with their markers. `read_source` returns the object at an index
+    as it is written, or None.
+    """
+    dropped: dict[int, list[DroppedSettings]] = defaultdict(list)
+    may_drop = {number for number, patch in enumerate(patches) if patch.replacements}
+    for index, text in enumerate(texts if may_drop else ()):
+        applied = {number: patches[number] for number in find_markers(text)}
+        if not may_drop.isdisjoint(applied):
+            built = try_load_yaml(remove_markers(text))
+            for number, item in iter_dropped_settings(read_source(index), built, applied):
+                dropped[number].append(item)
+    has_selector = any(not get_str(patches[number].target, "name") for number in verdicts)
+    selected = _index_selected_objects(texts) if has_selector else {}
+    for number, patch in enumerate(patches):
+        if number not in verdicts and number not in dropped:
+            continue
+        selects, target = verdicts.get(number, True), patch.target or {}
+        yield PatchResult(
+            file=patch.owner.source.path if patch.owner else "",
+            field=patch.field,
+            target=describe_target(target),
+            settings=_list_settings(patch),
+            digest=compute_digest(patch.text),
+            selects=selects,
+            advice=explain_miss(target, texts, read_source) if selects is False else "",
+            is_shared=get_str(patch.owner and patch.owner.data, "kind")
+            not in ("", "Kustomization"),
+            dropped=tuple(dropped[number]),
+            has_name=bool(get_str(target, "name")),
+            selected=tuple(selected.get(number, ())),
+        )
+
+
+def _index_selected_objects(texts: Sequence[str]) -> Mapping[int, list[tuple[str, str]]]:
+    """Return the kinds and names of the marked objects, by the number of the patch."""
+    selected = defaultdict(list)
+    for text in texts:
+        if numbers := list(find_markers(text)):
+            built = try_load_yaml(remove_markers(text))
+            for number in numbers:
+                selected[number].append(
+                    (get_str(built, "kind"), get_str(built, "metadata", "name"))
+                )
+    return selected
+
+
+def _list_settings(patch: Patch) -> tuple[PatchSetting, ...]:
+    found = (item for write in patch.writes for item in iter_settings(write.value, write.path))
+    return tuple(dict.fromkeys(build_setting(*item) for item in found))

@@ -1,0 +1,254 @@
+"""The leaf values of a build's inputs, which are the possible sources of built fields."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from itertools import islice
+from pathlib import Path
+from typing import NamedTuple
+
+from qoslint.core.fields import get_str
+from qoslint.core.findings import FieldPart, Location
+from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
+from qoslint.renderers.kustomize.documents import read_checkout_file
+from qoslint.renderers.kustomize.inputs import BuildInputs
+from qoslint.renderers.kustomize.kustomization import InputRole
+from qoslint.source.document import Document, Source, parse_valid_documents
+from qoslint.source.locations import locate_field
+from qoslint.source.scalars import resolve_plain_scalar
+
+ADDITIONS_FILE = ""
+"""Placeholder file name for the additions of a GitOps controller."""
+
+_MAX_LEAVES = 400_000
+_SEARCHED_ROLES = frozenset(
+    {
+        InputRole.KUSTOMIZATION,
+        InputRole.BASE,
+        InputRole.PLUGIN_CONFIG,
+        InputRole.PATCH,
+        InputRole.REPLACEMENT,
+        InputRole.VALUES,
+    }
+)
+_LITERAL_LINE = re.compile(
+    r"""^[ \t]*(?:-[ \t]+)?([\w.-]+):[ \t]+(["']?)([^\s"'{}#&*|>]+)\2[ \t]*(?:#.*)?$"""
+)
+_INLINE_YAML_ROLES = frozenset(
+    {InputRole.KUSTOMIZATION, InputRole.PLUGIN_CONFIG, InputRole.REPLACEMENT}
+)
+# These keys select or merge objects, so changing them can change the structure of the output.
+_STRUCTURAL_KEYS = frozenset(
+    {
+        *("apiVersion", "kind", "name", "namespace", "labels", "annotations", "selector"),
+        *("matchLabels", "target", "targets", "source", "select", "reject", "options", "metadata"),
+        *(
+            "files",
+            "envs",
+            "fieldPath",
+            "fieldPaths",
+            "op",
+            "path",
+            "from",
+            "behavior",
+            "type",
+            "$patch",
+        ),
+        *("containerPort", "port", "mountPath", "devicePath", "topologyKey", "protocol", "ip"),
+    }
+)
+_PATH_LIST_FIELDS = frozenset({"resources", "bases", "components", "crds", "configurations"})
+
+
+class InputDocument(NamedTuple):
+    """A document among the inputs of a build.
+
+    For YAML embedded in a string, such as an inline patch, `parent` is the enclosing document and
+    the path of the string.
+    """
+
+    document: Document
+    parent: tuple[InputDocument, FieldPath] | None = None
+
+    @property
+    def file(self) -> str:
+        """The path of the containing file."""
+        return self.document.source.path
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class InputLeaf:
+    """A scalar or empty collection in an input document."""
+
+    source: InputDocument
+    path: FieldPath
+    value: object
+    span: Span | None = None
+    """The value's position. Set only for Helm templates, which cannot be parsed as YAML."""
+
+    @property
+    def key(self) -> str:
+        """The field's key or, in a JSON patch, the key that the operation sets."""
+        if self.path[-1:] == ("value",):
+            return get_last_key(_parse_patch_pointer(self))
+        return get_last_key(self.path)
+
+    @property
+    def target_path(self) -> FieldPath:
+        """The path in the object. In a JSON patch, that starts with the operation's `path`."""
+        if self.path[1:2] != ("value",) or not isinstance(self.path[0], int):
+            return self.path
+        return (*_parse_patch_pointer(replace(self, path=self.path[:2])), *self.path[2:])
+
+    @property
+    def is_structural(self) -> bool:
+        """Whether changing the leaf can affect more than a value in the output."""
+        if len(self.path) == 2 and self.path[0] in _PATH_LIST_FIELDS:
+            return True
+        return not _STRUCTURAL_KEYS.isdisjoint(step for step in self.path if isinstance(step, str))
+
+
+def get_last_key(path: FieldPath) -> str:
+    """Return the last mapping key of a path, or "" if there is none."""
+    return next((step for step in reversed(path) if isinstance(step, str)), "")
+
+
+def collect_input_leaves(
+    checkout: Path, inputs: BuildInputs, additions: Mapping[str, object]
+) -> list[InputLeaf]:
+    """Return the leaves of the manifests, patches, kustomizations, charts and additions."""
+    leaves = list(islice(_iter_template_leaves(checkout, inputs), _MAX_LEAVES))
+    for source in _iter_input_documents(checkout, inputs, additions):
+        for path, value in iter_leaf_values((), source.document.data):
+            leaves.append(InputLeaf(source, path, value))
+            if len(leaves) >= _MAX_LEAVES:
+                return leaves
+    return leaves
+
+
+def iter_leaf_values(path: FieldPath, value: object) -> Iterator[tuple[FieldPath, object]]:
+    """Yield (path, value) for each non-null scalar and empty collection in `value`."""
+    pending = [(path, value)]
+    while pending:
+        current_path, current = pending.pop()
+        if isinstance(current, dict) and current:
+            pending.extend(((*current_path, key), current[key]) for key in reversed(current))
+        elif isinstance(current, list) and current:
+            indexes = reversed(range(len(current)))
+            pending.extend(((*current_path, index), current[index]) for index in indexes)
+        elif current is not None:
+            yield current_path, current
+
+
+def _iter_input_documents(
+    checkout: Path, inputs: BuildInputs, additions: Mapping[str, object]
+) -> Iterator[InputDocument]:
+    if additions:
+        for document in parse_valid_documents(
+            ADDITIONS_FILE, json.dumps(dict(additions), indent=1)
+        ):
+            yield from _expand_inline_documents(InputDocument(document))
+    values = dict.fromkeys(_glob_chart_files(checkout, inputs, "values.yaml"), InputRole.VALUES)
+    for file, role in {**inputs.files, **values}.items():
+        content = read_checkout_file(checkout, file) if role in _SEARCHED_ROLES else None
+        for document in parse_valid_documents(file, content or ""):
+            if role in _INLINE_YAML_ROLES:
+                yield from _expand_inline_documents(InputDocument(document))
+            else:
+                yield InputDocument(document)
+
+
+def _glob_chart_files(checkout: Path, inputs: BuildInputs, pattern: str) -> Iterator[str]:
+    for directory in inputs.charts:
+        for path in sorted((checkout / directory).rglob(pattern)):
+            if path.is_file():
+                yield path.relative_to(checkout).as_posix()
+
+
+def _iter_template_leaves(checkout: Path, inputs: BuildInputs) -> Iterator[InputLeaf]:
+    """Yield the literal `key: value` lines of chart templates."""
+    for file in _glob_chart_files(checkout, inputs, "templates/**/*"):
+        content = read_checkout_file(checkout, file) or ""
+        template = InputDocument(Document(Source(file, file, content), 0, 1, None))
+        for number, line in enumerate(content.split("\n"), 1):
+            match = _LITERAL_LINE.fullmatch(line.rstrip("\r"))
+            if match is None:
+                continue
+            key, quote, value = match.groups()
+            start = Position(number, match.start(2) + 1)
+            end = Position(number, start.column + len(f"{quote}{value}{quote}"))
+            yield InputLeaf(template, (key,), _parse_scalar(quote, value), Span(start, end))
+
+
+def _parse_scalar(quote: str, value: str) -> object:
+    return value if quote else resolve_plain_scalar(value)
+
+
+def _expand_inline_documents(source: InputDocument) -> Iterator[InputDocument]:
+    """Yield a document and, recursively, the documents embedded in its strings."""
+    pending = [source]
+    while pending:
+        current = pending.pop()
+        yield current
+        for path, value in iter_leaf_values((), current.document.data):
+            if isinstance(value, str) and (value.lstrip().startswith(("{", "[")) or ": " in value):
+                pending.extend(
+                    InputDocument(inline, (current, path))
+                    for inline in parse_valid_documents(current.file, value)
+                    if isinstance(inline.data, dict | list)
+                )
+
+
+def _parse_patch_pointer(leaf: InputLeaf) -> FieldPath:
+    """Return the target path of the enclosing JSON patch operation (RFC 6902)."""
+    operation = get_at_path(leaf.source.document.data, leaf.path[:-1])
+    steps = get_str(operation, "path").split("/")
+    return tuple(step.replace("~1", "/").replace("~0", "~") for step in steps if step)
+
+
+def locate_input_field(source: InputDocument, path: FieldPath, part: FieldPart) -> Location:
+    """Return the file location of a field, even in an embedded document."""
+    span, exact = locate_field(source.document, path, part)
+    return _map_span_to_file(source, span, exact)
+
+
+def _map_span_to_file(source: InputDocument, span: Span, exact: bool) -> Location:
+    """Shift a span out of each enclosing `|` block. Any other string is reported as a whole."""
+    if source.parent is None:
+        return Location(source.file, span, exact)
+    parent, path = source.parent
+    block_span, _ = locate_field(parent.document, path, FieldPart.VALUE)
+    indent = _find_block_indent(
+        parent.document.source.text, block_span, source.document.source.text
+    )
+    if indent is None:
+        return _map_span_to_file(parent, block_span, exact)
+    shifted = Span(
+        _shift_position(span.start, block_span, indent),
+        _shift_position(span.end, block_span, indent),
+    )
+    return _map_span_to_file(parent, shifted, exact)
+
+
+def _shift_position(position: Position, block: Span, indent: int) -> Position:
+    return Position(block.start.line + position.line, position.column + indent)
+
+
+def _find_block_indent(parent_text: str, block_span: Span, block_text: str) -> int | None:
+    """Return the indentation of a literal block containing `block_text`, or None."""
+    lines = LineIndex(parent_text)
+    if not parent_text[lines.index(block_span.start) :].startswith("|"):
+        return None
+    expected_lines = block_text.rstrip("\n").split("\n")
+    actual_lines = [
+        lines.line(block_span.start.line + 1 + index) for index in range(len(expected_lines))
+    ]
+    indent = len(actual_lines[0]) - len(expected_lines[0])
+    is_match = all(
+        line[indent:].rstrip() == expected.rstrip() and not line[:indent].strip()
+        for line, expected in zip(actual_lines, expected_lines, strict=True)
+    )
+    return indent if is_match and indent > 0 else None

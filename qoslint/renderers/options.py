@@ -1,0 +1,101 @@
+"""Rendering options from the configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from types import MappingProxyType
+from typing import NamedTuple
+
+from qoslint.core.span import FileLine
+from qoslint.remote.options import FetchOptions
+from qoslint.remote.references import RemoteChart
+from qoslint.remote.store import Mounts
+from qoslint.renderers.records import ArgoCluster, HelmParameter, RendererMode
+from qoslint.renderers.target import RenderTarget
+from qoslint.source.paths import PathSet
+
+_DEFAULT_KUBERNETES = "1.36"
+
+
+class ChartEnvironment(NamedTuple):
+    """An environment that a chart is rendered for."""
+
+    name: str
+    values: tuple[str, ...] = ()
+    """Values files relative to the root. Later ones take precedence."""
+    parameters: tuple[HelmParameter, ...] = ()
+    namespace: str | None = None
+    release: str | None = None
+    """The release name; None for the name of the chart."""
+    kubernetes: str | None = None
+    """The Kubernetes version of the cluster with the same name, if there is one."""
+    external: Mapping[str, str] = MappingProxyType({})
+    """The text of the `values` outside the root, which only the command line can name."""
+    is_partial: bool = False
+    """Whether it is only a trial of some values, to which a pipeline may add others."""
+
+
+class RemoteRelease(NamedTuple):
+    """An environment of a chart that is named by its URL."""
+
+    chart: RemoteChart
+    environment: ChartEnvironment
+    declaration: FileLine | None = None
+    """The line of the `charts` entry; None for a PATH argument."""
+    destination: str = ""
+    """The destination of the configured cluster that the environment is named after, if any."""
+
+    @property
+    def file(self) -> str:
+        """The file that stands in for Chart.yaml: the first values file, else the configuration."""
+        if self.declaration and not self.environment.values:
+            return self.declaration.file
+        return self.environment.values[0]
+
+
+class RenderOptions(NamedTuple):
+    """The options that control rendering."""
+
+    renderer: RendererMode = "auto"
+    helm_version: str = ""
+    """The required version, such as `3.19.0`; "" accepts any supported one."""
+    kubernetes: Callable[[str], str] = lambda file: _DEFAULT_KUBERNETES
+    """A function from a file to the Kubernetes version of its cluster."""
+    release_namespace: str = "default"
+    """The namespace of a chart for which neither a deployer nor `charts` states one."""
+    remotes: Mapping[str, str] = MappingProxyType({})
+    """The directories of vendored repositories and charts, by URL."""
+    charts: Mapping[str, tuple[ChartEnvironment, ...]] = MappingProxyType({})
+    """Environments by chart directory; "" is the root."""
+    remote_releases: tuple[RemoteRelease, ...] = ()
+    path_clusters: frozenset[str] = frozenset()
+    """The cluster names, if the configuration defines all clusters by their paths."""
+    exclude: tuple[str, ...] = ()
+    """Root-relative gitignore patterns of files that discovery skips. Renderers may read them."""
+    cluster_versions: Mapping[str, str] = MappingProxyType({})
+    """The Kubernetes versions of the configured clusters, by normalized destination or name."""
+    declared_clusters: frozenset[str] = frozenset()
+    """The keys of `cluster_versions` that the configuration states, and not just a snapshot."""
+    revisions: tuple[str, ...] = ()
+    """Patterns for the branches and tags that the checked files represent."""
+    argo_clusters: tuple[ArgoCluster, ...] = ()
+    """The clusters for the `clusters` generator of ApplicationSets."""
+    commands: tuple[RenderTarget, ...] = ()
+    """The targets of the `commands` section."""
+    allow_exec: bool = False
+    """Whether `commands` may run. The configuration cannot set this."""
+    wanted: PathSet = PathSet(frozenset({"."}))
+    """Where the targets to render at once are declared. The others may be only summarized."""
+    work_tree: Path | None = None
+    """The user's checkout, whose programs must not run even for the copy of another revision."""
+    project_directory: str = "."
+    cluster_paths: tuple[str, ...] = ()
+    """The paths that the configuration assigns to clusters."""
+    cache: Path | None = None
+    """The cache directory; None disables the cache."""
+    fetch: FetchOptions = FetchOptions()
+    mounts: Mounts = Mounts()
+
+
+DEFAULT_RENDER_OPTIONS = RenderOptions()

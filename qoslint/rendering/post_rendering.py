@@ -1,0 +1,354 @@
+"""Processing of rendered text: Flux post renderers, variable substitution and parsing."""
+
+from __future__ import annotations
+
+import json
+import posixpath
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from qoslint.core.doubts import DoubtKind
+from qoslint.core.findings import Location, SourceTextLookup
+from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.serialization import compute_digest
+from qoslint.core.span import FileLine, get_at_path, get_line_span
+from qoslint.core.text import join_truncated
+from qoslint.gitops.applying import apply_as_deployer
+from qoslint.gitops.flux.substitution import (
+    SubstitutionError,
+    is_substitution_disabled,
+    list_undefined_variables,
+    substitute_variables,
+)
+from qoslint.renderers.errors import RenderError, RendererUnavailableError
+from qoslint.renderers.kustomize import documents
+from qoslint.renderers.kustomize.build import build_overlay
+from qoslint.renderers.kustomize.renderers import KustomizeRenderer
+from qoslint.renderers.kustomize.sourcemap.inline_patches import find_patch_line
+from qoslint.renderers.kustomize.sourcemap.locations import translate_chart_field
+from qoslint.renderers.parsing import ParsedFile, has_joined_workload, parse_source
+from qoslint.renderers.records import BuiltOverlay, ChartSpec, Overlay
+from qoslint.renderers.target import (
+    DirectorySpec,
+    PostRenderer,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.rendering.context import RenderContext
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    LocationQuery,
+    RenderInfo,
+    Source,
+    SourceMap,
+    parse_valid_documents,
+    try_load_yaml,
+)
+from qoslint.source.locations import locate_query
+from qoslint.source.stream import split_documents
+
+_VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
+_MAX_UNDEFINED_VARIABLES = 200
+
+
+def parse_output(
+    target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> RenderResult:
+    """Substitute Flux variables in a renderer's output and parse it.
+
+    A failure of the renderer or of the substitution gives a result with errors.
+    """
+    if output.errors:
+        return context.fail(target, *output.errors)
+    try:
+        substituted = [
+            RenderedText(key, _substitute_in_stream(text, target)) for key, text in output.texts
+        ]
+    except SubstitutionError as error:
+        return context.fail(target, _locate_expression(error, target, output, context))
+
+    render_info = _describe_render(target, output, context)
+    sources = tuple(_build_source(text, target, render_info, context) for text in substituted)
+    parsed_files = []
+    for source, original in zip(sources, output.texts, strict=True):
+        parsed = parse_source(source, context.kind_filter, context.alias_budget)
+        if isinstance(target.spec, ChartSpec):
+            invalid = tuple(replace(item, depends_on_values=True) for item in parsed.invalid)
+            parsed = parsed._replace(invalid=invalid) if invalid else parsed
+        parsed_files.append(_name_unset_variables(parsed, original.text, target))
+
+    is_empty = not any(item.documents or item.unparsed or item.invalid for item in parsed_files)
+    if output.omitted and is_empty:
+        return context.fail(target, *output.omitted)
+    inputs = render_info.inputs
+    return RenderResult(
+        target=target,
+        inputs=inputs,
+        parsed_files=tuple(apply_as_deployer(item, target) for item in parsed_files),
+        failures=tuple(context.report_omitted(target, error) for error in output.omitted),
+        sources=sources,
+        output=output,
+        waived={key: context.report_rejected_key(target, key) for key in output.rejected_keys},
+        missing_values={
+            item.key: context.report_missing(target, item, inputs) for item in output.missing_values
+        },
+    )
+
+
+def _describe_render(
+    target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> RenderInfo:
+    link_targets = filter(None, map(context.tree.resolve, output.inputs))
+    has_encrypted_variables = None in (target.substitution.variables or {}).values()
+    has_placeholders = any(doubt.kind is DoubtKind.PLACEHOLDER for doubt in target.doubts)
+    has_post_build = target.deployer == "Kustomization"
+    return RenderInfo(
+        target=target.name,
+        source_map=context.source_map,
+        inputs=tuple(dict.fromkeys((*output.inputs, *link_targets))),
+        namespace=target.namespace,
+        variant=target.variant,
+        stubbed_documents=output.stubbed_documents,
+        in_chart_collection=_is_in_chart_collection(target, context),
+        destination=target.destination,
+        apply_method=target.apply_method,
+        has_unknown_variables=has_encrypted_variables or not target.substitution.is_complete,
+        doubts=target.output_doubts,
+        declared_by=target.declared_by,
+        declared_at=target.declared_at,
+        origins=() if target.post_renderers else output.origins,
+        is_standalone_chart=target.is_standalone_chart,
+        assumed_release=target.assumed_release,
+        is_partial=bool(output.omitted),
+        has_placeholder_values=bool(output.missing_values) or has_placeholders,
+        fleet_reason=target.fleet_reason,
+        unsubstituted="".join(item.text for item in output.texts) if has_post_build else "",
+    )
+
+
+def _build_source(
+    rendered: RenderedText, target: RenderTarget, render_info: RenderInfo, context: RenderContext
+) -> Source:
+    name, text = rendered
+    if isinstance(target.spec, DirectorySpec):  # The files do not affect each other.
+        own_inputs = dict.fromkeys((name, context.tree.resolve(name) or name))
+        render_info = render_info._replace(inputs=tuple(own_inputs))
+    return Source(target.get_source_id(name), target.file, text, render_info, name)
+
+
+def _locate_expression(
+    error: SubstitutionError, target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> RenderError:
+    """Point at the input that contains the invalid expression, or else at the Kustomization."""
+    if error.excerpt and (use := _find_expression(re.escape(error.excerpt), output, context)):
+        return RenderError(f"{error}. Write `$${{` if it is not a Flux variable", *use)
+    return RenderError(str(error), *target.declared_at)
+
+
+def _find_expression(pattern: str, output: RenderOutput, context: RenderContext) -> FileLine | None:
+    """Return the first line of the inputs in which Flux substitutes an expression."""
+    unescaped = re.compile(rf"^(?![ \t]*#).*?(?<!\$){pattern}", re.MULTILINE)
+    for file in output.inputs:
+        text = context.checkout.read_text(file) or ""
+        if (match := unescaped.search(text)) and not _is_exempt(text):
+            return FileLine(file, text.count("\n", 0, match.start()) + 1)
+    return None
+
+
+def _find_undefined_variables(
+    target: RenderTarget, output: RenderOutput, context: RenderContext
+) -> tuple[tuple[str, FileLine], ...]:
+    """Return the variables that Flux lacks, provided that all its variables are in Git."""
+    variables = target.substitution.variables
+    if variables is None or not target.substitution.is_complete:
+        return ()
+    names: set[str] = set()
+    for rendered in output.texts:
+        for document in documents.split_build_output(rendered.text):
+            if "${" in document.text and not _is_exempt(document.text):
+                with suppress(SubstitutionError):  # The substitution itself reports it.
+                    names.update(list_undefined_variables(document.text, variables))
+    undefined = []
+    for name in sorted(names)[:_MAX_UNDEFINED_VARIABLES]:
+        use = _find_expression(rf"\$\{{#?{name}\b(?!:?=|:[-?+])", output, context)
+        undefined.append((name, use or target.declared_at))
+    return tuple(undefined)
+
+
+def _is_in_chart_collection(target: RenderTarget, context: RenderContext) -> bool:
+    """Return whether a standalone chart without a variant has sibling charts."""
+    if not target.is_standalone_chart or target.variant or not target.directory:
+        return False
+    parent, name = posixpath.split(target.directory)
+    return any(
+        context.checkout.read_text(posixpath.join(parent, sibling, "Chart.yaml"))
+        for sibling in context.tree.list_subdirectories(parent)
+        if sibling != name
+    )
+
+
+def _name_unset_variables(parsed: ParsedFile, original: str, target: RenderTarget) -> ParsedFile:
+    """Explain parse errors that substitution caused, as in `image: app:${TAG}` without TAG."""
+    if not parsed.invalid or target.substitution.variables is None:
+        return parsed
+    texts = dict(enumerate(item.text for item in documents.split_build_output(original)))
+    invalid = []
+    for item in parsed.invalid:
+        names = dict.fromkeys(_VARIABLE.findall(texts.get(item.number, "")))
+        unset = [name for name in names if name not in target.substitution.variables]
+        message = f"{item.message} after Flux variable substitution" if names else item.message
+        if unset and target.substitution.is_complete:
+            message += f"; {target.name} does not set {join_truncated(unset)}"
+        invalid.append(replace(item, message=message))
+    return parsed._replace(invalid=tuple(invalid))
+
+
+def _substitute_in_stream(text: str, target: RenderTarget) -> str:
+    """Substitute variables object by object, because each can opt out."""
+    if target.substitution.variables is None or "$" not in text:
+        return text
+    parts = []
+    for document in documents.split_build_output(text):
+        part = document.text
+        if not _is_exempt(part):
+            part = substitute_variables(
+                part,
+                target.substitution.variables,
+                all_known=target.substitution.is_complete,
+                use_defaults=target.substitution.uses_defaults,
+            )
+        parts.append(part)
+    return documents.DOCUMENT_SEPARATOR.join(parts)
+
+
+def _is_exempt(text: str) -> bool:
+    """Return whether an object opts out of substitution. Few objects need parsing."""
+    if "disabled" not in text or "/substitute" not in text:
+        return False
+    return is_substitution_disabled(try_load_yaml(text))
+
+
+def report_joined_workloads(name: str, text: str, file: str) -> Iterator[Gap]:
+    """Yield a gap at `file` if the output of a template or command lacks a `---`."""
+    if any(has_joined_workload(document.text) for document in split_documents(text)):
+        message = f"{name} renders objects without `---` between them, so only the last is applied."
+        yield Gap(GapCause.JOINED_OUTPUT, name, file, message=message, digest=compute_digest(text))
+
+
+_STREAM_FILE = "stream.yaml"
+
+
+def post_render_and_parse(
+    target: RenderTarget, output: RenderOutput, source_map: SourceMap, context: RenderContext
+) -> RenderResult:
+    """Apply the target's post renderers, then call `parse_output`."""
+    texts: Sequence[RenderedText] = output.texts
+    patches = list(output.patches)
+    is_partial = bool(output.omitted or output.missing_values)
+    try:
+        for stage in range(len(target.post_renderers)):
+            source_map = _apply_post_renderer(target, texts, source_map, stage, context)
+            texts = [RenderedText("", source_map.output.text)]
+            for item in source_map.output.patches:
+                selects = item.selects or (None if is_partial else item.selects)
+                patches.append(item.at_stage(stage)._replace(selects=selects))
+    except RenderError as error:
+        return context.fail(target, error)
+    except RendererUnavailableError as error:
+        return context.fail_at_declaration(target, error)
+    output = output._replace(texts=tuple(texts), patches=tuple(patches))
+    # This is recorded before caching, which removes the objects that do not affect pods.
+    undefined = _find_undefined_variables(target, output, context)
+    result = parse_output(target, output._replace(undefined_variables=undefined), context)
+    return result._replace(source_map=source_map)
+
+
+def _apply_post_renderer(
+    target: RenderTarget,
+    texts: Sequence[RenderedText],
+    source_map: SourceMap,
+    stage: int,
+    context: RenderContext,
+) -> PostRenderSourceMap:
+    renderer = context.renderers.kustomize
+    stream = [
+        document
+        for name, text in texts
+        for document in parse_valid_documents(target.get_source_id(name), text, name)
+    ]
+    try:
+        output = _kustomize_documents(stream, target.post_renderers[stage], renderer)
+    except RenderError as error:
+        message = f"post renderer failed: {error.message}"
+        raise RenderError(message, *target.declared_at) from error
+    file, line = target.declared_at
+    declaration = Location(file, get_line_span(context.checkout.read_text(file) or "", line))
+    field = target.patch_fields[stage] if stage < len(target.patch_fields) else None
+    return PostRenderSourceMap(
+        stream, source_map, output, declaration, field, context.checkout.read_text
+    )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PostRenderSourceMap:
+    """The source map of post-rendered output. Unchanged fields keep their location."""
+
+    inputs: Sequence[Document]
+    """The input documents, in stream order."""
+    input_map: SourceMap
+    output: BuiltOverlay
+    declaration: Location
+    """The release, for a changed field that no patch is seen to set."""
+    field: LocationQuery | None
+    """The post renderer in the release."""
+    read_text: SourceTextLookup
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field."""
+        translated = [self._translate_query(query) for query in queries]
+        input_queries = [query for query in translated if query is not None]
+        unchanged = iter(self.input_map.locate(input_queries) if input_queries else ())
+        locations = []
+        for query, original in zip(queries, translated, strict=True):
+            locations.append(next(unchanged) if original else self._locate_in_patches(query))
+        return locations
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the most likely location of a field."""
+        original = self._translate_query(query)
+        return self.declaration if original is None else self.input_map.guess_location(original)
+
+    def _translate_query(self, query: LocationQuery) -> LocationQuery | None:
+        """Return the query for the input document, or None if the field was changed."""
+        number = self.output.origins[query.document.number].number
+        if number is None or isinstance(query.document, InvalidDocument):
+            return None
+        return translate_chart_field(query, self.inputs[number])
+
+    def _locate_in_patches(self, query: LocationQuery) -> Location:
+        """Locate a field in the text of its patch, which a parent may have rendered."""
+        if self.field is None:
+            return self.declaration
+        found = find_patch_line(get_at_path(self.field.data, self.field.path), query)
+        if found is None:
+            return replace(self.declaration, exact=False)
+        patch = locate_query(self.field._replace(path=(*self.field.path, *found.patch)))
+        return found.narrow(patch, self.read_text(patch.file) or "")
+
+
+def _kustomize_documents(
+    stream: Sequence[Document], kustomization: PostRenderer, renderer: KustomizeRenderer
+) -> BuiltOverlay:
+    """Build a kustomization with `stream` as its resources. Raise RenderError on failure."""
+    with ScratchDirectory() as directory:
+        texts = (json.dumps(document.data) for document in stream)
+        (directory / _STREAM_FILE).write_text("\n---\n".join(texts), "utf-8")
+        content = json.dumps({**kustomization, "resources": [_STREAM_FILE]})
+        (directory / "kustomization.yaml").write_text(content, "utf-8")
+        return build_overlay(directory, Overlay(""), renderer)

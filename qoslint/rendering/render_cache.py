@@ -1,0 +1,388 @@
+"""Keys and entries of the render cache.
+
+Secret data, ConfigMap data other than heap settings, and CRD schemas are never stored. Fresh
+renders are redacted in the same way, so a cache hit cannot change a result.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Iterable, Iterator, Mapping, Set
+from dataclasses import astuple
+from functools import lru_cache
+from itertools import chain
+
+from qoslint.core.cache import CachedJson
+from qoslint.core.fields import Fields, as_list, as_mapping, as_string_map, get_field, get_str
+from qoslint.core.findings import Location, Notice, NoticeKind
+from qoslint.core.heap_flags import HEAP_SETTINGS_FIELD, read_heap_settings
+from qoslint.core.package_data import hash_own_code
+from qoslint.core.serialization import decode_record, encode_record, register_types
+from qoslint.gitops.argocd.clusters import read_cluster_secret, redact_cluster_secret
+from qoslint.gitops.objects import DATA_KINDS
+from qoslint.renderers.errors import Blank, HelmCause, RenderError
+from qoslint.renderers.helm.capabilities import list_builtin_apis, strip_crd_schemas
+from qoslint.renderers.kustomize.inputs import TextReader
+from qoslint.renderers.parsing import (
+    DATA_SETTINGS_FIELD,
+    KindFilter,
+    ParsedFile,
+    UnreadReason,
+    find_data_settings,
+    get_kind,
+)
+from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.renderers.secrets import iter_scalars, iter_secret_fragments
+from qoslint.renderers.target import (
+    MissingValue,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.rendering.checkout import CopyLimitError
+from qoslint.rendering.context import RenderContext
+from qoslint.rendering.secret_references import hide_secrets, restore_secrets
+from qoslint.source.document import (
+    Document,
+    RemoteDependency,
+    SkippedDocument,
+    load_yaml,
+    load_yaml_cached,
+)
+from qoslint.source.loader import YamlError
+from qoslint.source.remote import RemoteSource
+from qoslint.source.stream import CRD_KIND, split_documents
+
+
+def compute_cache_key(target: RenderTarget, context: RenderContext) -> str | None:
+    """Hash everything that affects the target's output. Return None if uncacheable.
+
+    The target's name and declaration count only with a post renderer, so that equal targets can
+    share a render.
+    """
+    spec = target.spec
+    try:
+        if isinstance(spec, ChartSpec):
+            spec_parts = _identify_chart(spec, context)
+        elif isinstance(spec, Overlay):
+            spec_parts = _identify_overlay(spec, context)
+        else:
+            return None
+    except CopyLimitError:
+        return None
+    # The failure of a post renderer is reported at the target's line.
+    declaration = [target.id, target.declared_at]
+    post_renderers = [declaration, target.post_renderers] if target.post_renderers else []
+    renderer = context.renderers.kustomize_fingerprint if target.post_renderers else ""
+    key_parts = [
+        hash_own_code(),
+        _hash_kind_filter(context.kind_filter),
+        spec_parts,
+        [post_renderers, renderer],
+        target.substitution,
+    ]
+    return hashlib.sha256(json.dumps(key_parts, default=_encode_key_part).encode()).hexdigest()
+
+
+def _identify_chart(spec: ChartSpec, context: RenderContext) -> list[object]:
+    checkout = context.checkout
+    hidden = checkout.find_hidden_files(spec)
+    return [
+        "chart",
+        list_builtin_apis(spec.kubernetes),
+        spec._replace(layers=()),
+        [_identify_layer(layer) for layer in spec.layers],
+        context.renderers.helm_fingerprint,
+        checkout.hash_files(
+            *checkout.list_chart_inputs(spec.directory, hidden), *_iter_values_files(spec)
+        ),
+    ]
+
+
+def _identify_overlay(spec: Overlay, context: RenderContext) -> list[object]:
+    checkout = context.checkout
+    inputs = checkout.find_inputs(spec)
+    chart_files = chain.from_iterable(map(checkout.list_chart_inputs, inputs.charts))
+    authored = (origin.file for origin in spec.addition_origins.values())
+    return [
+        "overlay",
+        spec._replace(additions=dict(spec.additions), addition_origins=dict(spec.addition_origins)),
+        [(error.message, error.file, error.line) for error in inputs.errors],
+        context.renderers.kustomize_fingerprint,
+        context.renderers.helm_fingerprint if inputs.charts else "",
+        context.renderers.kubernetes if inputs.charts else "",
+        checkout.hash_files(*chart_files, *inputs.files, *authored),
+    ]
+
+
+def _encode_key_part(value: Location | Mapping[str, object]) -> object:
+    """Convert a type that JSON lacks: the location of a Helm parameter, or a read-only mapping."""
+    return astuple(value) if isinstance(value, Location) else dict(value)
+
+
+def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
+    """Yield the values files. Inline values are hashed as a document, without their file."""
+    return (layer.file for layer in chart.layers if layer.is_file or layer.is_generated)
+
+
+def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
+    """Return a layer without the origin of rendered values; see `RenderKey.origin`."""
+    return layer._replace(file="", line=0, document=None) if layer.document else layer
+
+
+@lru_cache(maxsize=4)
+def _hash_kind_filter(kind_filter: KindFilter) -> str:
+    return hashlib.sha256(json.dumps([*map(sorted, kind_filter)]).encode()).hexdigest()
+
+
+_IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
+_DATA_FIELDS = ("data", "stringData", "binaryData")
+_CACHEABLE_REASONS: frozenset[object] = frozenset({None, UnreadReason.EMPTY, UnreadReason.NO_KIND})
+
+
+class _UncacheableError(Exception):
+    """A text cannot be redacted safely."""
+
+
+def build_cache_entry(result: RenderResult, context: RenderContext) -> RenderOutput | None:
+    """Return the redacted cache entry for a result, or None if caching is unsafe.
+
+    Caching is unsafe if the target uses `valuesFrom`, was not fully parsed, failed in a way that
+    may not recur, or repeats the value of a Secret in a form that none of its inputs has.
+    """
+    reasons = {parsed_file.reason for parsed_file in result.parsed_files}
+    if result.target.has_values_from or not reasons <= _CACHEABLE_REASONS:
+        return None
+    remotes = (error.remote for error in (*result.errors, *result.output.omitted))
+    if any(remote and remote.source and "?" in remote.source.url for remote in remotes):
+        return None  # The query string can hold a token.
+    if result.errors:
+        always_recurs = all(error.cacheable for error in result.errors)
+        return result.output if always_recurs else None
+    redacted: list[Fields] = []
+    kinds, heap_keys = context.kind_filter, _find_heap_keys(result)
+    try:
+        texts = tuple(
+            RenderedText(name, _redact_text(content, parsed_file, kinds, heap_keys, redacted))
+            for (name, content), parsed_file in zip(
+                result.output.texts, result.parsed_files, strict=True
+            )
+        )
+        entry = _hide_secret_values(
+            result.output._replace(texts=texts), redacted, context.checkout.read_text
+        )
+    except (_UncacheableError, YamlError):
+        return None
+    names = frozenset((get_str(obj, "kind"), get_str(obj, "metadata", "name")) for obj in redacted)
+    return entry._replace(
+        redacted=names, has_operator_config=any(map(kinds.is_operator_config, redacted))
+    )
+
+
+def _hide_secret_values(
+    output: RenderOutput, objects: Iterable[Fields], read: TextReader
+) -> RenderOutput:
+    """Remove the values of the Secrets among `objects` from all other fields."""
+    secrets = {fragment for obj in objects for fragment in _iter_secret_values(obj)}
+    if not secrets:
+        return output
+    hidden = hide_secrets(output, secrets, read)
+    for content in _iter_searchable_texts(hidden.texts):
+        if any(fragment in content for fragment in secrets):
+            raise _UncacheableError
+    return hidden
+
+
+register_types(RenderOutput, MissingValue, HelmCause, Blank, Notice, NoticeKind)
+
+
+def encode_cache_entry(entry: RenderOutput) -> object:
+    """Convert a cache entry to JSON-compatible data."""
+    return {
+        "record": encode_record(entry._replace(texts=(), omitted=(), errors=())),
+        "texts": entry.texts,
+        "omitted": [_encode_error(error) for error in entry.omitted],
+        "errors": [_encode_error(error) for error in entry.errors],
+    }
+
+
+def decode_cache_entry(data: CachedJson, read: TextReader) -> RenderOutput:
+    """Invert `encode_cache_entry`. The checksum and the code hash in the key ensure the shape."""
+    entry = decode_record(data["record"])._replace(
+        texts=tuple(RenderedText(*text) for text in data["texts"]),
+        omitted=tuple(map(_decode_error, data["omitted"])),
+        errors=tuple(map(_decode_error, data["errors"])),
+    )
+    return restore_secrets(entry, read)
+
+
+def _encode_error(error: RenderError) -> object:
+    evidence = encode_record(
+        (error.cause, error.fault, error.doubts, error.missing_file, error.advice)
+    )
+    return [error.message, error.file, error.line, error.remote, evidence]
+
+
+def _decode_error(data: CachedJson) -> RenderError:
+    message, file, line, remote, evidence = data
+    cause, fault, doubts, missing_file, own_advice = decode_record(evidence)
+    if remote:
+        url, is_chart, source, *advice = remote
+        source = source and RemoteSource(*source)
+        remote = RemoteDependency(url, is_chart, source, *advice)
+    return RenderError(
+        message,
+        file,
+        line,
+        remote=remote,
+        cacheable=True,
+        cause=cause,
+        fault=fault,
+        doubts=doubts,
+        missing_file=missing_file,
+        advice=own_advice,
+    )
+
+
+def _find_heap_keys(result: RenderResult) -> set[str]:
+    """Return the ConfigMap keys with a heap setting. Empty overrides of these are kept too."""
+    keys: set[str] = set()
+    for parsed_file in result.parsed_files:
+        for document in parsed_file.documents:
+            for obj in (document.data, *as_list(get_field(document.data, "items"))):
+                if get_kind(obj) == "ConfigMap":
+                    settings = read_heap_settings(as_mapping(obj))
+                    keys.update(key for key, value in settings.items() if value)
+    return keys
+
+
+def _redact_text(
+    content: str,
+    parsed_file: ParsedFile,
+    kind_filter: KindFilter,
+    heap_keys: Set[str],
+    redacted: list[Fields],
+) -> str:
+    """Redact a text, preserving document numbers. Append stripped objects to `redacted`."""
+    parsed: Iterable[Document | SkippedDocument] = (*parsed_file.documents, *parsed_file.unparsed)
+    by_number = {item.number: item for item in parsed}
+    documents = []
+    for number, piece in enumerate(split_documents(content)):
+        item = by_number.get(number)
+        document = _redact_document(piece.text, item, kind_filter, heap_keys, redacted)
+        is_separated = number == 0 or document.startswith("---")
+        documents.append(document if is_separated else f"---\n{document}")
+    joined = "".join(documents)
+    if [piece.text for piece in split_documents(joined)] != documents:
+        raise _UncacheableError  # The documents would get other numbers when they are read.
+    return joined
+
+
+def _redact_document(
+    content: str,
+    item: Document | SkippedDocument | None,
+    kind_filter: KindFilter,
+    heap_keys: Set[str],
+    redacted: list[Fields],
+) -> str:
+    if item is None:  # not a Kubernetes object
+        return "{}\n"
+    if isinstance(item, SkippedDocument):
+        if item.kind != CRD_KIND:
+            return f"kind: {item.kind}\nmetadata: {{}}\n"
+        content = strip_crd_schemas(content)
+    if isinstance(item, Document) and item.text == content:
+        data = item.data
+    else:  # A CRD was not parsed, and a parsed document has its Flux variables substituted.
+        data = load_yaml_cached(content)
+    data_objects = list(_iter_data_objects(data))
+    if not data_objects:
+        return content
+    redacted += data_objects
+    # Argo CD finds cluster Secrets by label, so no reference would restore their data.
+    if read_cluster_secret(data):
+        return _dump_document(redact_cluster_secret(as_mapping(data)))
+    if any(map(read_cluster_secret, data_objects)):
+        raise _UncacheableError
+    if not kind_filter.may_affect_pods(get_kind(data), content):
+        return _dump_document(_reduce_object(as_mapping(data), heap_keys))
+    return _dump_document(_strip_data(data, heap_keys))
+
+
+def _dump_document(data: object) -> str:
+    document = json.dumps(data, ensure_ascii=False) + "\n"
+    if load_yaml(document) != data:
+        raise _UncacheableError
+    return document
+
+
+def _is_data_object(value: object) -> bool:
+    """Return whether a value is a ConfigMap or Secret, and not only a reference."""
+    if get_kind(value) not in DATA_KINDS:
+        return False
+    # In a Kyverno `generate` rule, `data` is the object to create.
+    if get_field(value, "metadata") is None and as_mapping(get_field(value, "data", "metadata")):
+        value = get_field(value, "data")
+    return any(get_field(value, key) for key in _DATA_FIELDS)
+
+
+def _iter_data_objects(value: object) -> Iterator[Fields]:
+    """Yield the ConfigMaps and Secrets in a value, at any depth."""
+    if isinstance(value, dict):
+        if _is_data_object(value):
+            yield value
+        value = list(value.values())
+    if not isinstance(value, list):
+        return
+    for item in value:
+        yield from _iter_data_objects(item)
+
+
+def _strip_data(value: object, heap_keys: Set[str]) -> object:
+    """Remove the data of a ConfigMap or Secret, or of each such item of a List."""
+    if not isinstance(value, dict) or not any(_iter_data_objects(value)):
+        return value
+    if get_kind(value).endswith("List") and not any(_iter_data_objects({**value, "items": None})):
+        items = as_list(value.get("items"))
+        return {**value, "items": [_strip_data(item, heap_keys) for item in items]}
+    if not _is_data_object(value) or "items" in value:
+        # The data is mixed with other content, such as the values of a HelmRelease.
+        raise _UncacheableError
+    return _reduce_object(value, heap_keys)
+
+
+def _reduce_object(obj: Fields, heap_keys: Set[str]) -> Fields:
+    """Keep an object's identity, and a ConfigMap's heap settings and keys with pod settings."""
+
+    def select(fields: object) -> dict[str, str]:
+        return {key: item for key, item in as_string_map(fields).items() if key in _IDENTITY_FIELDS}
+
+    reduced: dict[str, object] = {**select(obj), "metadata": select(obj.get("metadata"))}
+    if get_kind(obj) != "ConfigMap":
+        return reduced
+    settings = read_heap_settings(obj) if heap_keys else {}
+    if kept := {key: value for key, value in settings.items() if key in heap_keys}:
+        reduced[HEAP_SETTINGS_FIELD] = kept
+    if keys := find_data_settings(obj):
+        reduced[DATA_SETTINGS_FIELD] = keys
+    return reduced
+
+
+def _iter_searchable_texts(texts: Iterable[RenderedText]) -> Iterator[str]:
+    """Yield each text both as written and with its scalars unescaped."""
+    for _, content in texts:
+        yield content
+        for piece in split_documents(content):
+            yield "\n".join(iter_scalars(load_yaml_cached(piece.text)))
+
+
+def _iter_secret_values(data: Fields) -> Iterator[str]:
+    """Yield the fragments by which a Secret's values can be recognized."""
+    if get_str(data, "kind") == "Secret":
+        for value in (
+            *as_string_map(get_field(data, "data")).values(),
+            *as_string_map(get_field(data, "stringData")).values(),
+        ):
+            yield from iter_secret_fragments(value)

@@ -1,0 +1,393 @@
+"""Rendering of chart, kustomization and directory targets into documents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from qoslint.core.findings import Notice, NoticeKind, Remark
+from qoslint.core.parallel import map_parallel
+from qoslint.core.span import FileLine
+from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
+from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.gitops.repository import LocalRepository
+from qoslint.renderers.errors import HelmCause, RenderError, RendererUnavailableError
+from qoslint.renderers.helm.rendering import (
+    MissingApiError,
+    MissingValueError,
+    drop_unread_documents,
+    render_charts,
+)
+from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
+from qoslint.renderers.kustomize.build import build_overlay, find_kustomization_file
+from qoslint.renderers.kustomize.inputs import BuildInputs, Omission
+from qoslint.renderers.kustomize.kustomization import InputRole
+from qoslint.renderers.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
+from qoslint.renderers.kustomize.renderers import KustomizeRenderer
+from qoslint.renderers.parsing import has_any_kind
+from qoslint.renderers.records import BuiltOverlay, ChartSpec, Overlay, RenderedChart
+from qoslint.renderers.target import (
+    DirectorySpec,
+    InlineSpec,
+    MissingValue,
+    RenderedText,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
+from qoslint.rendering.checkout import Checkout, CopyLimitError
+from qoslint.rendering.context import RenderContext
+from qoslint.rendering.post_rendering import post_render_and_parse, report_joined_workloads
+from qoslint.rendering.source_maps import (
+    ChartSourceMap,
+    InlineSourceMap,
+    OverlaySourceMap,
+    TemplateOutput,
+)
+from qoslint.rendering.unavailable_inputs import build_unavailable_error
+from qoslint.source.availability import explain_unavailable, find_stand_in
+from qoslint.source.locations import FileSourceMap
+
+_MAX_API_RETRIES = 4
+_MAX_VALUE_RETRIES = 12
+
+
+class _PreparedOverlay(NamedTuple):
+    """A kustomization whose input files have been copied to the checkout."""
+
+    target: RenderTarget
+    overlay: Overlay
+    inputs: tuple[str, ...]
+    absent: MissingGeneratorFiles | None
+    omissions: tuple[Omission, ...]
+
+    @property
+    def omission_errors(self) -> tuple[RenderError, ...]:
+        """An error for each remote or missing entry that the build leaves out."""
+        return tuple(item.to_error() for item in self.omissions if not item.is_secret)
+
+
+def _build_overlays(
+    targets: Sequence[RenderTarget], renderer: KustomizeRenderer, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Copy the inputs of the kustomizations and build them concurrently."""
+    prepared = []
+    for target in targets:
+        candidate = _prepare_overlay(target, context)
+        if isinstance(candidate, RenderResult):
+            yield candidate
+        else:
+            prepared.append(candidate)
+    source_map = OverlaySourceMap(context.checkout, renderer, {})
+    # Clusters often deploy the same directory, and differ only in their Flux variables.
+    builds = context.checkout.builds
+    keys = [repr(job.overlay._replace(addition_origins={})) for job in prepared]
+    new = {key: job for key, job in zip(keys, prepared, strict=True) if key not in builds}
+    outputs = map_parallel(lambda job: _try_build(job.overlay, renderer, context), new.values())
+    for key, job in zip(keys, prepared, strict=True):
+        if key not in builds:
+            builds[key] = next(outputs)
+        output = builds[key]
+        if isinstance(output, RenderError):
+            # The failure may be due to the omitted objects, so report the omissions.
+            errors = job.omission_errors or (output,)
+            for error in errors:
+                error.cacheable = output.cacheable
+            yield context.fail(job.target, *errors)
+        else:
+            yield _parse_overlay_output(job, output, source_map, context)
+
+
+def _prepare_overlay(
+    target: RenderTarget, context: RenderContext
+) -> _PreparedOverlay | RenderResult:
+    assert isinstance(target.spec, Overlay)
+    inputs = context.checkout.find_inputs(target.spec)
+    try:
+        helm = context.renderers.helm_command if inputs.charts else None
+        files = _copy_overlay_inputs(inputs, context.checkout)
+        context.checkout.add(
+            source_map.file for source_map in target.spec.addition_origins.values()
+        )
+    except (CopyLimitError, RendererUnavailableError) as error:
+        return context.fail_at_declaration(target, error)
+    missing = _find_missing_generator_files(inputs, context)
+    stubs = find_stubbable_files(inputs, missing, context.checkout.read_text) if missing else None
+    empty = frozenset(stubs.files if stubs else ())
+    return _PreparedOverlay(
+        target,
+        target.spec._replace(helm_command=helm, empty_files=empty),
+        files,
+        stubs,
+        inputs.omissions,
+    )
+
+
+def _find_missing_generator_files(inputs: BuildInputs, context: RenderContext) -> list[str]:
+    data_files = [file for file, role in inputs.files.items() if role is InputRole.DATA]
+    readable = (file for file in data_files if not find_stand_in(context.tree, file))
+    copied = set(context.checkout.filter_copied(readable))
+    return [
+        file for file in data_files if file not in copied and not context.tree.is_directory(file)
+    ]
+
+
+def _copy_overlay_inputs(inputs: BuildInputs, checkout: Checkout) -> tuple[str, ...]:
+    copied: set[str] = set()
+    for directory in inputs.charts:
+        copied.update(checkout.add_chart(directory))
+    checkout.add(inputs.files)
+    copied.update(checkout.filter_copied(inputs.files))
+    return tuple(sorted(copied))
+
+
+def _try_build(
+    overlay: Overlay, renderer: KustomizeRenderer, context: RenderContext
+) -> BuiltOverlay | RenderError:
+    try:
+        return build_overlay(context.checkout.directory, overlay, renderer)
+    except RenderError as error:
+        return error
+
+
+def _parse_overlay_output(
+    prepared: _PreparedOverlay,
+    built: BuiltOverlay,
+    source_map: OverlaySourceMap,
+    context: RenderContext,
+) -> RenderResult:
+    source_map.builds[prepared.target.id] = prepared.overlay, built
+    skipped = tuple(
+        Notice(item.message, item.file, item.line, kind=NoticeKind.ASSUMPTION)
+        for item in prepared.omissions
+        if item.is_secret
+    )
+    # A patch without a file is the deployer's, which has one entry in `patch_fields`.
+    patches = (item if item.file else item.at_stage(0) for item in built.patches)
+    output = RenderOutput(
+        prepared.inputs,
+        (RenderedText("", built.text),),
+        skipped,
+        prepared.omission_errors,
+        origins=tuple(origin.file for origin in built.origins),
+        patches=tuple(patches),
+    )
+    if prepared.absent is not None:
+        kustomization = find_kustomization_file(
+            context.checkout.directory, prepared.overlay.directory
+        )
+        default = FileLine(kustomization, 1)
+        output = output._replace(
+            stubbed_files=tuple(
+                (path, entry or default) for path, entry in prepared.absent.files.items()
+            ),
+            stubbed_documents=prepared.absent.find_affected_documents(built.text),
+        )
+    return post_render_and_parse(prepared.target, output, source_map, context)
+
+
+class _PreparedChart(NamedTuple):
+    """A chart whose input files have been copied to the checkout."""
+
+    target: RenderTarget
+    chart: ChartSpec
+    inputs: tuple[str, ...]
+    values_notices: tuple[Notice, ...]
+    assumptions: tuple[Notice, ...] = ()
+    value_errors: tuple[MissingValueError, ...] = ()
+    """The failures that led to placeholders."""
+    rejected_keys: tuple[str, ...] = ()
+    """See `RenderOutput.rejected_keys`."""
+
+    def add_placeholders(self, error: MissingValueError) -> _PreparedChart:
+        """Set the values that the chart lacks. A placeholder need not satisfy the schema."""
+        parameters = (*self.chart.parameters, *error.placeholders)
+        return self._replace(
+            chart=self.chart._replace(parameters=parameters, skip_schema=True),
+            value_errors=(*self.value_errors, error) if error.placeholders else self.value_errors,
+            rejected_keys=(*self.rejected_keys, *error.rejected_keys),
+        )
+
+    def find_culprit(self, text: str) -> RenderError | None:
+        """Return an error about the value whose placeholder a message or an output mentions."""
+        for error in reversed(self.value_errors):
+            for key in (parameter.name for parameter in error.placeholders):
+                if f"${{{key}}}" not in text and f".Values.{key} " not in text:
+                    continue
+                if len(error.placeholders) == 1:
+                    return error
+                message = f"{key} is not set, and a placeholder cannot stand in for it"
+                return RenderError(
+                    message,
+                    error.file,
+                    error.line,
+                    cacheable=error.cacheable,
+                    cause=HelmCause(message, concerns_unset_value=True),
+                    doubts=error.doubts,
+                )
+        return None
+
+    def explain_failure(self, error: RenderError) -> RenderError:
+        """Return the error of the missing value whose placeholder caused `error`, or `error`."""
+        if error.remote or not self.value_errors:
+            return error
+        if culprit := self.find_culprit(error.message):
+            return culprit
+        earlier = [item for item in self.value_errors if item.file == error.file]
+        # A placeholder can break the YAML of its template, at a line that only the output has.
+        if error.cause and error.cause.is_invalid_output:
+            return (earlier or self.value_errors)[-1]
+        return next((item for item in reversed(earlier) if item.line == error.line), error)
+
+    def assume_apis(self, error: MissingApiError) -> _PreparedChart:
+        """Add the APIs that the chart insists on. Another chart usually has the CRDs."""
+        message = (
+            f"The cluster is assumed to serve {', '.join(error.apis)}, which a chart requires."
+        )
+        return self._replace(
+            chart=self.chart._replace(api_versions=(*self.chart.api_versions, *error.apis)),
+            assumptions=(*self.assumptions, Notice(message, error.file, error.line or None)),
+        )
+
+
+def render_chart_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Render the charts in one batch and yield a result for each, in no fixed order."""
+    try:
+        renderer = context.renderers.helm
+    except RendererUnavailableError as error:
+        yield from [context.fail_at_declaration(target, error) for target in targets]
+        return
+    prepared = []
+    for target in targets:
+        assert isinstance(target.spec, ChartSpec)
+        files = context.checkout.list_chart_files(target.directory)
+        if path := explain_unavailable(context.tree, files):  # Helm may not notice.
+            yield context.fail(target, build_unavailable_error(path, *target.declared_at))
+            continue
+        try:
+            chart = target.spec._replace(hidden=context.checkout.find_hidden_files(target.spec))
+            chart, notices = drop_unread_documents(chart, renderer)
+            inputs = _copy_chart_inputs(chart, context)
+            prepared.append(_PreparedChart(target, chart, inputs, notices))
+        except CopyLimitError as error:
+            yield context.fail_at_declaration(target, error)
+    source_map = ChartSourceMap(context.checkout, renderer, {})
+    while prepared:
+        jobs, prepared = prepared, []
+        outputs = render_charts(context.checkout.directory, [job.chart for job in jobs], renderer)
+        for job, output in zip(jobs, outputs, strict=True):
+            if isinstance(output, MissingApiError) and len(job.assumptions) < _MAX_API_RETRIES:
+                prepared.append(job.assume_apis(output))
+            elif (
+                isinstance(output, MissingValueError) and len(job.value_errors) < _MAX_VALUE_RETRIES
+            ):
+                prepared.append(job.add_placeholders(output))
+            elif isinstance(output, RenderError):
+                cause = job.explain_failure(output)
+                yield context.fail(job.target, cause, *cause.siblings)
+            else:
+                yield _parse_chart_output(job, output, source_map, context)
+
+
+def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:
+    files = context.checkout.add_chart(chart.directory, chart.hidden)
+    # A file with inline values is a manifest in its own right, not just an input.
+    layers = (layer.file for layer in chart.layers if layer.is_file)
+    return tuple(sorted({*files, *filter(context.checkout.hash_file, layers)}))
+
+
+def _parse_chart_output(
+    prepared: _PreparedChart,
+    rendered: RenderedChart,
+    source_map: ChartSourceMap,
+    context: RenderContext,
+) -> RenderResult:
+    target = prepared.target
+    release = RenderedRelease(prepared.chart, rendered)
+    notices: list[Remark] = [*prepared.values_notices, *prepared.assumptions, *rendered.assumptions]
+    for template in rendered.templates:
+        notices += report_joined_workloads(template.name, template.text, template.file)
+        source_map.outputs[target.get_source_id(template.name)] = TemplateOutput(release, template)
+    texts = tuple(RenderedText(template.name, template.text) for template in rendered.templates)
+    output = RenderOutput(
+        prepared.inputs,
+        texts,
+        tuple(notices),
+        rendered.omitted,
+        tested_groups=rendered.tested_groups,
+        rejected_keys=prepared.rejected_keys,
+        missing_values=tuple(
+            MissingValue(parameter.name, error.file, error.line, error.doubts)
+            for error in prepared.value_errors
+            for parameter in error.placeholders
+        ),
+    )
+    result = post_render_and_parse(target, output, source_map, context)
+    # Placeholders can break the YAML, or invent a cluster for an Application.
+    for parsed, source in zip(result.parsed_files, result.sources, strict=True):
+        if prepared.value_errors and (parsed.invalid or has_any_kind(parsed, DEPLOYING_KINDS)):
+            culprit = prepared.find_culprit(source.text) or prepared.value_errors[-1]
+            return context.fail(target, culprit)
+    return result._replace(release=release)
+
+
+def render_directory_targets(
+    targets: Sequence[RenderTarget], repository: LocalRepository, context: RenderContext
+) -> Iterator[RenderResult]:
+    """Parse the plain manifests of each directory target and yield its result."""
+    for target in targets:
+        assert isinstance(target.spec, DirectorySpec)
+        files = iter_manifest_files(target.spec, repository)
+        candidates = ((file, read_deployed_text(file, repository)) for file in files)
+        contents = {file: text for file, text in candidates if text is not None}
+        source_map = FileSourceMap({target.get_source_id(file): file for file in contents})
+        texts = tuple(RenderedText(file, text) for file, text in contents.items())
+        result = post_render_and_parse(
+            target, RenderOutput(tuple(contents), texts), source_map, context
+        )
+        reasons = zip(
+            contents, (parsed_file.reason for parsed_file in result.parsed_files), strict=True
+        )
+        yield result._replace(
+            unread={file: reason for file, reason in reasons if reason is not None}
+        )
+
+
+def render_overlay_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Build the kustomizations and yield a result for each, in no fixed order."""
+    buildable = []
+    for target in targets:
+        assert isinstance(target.spec, Overlay)
+        inputs = context.checkout.find_inputs(target.spec)
+        omission_errors = [item.to_error() for item in inputs.omissions if not item.is_secret]
+        if inputs.errors:
+            yield context.fail(target, *inputs.errors, *omission_errors)
+        else:
+            buildable.append(target)
+    if not buildable:
+        return  # Finding Kustomize starts the program, which a warm run must avoid.
+    try:
+        renderer = context.renderers.kustomize
+    except RendererUnavailableError as error:
+        yield from [context.fail_at_declaration(target, error) for target in buildable]
+        return
+    yield from _build_overlays(buildable, renderer, context)
+
+
+def render_inline_targets(
+    targets: Sequence[RenderTarget], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Parse the generated objects of each inline target and yield its result."""
+    for target in targets:
+        assert isinstance(target.spec, InlineSpec)
+        manifests = {str(number): item for number, item in enumerate(target.spec.manifests)}
+        texts = tuple(RenderedText(name, item.text) for name, item in manifests.items())
+        by_source = {target.get_source_id(name): item for name, item in manifests.items()}
+        source_map = InlineSourceMap(target.spec.document, by_source)
+        parent = target.spec.document.source.rendered
+        output = RenderOutput(parent.inputs if parent else (), texts)
+        yield post_render_and_parse(target, output, source_map, context)

@@ -1,0 +1,68 @@
+"""References that stand in for the values of Secrets in cached output.
+
+A Secret with `user: postgres` makes `image: postgres:16` look like a leak, and nothing tells such
+a coincidence from a password in an `env` entry. The cache therefore stores neither:
+
+    image: qoslint-secret-0-:16        references: [["db/secret.yaml", 84, 92]]
+
+A reference names characters of an input file. The cache key covers the inputs, so reading the range
+again restores the exact output.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterable
+
+from qoslint.renderers.kustomize.inputs import TextReader
+from qoslint.renderers.target import InputRange, RenderedText, RenderOutput
+
+_PREFIX = "qoslint-secret-"
+_REFERENCE = re.compile(rf"{_PREFIX}(\d+)-")
+_MAX_REFERENCES = 200
+"""Limited because all inputs are searched for each reference."""
+
+
+def hide_secrets(output: RenderOutput, secrets: Collection[str], read: TextReader) -> RenderOutput:
+    """Replace the `secrets` that an input has verbatim. The caller must look for the rest."""
+    content = "\n".join(text for _, text in output.texts)
+    if _PREFIX in content:
+        return output
+    # The longest comes first, because one secret can be the start of another.
+    repeated = sorted((secret for secret in secrets if secret in content), key=len, reverse=True)
+    ranges: dict[str, InputRange] = {}
+    references: dict[str, str] = {}
+    for secret in repeated[:_MAX_REFERENCES]:
+        if found := _find_in_inputs(secret, output.inputs, read):
+            file, start, end = found
+            # A line of a Secret's YAML can equal an item of a list, which must remain one.
+            marker = "- " if secret.startswith("- ") else ""
+            references[secret] = f"{marker}{_PREFIX}{len(ranges)}-"
+            ranges[secret] = file, start + len(marker), end
+    if not ranges:
+        return output
+    pattern = re.compile("|".join(map(re.escape, ranges)))
+    texts = _substitute(output, pattern, lambda match: references[match[0]])
+    return output._replace(texts=texts, secret_ranges=tuple(ranges.values()))
+
+
+def restore_secrets(output: RenderOutput, read: TextReader) -> RenderOutput:
+    """Invert `hide_secrets`."""
+    if not output.secret_ranges:
+        return output
+    secrets = [(read(file) or "")[start:end] for file, start, end in output.secret_ranges]
+    texts = _substitute(output, _REFERENCE, lambda match: secrets[int(match[1])])
+    return output._replace(texts=texts, secret_ranges=())
+
+
+def _find_in_inputs(secret: str, inputs: Iterable[str], read: TextReader) -> InputRange | None:
+    for file in inputs:
+        if (start := (read(file) or "").find(secret)) >= 0:
+            return file, start, start + len(secret)
+    return None
+
+
+def _substitute(
+    output: RenderOutput, pattern: re.Pattern[str], replace: Callable[[re.Match[str]], str]
+) -> tuple[RenderedText, ...]:
+    return tuple(RenderedText(name, pattern.sub(replace, text)) for name, text in output.texts)

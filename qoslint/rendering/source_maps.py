@@ -1,0 +1,255 @@
+"""Source maps from the fields of rendered documents to the lines to edit."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain
+from typing import NamedTuple
+
+from qoslint.core.findings import FieldPart, Location, SourceTextLookup
+from qoslint.core.grouping import group_by
+from qoslint.core.parallel import map_parallel
+from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
+from qoslint.renderers.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
+from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
+from qoslint.renderers.helm.sourcemap.template_lines import guess_template_span
+from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
+from qoslint.renderers.kustomize.documents import read_checkout_file
+from qoslint.renderers.kustomize.origins import match_identities
+from qoslint.renderers.kustomize.renderers import KustomizeRenderer
+from qoslint.renderers.kustomize.sourcemap import locations as kustomize_locations
+from qoslint.renderers.parsing import get_resource_id
+from qoslint.renderers.records import (
+    BuiltOverlay,
+    ChartOrigin,
+    ChartSpec,
+    HelmRenderer,
+    Overlay,
+    RenderedTemplate,
+    ValuesLayer,
+)
+from qoslint.renderers.target import InlineManifest, RenderResult, RenderTarget
+from qoslint.rendering.checkout import Checkout
+from qoslint.source.document import Document, LocationQuery, parse_valid_documents
+from qoslint.source.locations import FileSourceMap, locate_field, locate_queries
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class InlineSourceMap:
+    """The source map from generated objects to their templates in one document."""
+
+    document: Document
+    manifests: Mapping[str, InlineManifest]
+    """The generated objects by source id."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location of each field in its template."""
+        return [self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of one field, marked inexact because templates are shared."""
+        source = self.document.source
+        outer = (
+            source.rendered.source_map
+            if source.rendered
+            else FileSourceMap({source.id: source.path})
+        )
+        manifest = self.manifests[query.document.source.id]
+        path = (*manifest.template, *query.path[len(manifest.root) :])
+        location = outer.guess_location(LocationQuery(self.document, path, query.part))
+        return replace(location, exact=False)
+
+
+class TemplateOutput(NamedTuple):
+    """The output of one chart template, with the whole release."""
+
+    release: RenderedRelease
+    template: RenderedTemplate
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ChartSourceMap:
+    """The source map from Helm output to templates and values files."""
+
+    checkout: Checkout
+    renderer: HelmRenderer
+    outputs: dict[str, TemplateOutput]
+    """Outputs by source id, for all charts of one batch."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field. This renders the charts again."""
+        by_release: dict[RenderedRelease, list[LocationQuery]] = {}
+        for query in queries:
+            if isinstance(query.document, Document):
+                by_release.setdefault(self._get_output(query).release, []).append(query)
+        traced = trace_charts(self.checkout.directory, by_release, self.renderer)
+        origins = dict(zip(chain(*by_release.values()), chain(*traced), strict=True))
+        followed = self._follow_origins(
+            [(self._get_output(query).release, origin) for query, origin in origins.items()]
+        )
+        locations = dict(zip(origins, followed, strict=True))
+        return [locations.get(query) or self.guess_location(query) for query in queries]
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Guess the template line that writes the field, falling back to the first line."""
+        document, path, _ = query
+        template = self._get_output(query).template
+        span = None
+        if isinstance(document, Document) and not template.archive_path:
+            value = get_at_path(document.data, path)
+            span = guess_template_span(self.checkout.read_text(template.file) or "", path, value)
+        return Location(template.file, span or FILE_START, exact=False)
+
+    def _get_output(self, query: LocationQuery) -> TemplateOutput:
+        return self.outputs[query.document.source.id]
+
+    def _follow_origins(
+        self, origins: Sequence[tuple[RenderedRelease, HelmFieldOrigin]]
+    ) -> Iterator[Location]:
+        """Follow locations in the values of rendered objects to the sources of those objects."""
+        steps = [self._follow_origin(release, origin) for release, origin in origins]
+        outer = locate_queries(step for step in steps if isinstance(step, LocationQuery))
+        for step, (_, origin) in zip(steps, origins, strict=True):
+            location = outer[step] if isinstance(step, LocationQuery) else step
+            # The key of a parent chart takes precedence, because the parent sets the value.
+            key = location.values_key or origin.key or ()
+            if location.remote_file:  # The line of the reference must not be cached.
+                location = Location(location.remote_file, FILE_START, exact=False)
+            yield replace(location, values_key=key, cause=origin.location.cause)
+
+    def _follow_origin(
+        self, release: RenderedRelease, origin: HelmFieldOrigin
+    ) -> Location | LocationQuery:
+        for layer in release.chart.layers:
+            if layer.file == origin.location.file and (layer.is_generated or layer.document):
+                return follow_layer(layer, origin.key or (), self.checkout.read_text)
+        return origin.location
+
+
+def follow_layer(
+    layer: ValuesLayer, key: FieldPath, read_text: SourceTextLookup
+) -> Location | LocationQuery:
+    """Return the location of a key in a layer or, for a rendered layer, a query for the key."""
+    if layer.is_generated:
+        span = get_line_span(read_text(layer.file) or "", layer.line)
+        return Location(layer.file, span, exact=False)
+    layer = find_copied_layer(layer, read_text)
+    if layer.document:
+        return LocationQuery(layer.document, (*layer.path, *key))
+    return locate_key_in_layers([layer], key, FieldPart.ENTRY)[1]
+
+
+def find_copied_layer(layer: ValuesLayer, read_text: SourceTextLookup) -> ValuesLayer:
+    """Return the values file that a ConfigMap generator copied into a layer, or else the layer."""
+    if layer.document and (rendered := layer.document.source.rendered):
+        values = get_at_path(layer.document.data, layer.path)
+        if values and isinstance(values, str):
+            for file in rendered.inputs:
+                if read_text(file) == values:
+                    return ValuesLayer(file, values)
+    return layer
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class OverlaySourceMap:
+    """The source map from Kustomize output to resources, patches and generators."""
+
+    checkout: Checkout
+    renderer: KustomizeRenderer
+    builds: dict[str, tuple[Overlay, BuiltOverlay]]
+    """Builds by source id."""
+
+    def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
+        """Return the location to edit for each field. This may run Kustomize again."""
+        by_source = group_by(queries, lambda query: query.document.source.id)
+        located = map_parallel(lambda item: self._locate_in_build(*item), by_source.items())
+        iterators = {
+            key: iter(locations) for key, locations in zip(by_source, located, strict=True)
+        }
+        return [next(iterators[query.document.source.id]) for query in queries]
+
+    def translate_to_charts(
+        self,
+        queries: Sequence[LocationQuery],
+        render: Callable[[Sequence[RenderTarget]], Sequence[RenderResult]],
+    ) -> dict[LocationQuery, LocationQuery]:
+        """Map each field that a chart in `helmCharts` controls to the field in that release.
+
+        `render` renders the releases on their own, which gives each a source map.
+        """
+        origins, releases = {}, {}
+        for query in queries:
+            _, built = self.builds[query.document.source.id]
+            if origin := built.chart_origins.get(query.document.number):
+                origins[query] = origin
+        names = {origin.release for origin in origins.values()}
+        files = sorted({origin.kustomization for origin in origins.values()})
+        for target in iter_chart_releases(files, lambda file: self.checkout.read_text(file) or ""):
+            if target.name in names:
+                releases[target.name] = target
+        if not releases:
+            return {}
+        results = dict(zip(releases, render(list(releases.values())), strict=True))
+
+        translated = {}
+        for query, origin in origins.items():
+            original = _find_chart_document(results.get(origin.release), origin)
+            if original and (field := kustomize_locations.translate_chart_field(query, original)):
+                translated[query] = field
+        for source, fields in group_by(translated, lambda query: query.document.source.id).items():
+            patched = kustomize_locations.list_patched_fields(
+                self.checkout.directory, *self.builds[source], fields, self.renderer
+            )
+            for query in patched:
+                del translated[query]
+        return translated
+
+    def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:
+        overlay, output = self.builds[source]
+        return kustomize_locations.locate_overlay_fields(
+            self.checkout.directory, overlay, output, fields, self.renderer
+        )
+
+    def guess_location(self, query: LocationQuery) -> Location:
+        """Return the location of the field in the original resource, ignoring patches."""
+        _, output = self.builds[query.document.source.id]
+        origin = output.origins[query.document.number]
+        content = read_checkout_file(self.checkout.directory, origin.file)
+        if origin.number is None or content is None:
+            return Location(origin.file, FILE_START, exact=False)
+        authored = next(
+            document
+            for document in parse_valid_documents(origin.file, content)
+            if document.number == origin.number
+        )
+        return Location(
+            origin.file, *locate_field(authored, (*origin.root, *query.path), query.part)
+        )
+
+
+def _find_chart_document(release: RenderResult | None, origin: ChartOrigin) -> Document | None:
+    if release is None:
+        return None
+    documents = chain.from_iterable(parsed.documents for parsed in release.parsed_files)
+    candidates = [item for item in documents if item.source.name == origin.template]
+    identities = [get_resource_id(item.data) for item in candidates]
+    matches = match_identities({0: origin.identity}, identities)
+    return candidates[matches[0]] if matches else None
+
+
+def move_to_release_values(
+    location: Location, field: LocationQuery, release: RenderTarget
+) -> Location:
+    """Point an unset value of a `helmCharts` entry at the entry's values, instead of its chart.
+
+    Kustomize pulls charts into the chart home, so a chart there is not the place to add a value.
+    """
+    assert isinstance(release.spec, ChartSpec), "an entry is a chart"
+    is_unset = get_at_path(field.data, field.path) in (None, {}, "")
+    is_in_chart = location.file.startswith(f"{release.directory}/")
+    if location.cause or not (location.values_key and is_unset and is_in_chart):
+        return location
+    _, in_values = locate_key_in_layers(release.spec.layers, location.values_key, field.part)
+    return replace(in_values, values_key=location.values_key)

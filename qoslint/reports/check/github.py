@@ -1,0 +1,77 @@
+"""The `github` format: pull request annotations as GitHub Actions workflow commands."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import groupby
+
+from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
+from qoslint.core.findings import Finding, Report, RuleInfo, Severity, SourceTextLookup
+from qoslint.core.style import Style
+from qoslint.core.text import format_count
+from qoslint.reports.check.concise import format_concise_line
+from qoslint.reports.check.findings import (
+    Annotation,
+    LineLookup,
+    build_annotations,
+    clip_to_first_line,
+    make_line_lookup,
+    prepare_findings_by_severity,
+)
+from qoslint.reports.check.gaps import omit_summarized_findings
+from qoslint.reports.check.summary import format_unchecked_lines
+
+MAX_ANNOTATIONS = 10
+"""GitHub shows only this many annotations per severity and step."""
+
+_COMMANDS = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render annotations, most severe first, and list the overflow in a log group."""
+    lines, rules = make_line_lookup(texts), {rule.code: rule for rule in report.rules}
+    commands: list[str] = []
+    overflow: list[Finding] = []
+    findings = prepare_findings_by_severity(omit_summarized_findings(report, style))
+    for _, group in groupby(findings, key=lambda finding: finding.severity):
+        annotations = build_annotations(group, texts)
+        for item in annotations[:MAX_ANNOTATIONS]:
+            commands.append(_format_command(item, lines, rules.get(item.findings[0].rule)))
+        for item in annotations[MAX_ANNOTATIONS:]:
+            overflow += item.findings
+    if unchecked := "\n".join(format_unchecked_lines(report, style)):
+        commands.append(f"::notice title=qoslint coverage::{_escape_data(unchecked)}")
+    return "".join(f"{line}\n" for line in (*commands, *_format_overflow_group(overflow)))
+
+
+def _format_command(annotation: Annotation, lines: LineLookup, rule: RuleInfo | None) -> str:
+    (finding, *_), location, message = annotation
+    start, end = clip_to_first_line(location, lines)
+    # GitHub accepts columns only for single-line annotations.
+    columns = {"col": start.column, "endColumn": end.column} if start.line == end.line else {}
+    properties = {
+        "file": escape_hidden(location.file),
+        "line": start.line,
+        "endLine": end.line,
+        **columns,
+        "title": sanitize_text(f"{finding.rule} {rule.name}" if rule else finding.rule),
+    }
+    encoded = ",".join(f"{key}={_escape_property(str(value))}" for key, value in properties.items())
+    if rule and rule.help and not finding.help:
+        message += f"\n{sanitize_text(rule.help)}"
+    return f"::{_COMMANDS[finding.severity]} {encoded}::{_escape_data(message)}"
+
+
+def _format_overflow_group(findings: list[Finding]) -> Iterator[str]:
+    if findings:
+        yield f"::group::{format_count(len(findings), 'more finding')}"
+        yield from (escape_ci_commands(format_concise_line(finding)) for finding in findings)
+        yield "::endgroup::"
+
+
+def _escape_data(text: str) -> str:
+    return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
+
+
+def _escape_property(text: str) -> str:
+    return _escape_data(text).replace(":", "%3A").replace(",", "%2C")

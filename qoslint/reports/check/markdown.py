@@ -1,0 +1,248 @@
+"""The `markdown` format: a summary for a job or a pull request.
+
+It answers in this order: does it pass, what must I fix, how do the pods change, and what was not
+compared? Everything else is folded. All text from the repository goes through `_escape`.
+"""
+
+from __future__ import annotations
+
+import html
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cache
+from urllib.parse import quote
+
+from qoslint.core.escaping import (
+    MAX_MARKDOWN_ROWS,
+    escape_markdown,
+    sanitize_text,
+    take_fitting_lines,
+)
+from qoslint.core.findings import (
+    Finding,
+    PodChange,
+    Report,
+    RuleInfo,
+    Severity,
+    SourceTextLookup,
+)
+from qoslint.core.grouping import group_by
+from qoslint.core.style import Style
+from qoslint.core.text import format_count, join_truncated
+from qoslint.reports.check.findings import (
+    describe_causing_edit,
+    join_sentences,
+    prepare_findings_by_severity,
+)
+from qoslint.reports.check.gaps import (
+    list_unreported_groups,
+    omit_summarized_findings,
+    summarize_groups,
+)
+from qoslint.reports.check.grouping import describe_other_objects
+from qoslint.reports.check.sizing import SAMPLE_CAVEAT, build_sizing_steps
+from qoslint.reports.check.summary import (
+    count_checked_pods,
+    count_severities,
+    format_checked,
+    format_details,
+    format_settings,
+)
+from qoslint.reports.common.console import Table
+from qoslint.reports.common.markdown_blocks import render_markdown
+
+_MARKER = "<!-- qoslint -->"
+"""Lets a bot find its previous comment."""
+_OPEN_FINDINGS = 5
+_OPEN_PODS = 10
+_MAX_CELL_LINES = 8
+# In characters. Together they leave room below the 65,536 of a comment on GitHub.
+_FINDINGS_BUDGET = 30_000
+_PODS_BUDGET = 18_000
+_LIST_BUDGET = 3_000
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render the result, the findings, the changed pods and the unchecked input."""
+    style = replace(style, verbosity=max(style.verbosity, 0))
+    shown = omit_summarized_findings(report, style)
+    lines = [f"### {_describe_result(shown, report.is_failing)}", ""]
+    reasons = list(report.failure_reasons)
+    reasons += (f"A check failed: {failure}" for failure in report.failed_checks)
+    lines += _format_list([f"- **Failure:** {_escape(reason)}" for reason in reasons])
+    lines += _format_findings(shown)
+    lines += _format_pods(report)
+    lines += _format_unchecked(report, style)
+    lines += _fold("Details", list(_format_details(report)))
+    return "\n".join([*lines, _MARKER, ""])
+
+
+def _describe_result(report: Report, is_failing: bool) -> str:
+    counts = ", ".join(count_severities(report.findings))
+    is_incomplete = bool(report.coverage.unchecked)
+    if is_incomplete and not count_checked_pods(report):
+        counts = f"{counts or 'no findings'}. No pods were checked"
+    elif not counts:
+        counts = "no findings in the checked input" if is_incomplete else "no findings"
+    result = "failed" if is_failing else "passed"
+    return f"qoslint {result}: {counts}"
+
+
+def _format_findings(report: Report) -> Iterator[str]:
+    """Show the first errors and warnings. If there are many, each rule and edit is shown once."""
+    findings = prepare_findings_by_severity(report)
+    first = [item for item in findings if item.severity > Severity.NOTE]
+    repeats: dict[Finding, int] = {}
+    if len(first) > _OPEN_FINDINGS:
+        groups = group_by(first, lambda item: (item.rule, item.severity, item.causing_edit))
+        repeats = {group[0]: len(group) - 1 for group in groups.values()}
+        first = list(repeats)[:_OPEN_FINDINGS]
+    rules = {rule.code: rule for rule in report.rules}
+    ordered = [*first, *(item for item in findings if item not in first)]
+    entries = []
+    for finding in ordered[:MAX_MARKDOWN_ROWS]:
+        entry = _format_finding(finding, rules.get(finding.rule), report)
+        if finding in first and (count := repeats.get(finding)):
+            entry += f" · {count} more like it below"
+        entries.append(entry)
+    entries = list(take_fitting_lines(_FINDINGS_BUDGET, entries))
+    if first:
+        yield from (*entries[: len(first)], "")
+    if rest := ordered[len(first) :]:
+        is_only_notes = all(item.severity is Severity.NOTE for item in rest)
+        title = format_count(len(rest), "note" if is_only_notes else "more finding")
+        yield from _fold(title, entries[len(first) :])
+    yield from _describe_omitted(len(ordered) - len(entries), "more finding")
+
+
+def _format_finding(finding: Finding, rule: RuleInfo | None, report: Report) -> str:
+    """Return a list item with the problem, the remedy and the links, each on a line."""
+    sentences = filter(None, [finding.message, describe_other_objects(finding)])
+    lines = [f"**{str(finding.severity).capitalize()}:** {_escape(join_sentences(*sentences))}"]
+    lines += [f"• {_escape(line)}" for line in finding.details]
+    if remedy := finding.help or (rule and rule.help):
+        lines.append(f"**Fix:** {_escape(remedy)}")
+    places = [_link_line(finding.location.file, finding.location.span.start.line, report)]
+    if (cause := describe_causing_edit(finding)) and (edit := finding.causing_edit):
+        link = edit.line and _link_line(edit.file, edit.line, report)
+        places.append(f"caused by {link}" if link else _escape(cause))
+    name = f"{finding.rule} {rule.name}" if rule else finding.rule
+    places.append(_link(name, _find_rule_url(rule) if rule else ""))
+    lines.append(" · ".join(places))
+    return "- " + "<br>".join(lines)
+
+
+def _link_line(file: str, line: int, report: Report) -> str:
+    path = quote(file, errors="replace")
+    return _link(f"{file}:{line}", report.files_url and f"{report.files_url}{path}#L{line}")
+
+
+def _link(text: str, url: str) -> str:
+    return f"[{_escape(text)}]({quote(url, safe='%/:#?=&@+')})" if url else _escape(text)
+
+
+def _find_rule_url(rule: RuleInfo) -> str:
+    if rule.code.startswith("QOS") and (pages := _find_pages_url()):
+        return f"{pages}/{quote(f'{rule.code}-{rule.name}', errors='replace')}.md"
+    return rule.help_url
+
+
+@cache
+def _find_pages_url() -> str:
+    """Return where the rule pages of this version are published, or "" if it is not installed."""
+    from importlib import metadata  # It is slow to import.
+
+    try:
+        package = metadata.metadata("qoslint")
+    except metadata.PackageNotFoundError:
+        return ""
+    urls: Mapping[str, str] = dict(
+        item.split(", ", 1) for item in package.get_all("Project-URL", [])
+    )
+    return f"{urls['Repository']}/blob/v{package['Version']}/rules" if "Repository" in urls else ""
+
+
+def _format_pods(report: Report) -> Iterator[str]:
+    pods, has_clusters = report.overview.pods, len(report.clusters) > 1
+    if not pods:
+        if report.is_change:
+            yield from ("No checked pod changes its requests, limits, priority or replicas.", "")
+        return
+    header = ["| Pod | Before | After |", "| --- | --- | --- |"]
+    formatted = (_format_row(pod, has_clusters) for pod in pods)
+    rows = list(take_fitting_lines(_PODS_BUDGET, formatted))
+    yield from (f"#### {format_count(len(pods), 'changed pod')}", "")
+    yield from (*header, *rows[:_OPEN_PODS], "")
+    if folded := rows[_OPEN_PODS:]:
+        yield from _fold(format_count(len(folded), "more pod"), [*header, *folded])
+    yield from _describe_omitted(len(pods) - len(rows), "more pod")
+    totals = []
+    for cluster, total in report.overview.totals.items():
+        text = f"In {cluster}, change in {total}" if has_clusters else f"Change in {total}"
+        totals.append(f"- {_escape(text)}")
+    yield from _format_list(totals)
+
+
+def _format_row(pod: PodChange, has_clusters: bool) -> str:
+    name = _escape(pod.label)
+    if has_clusters:
+        name += f"<br>in {_escape(join_truncated(pod.clusters, limit=_MAX_CELL_LINES))}"
+    cells = []
+    for lines, absence in ((pod.before, "not deployed"), (pod.after, "removed")):
+        status, *values = map(_escape, lines or [absence])
+        if pod.before[:1] != pod.after[:1] and lines is pod.after:
+            status = f"**{status}**"
+        if len(values) > _MAX_CELL_LINES:
+            values[_MAX_CELL_LINES:] = [f"and {len(values) - _MAX_CELL_LINES} more"]
+        cells.append("<br>".join([status, *values]))
+    return f"| {' | '.join([name, *cells])} |"
+
+
+def _format_unchecked(report: Report, style: Style) -> Iterator[str]:
+    items = []
+    if names := report.overview.not_compared:
+        items.append(f"- Not compared: {_escape(join_truncated(names, limit=_OPEN_PODS))}.")
+    groups = list_unreported_groups(report, style)
+    # The reader cannot pass `-v`, so every group is listed.
+    for entry in summarize_groups(groups, len(groups)):
+        remedy = f"<br>**Fix:** {_escape(entry.remedy)}" if entry.remedy else ""
+        items.append(f"- Not checked: {_escape(entry.text)}{remedy}")
+    if items:
+        yield from ("#### Gaps", "", *_format_list(items))
+
+
+def _format_details(report: Report) -> Iterator[str]:
+    for block in format_checked(report):
+        yield render_markdown([block]) if isinstance(block, Table) else f"{_escape(str(block))}\n"
+    if steps := build_sizing_steps(report):
+        commands = html.escape("\n".join(steps.commands))
+        yield from (_escape(steps.introduction), "", f"<pre>{commands}</pre>", "")
+        yield from (SAMPLE_CAVEAT, "")
+    # Neither Markdown nor mentions and addresses are interpreted in a code block.
+    lines = (*format_details(report), *format_settings(report.coverage.unchecked))
+    details = [html.escape(line) for line in lines]
+    shown = list(take_fitting_lines(_LIST_BUDGET, details))
+    yield from ("<pre><code>" + "\n".join(shown), "</code></pre>", "")
+    yield from _describe_omitted(len(details) - len(shown), "more line")
+
+
+def _format_list(items: Sequence[str]) -> Iterator[str]:
+    shown = list(take_fitting_lines(_LIST_BUDGET, items))
+    if shown:
+        yield from (*shown, "")
+    yield from _describe_omitted(len(items) - len(shown), "more item")
+
+
+def _describe_omitted(count: int, noun: str) -> Iterator[str]:
+    if count:
+        yield from (f"Shortened to fit: {format_count(count, noun)} not shown here.", "")
+
+
+def _fold(title: str, lines: Sequence[str]) -> list[str]:
+    if not lines:
+        return []
+    return [f"<details><summary>{title}</summary>", "", *lines, "", "</details>", ""]
+
+
+def _escape(text: str) -> str:
+    return escape_markdown(sanitize_text(text))

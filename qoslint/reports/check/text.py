@@ -1,0 +1,302 @@
+"""The `text` format: findings with source excerpts, followed by a summary."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache, partial
+from itertools import filterfalse, zip_longest
+from typing import NamedTuple
+
+from rich.cells import cell_len
+
+from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
+from qoslint.core.findings import Finding, Location, PodSummary, Report, Severity, SourceTextLookup
+from qoslint.core.span import FILE_START, Span
+from qoslint.core.style import Style
+from qoslint.core.text import format_count
+from qoslint.reports.check.findings import (
+    LineLookup,
+    describe_causing_edit,
+    format_location,
+    has_private_field,
+    make_line_lookup,
+    prepare_findings_by_severity,
+)
+from qoslint.reports.check.gaps import omit_summarized_findings
+from qoslint.reports.check.grouping import (
+    FindingGroup,
+    ReportItem,
+    describe_other_objects,
+    group_findings,
+    summarize_notes,
+)
+from qoslint.reports.check.sizing import SAMPLE_CAVEAT, build_sizing_steps, needs_sizing
+from qoslint.reports.check.summary import (
+    SEVERITY_ROLES,
+    format_details,
+    format_settings,
+    format_summary,
+)
+from qoslint.reports.common import console
+from qoslint.reports.common.console import Block, Cell, Column, ListItem, Role, Table, join, styled
+
+_TAB = "    "
+_ELLIPSIS = "…"
+_MAX_PRIVATE_SEARCH = 2000
+"""Longer lines are assumed to have a private field, to avoid a search for every finding."""
+_PRIVATE_KEY = re.compile(
+    r"""(?:\b(?:env|args|command|data|stringData)|password|secret|token)["']?:""", re.IGNORECASE
+)
+
+
+class SourceExcerpt(NamedTuple):
+    """The displayed part of a source line, with the offset and length of its underline."""
+
+    text: str
+    indent: int
+    carets: int
+
+
+def build_excerpt(line: str, span: Span, max_width: int) -> SourceExcerpt:
+    """Clip `line` to `max_width` columns around `span`.
+
+    A multi-line span is underlined to the end of its first line. If other fields on the line can
+    hold a password, as in compact JSON, only the span is shown, up to the first such field.
+    """
+    line_end = len(line.rstrip())
+    first = min(span.start.column - 1, line_end)
+    last = span.end.column - 1 if span.end.line == span.start.line else line_end
+    if len(line) > _MAX_PRIVATE_SEARCH or _PRIVATE_KEY.search(line):
+        begin, end = first, min(last, _find_excerpt_end(line, first, max_width))
+        if key := _PRIVATE_KEY.search(line, begin, end):
+            end = key.end()
+    else:
+        begin = _find_excerpt_start(line, first, last, max_width)
+        end = _find_excerpt_end(line, begin, max_width)
+    last = max(first, min(last, end))
+    before = (_ELLIPSIS if begin else "") + _escape_source(line[begin:first])
+    marked = _escape_source(line[first:last])
+    after = _escape_source(line[last:end]) + (_ELLIPSIS if end < len(line) else "")
+    return SourceExcerpt(before + marked + after, cell_len(before), max(1, cell_len(marked)))
+
+
+def _find_excerpt_start(line: str, first: int, last: int, max_width: int) -> int:
+    """Start at column 0 unless that would cut off the span."""
+    # Measure only as much as can be shown: a line may have millions of characters.
+    if _count_fitting_chars(line[: max_width + 1], max_width) == len(line):
+        return 0
+    if last < max_width and cell_len(_escape_source(line[:last])) < max_width:
+        return 0
+    if first < max_width and cell_len(_escape_source(line[:first])) <= max_width // 2:
+        return 0
+    return first - _count_fitting_chars(
+        reversed(line[max(0, first - max_width) : first]), max_width // 3
+    )
+
+
+def _find_excerpt_end(line: str, begin: int, max_width: int) -> int:
+    """Return the end index, leaving a column for the ellipsis if the line is truncated."""
+    available = max_width - 1 if begin else max_width
+    rest = line[begin : begin + max_width + 1]
+    if _count_fitting_chars(rest, available) == len(line) - begin:
+        return len(line)
+    return begin + _count_fitting_chars(rest, available - 1)
+
+
+def _count_fitting_chars(chars: Iterable[str], max_width: int) -> int:
+    count = used = 0
+    for char in chars:
+        used += _measure_char(char)
+        if used > max_width:
+            break
+        count += 1
+    return count
+
+
+@lru_cache(maxsize=4096)
+def _measure_char(char: str) -> int:
+    return cell_len(_escape_source(char))
+
+
+def _escape_source(text: str) -> str:
+    return escape_hidden(text.replace("\t", _TAB))
+
+
+_MIN_EXCERPT_WIDTH = 20
+_MAX_PIPED_EXCERPT_WIDTH = 500
+"""Only minified files have longer lines, which would be repeated for every finding."""
+_MAX_RELATED = 3
+_SCREEN_LINES = 40
+
+
+def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
+    """Render the report for a terminal, ending with the overall result."""
+    lines, summary = make_line_lookup(texts), list(format_summary(report, style))
+    text = console.render([*_format_body(report, lines, style, Severity.NOTE), *summary], style)
+    if text.count("\n") > _SCREEN_LINES and style.verbosity <= 0:
+        text = console.render(
+            [*_format_body(report, lines, style, Severity.ERROR), *summary], style
+        )
+    return escape_ci_commands(text)
+
+
+def _format_body(
+    report: Report, lines: LineLookup, style: Style, min_full: Severity
+) -> Iterator[Block]:
+    """Yield the findings, shortening those below the severity `min_full`."""
+    shown = omit_summarized_findings(report, style)
+    findings = prepare_findings_by_severity(shown)
+    items: Sequence[ReportItem] = findings
+    notes = []
+    if style.verbosity <= 0:
+        is_brief = partial(_is_brief_note, report, Counter(item.rule for item in findings))
+        notes = list(filter(is_brief, findings))
+        items = group_findings(list(filterfalse(is_brief, findings)), shown)
+
+    advice = {rule.code: rule.help for rule in report.rules}
+    last_unsized = next(filter(needs_sizing, reversed(items)), None)
+    for item, following in zip_longest(items, items[1:]):
+        if isinstance(item, FindingGroup):
+            yield from _format_group(item, report, style)
+        else:
+            yield from _format_finding(item, lines, style, min_full)
+            if not _leaves_help_to(item, following):
+                yield from _format_help(item.help or advice.get(item.rule, ""))
+        if item is last_unsized and (steps := build_sizing_steps(shown)):
+            yield f"  {steps.introduction}"
+            yield from (join(f"    {command}", wrap=False) for command in steps.commands)
+            yield f"  {SAMPLE_CAVEAT}"
+        yield ""
+    for summary in summarize_notes(notes, shown):
+        yield ListItem(_format_title(Severity.NOTE, summary.rule, summary.title))
+        yield from _format_help(summary.help)
+    if notes:
+        yield ""
+    if style.verbosity > 0:
+        if report.pods:
+            yield from (_build_pod_table(report.pods, style), "")
+        yield from (*format_details(report), "")
+        if settings := list(format_settings(report.coverage.unchecked)):
+            yield from (join(line, wrap=False) for line in (*settings, ""))
+
+
+def _is_brief_note(report: Report, counts: Mapping[str, int], finding: Finding) -> bool:
+    """Return whether one line stands for the note. In a change, each note keeps its location."""
+    if report.is_change and finding.listing.is_traced and counts[finding.rule] > 1:
+        return False
+    return finding.severity is Severity.NOTE and not finding.details
+
+
+def _leaves_help_to(finding: Finding, following: ReportItem | None) -> bool:
+    """Return whether both summarize an upgrade, so that the last gives the advice for all."""
+    if not (finding.details and isinstance(following, Finding)):
+        return False
+    return following.rule == finding.rule and not (finding.help or following.help)
+
+
+def _format_title(severity: Severity, rule: str, title: str) -> Cell:
+    label = styled(f"{severity} {rule}", SEVERITY_ROLES[severity])
+    return join(label, " ", styled(sanitize_text(title), "strong"))
+
+
+def _format_help(text: str) -> Iterator[Block]:
+    if text:
+        yield join("  ", styled("help:", "strong"), f" {sanitize_text(text)}")
+
+
+def _format_group(group: FindingGroup, report: Report, style: Style) -> Iterator[Block]:
+    yield _format_title(group.severity, group.rule, group.title)
+    for section in group.sections:
+        for entry in section.entries:
+            yield from _format_pointer("  ", entry.location, entry.text, style)
+        yield from _format_help(section.help)
+    if group.omitted:
+        command = f"{report.command} --select {group.rule} -o concise"
+        action = f"run `{command}`" if report.command else "add -v"
+        yield f"  To see {group.omitted} more, {action}."
+
+
+def _format_pointer(marker: str, location: Location, text: str, style: Style) -> Iterator[Block]:
+    # A location is never wrapped, so that terminals and editors can open it.
+    pointer = join(styled(marker, "faint"), format_location(location), wrap=False)
+    if text and style.is_terminal and pointer.cell_len + 2 + cell_len(text) > style.width:
+        yield from (pointer, f"      {text}")
+    else:
+        yield join(pointer, f"  {text}", wrap=bool(text))
+
+
+def _format_finding(
+    finding: Finding, lines: LineLookup, style: Style, min_full: Severity
+) -> Iterator[Block]:
+    role, location = SEVERITY_ROLES[finding.severity], finding.location
+    yield _format_title(finding.severity, finding.rule, finding.message)
+    affected = sanitize_text(describe_other_objects(finding, is_shortened=style.verbosity <= 0))
+    yield from _format_pointer("  --> ", location, affected, style)
+    # A missing field is underlined at its nearest existing parent.
+    remark = "" if location.exact else f" closest line to {_shorten_field(finding.field)}"
+    if finding.severity >= min_full and not has_private_field(finding):
+        yield from _format_source(location, lines, style, role, remark)
+    yield from (f"  - {sanitize_text(line)}" for line in finding.details)
+    if cause := describe_causing_edit(finding):
+        yield join("  ", styled("note:", "note"), f" {cause}")
+    related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]
+    for note in related:
+        text = f" {format_location(note.location)}: {sanitize_text(note.message)}"
+        yield join("  ", styled("note:", "note"), text)
+        if style.verbosity > 0:
+            yield from _format_source(note.location, lines, style, "note")
+    if omitted := len(finding.related) - len(related):
+        yield f"  To see {format_count(omitted, 'more location')}, add -v."
+
+
+def _shorten_field(field: str) -> str:
+    return f"`{sanitize_text(field.rpartition('].')[2])}`" if field else "the object"
+
+
+def _format_source(
+    location: Location, lines: LineLookup, style: Style, role: Role, remark: str = ""
+) -> Iterator[Block]:
+    number = location.span.start.line
+    if location.span == FILE_START or not (line := lines(location.file).line(number)):
+        return
+    gutter = f"{number:>2} | "
+    width = style.width - len(gutter) if style.is_terminal else _MAX_PIPED_EXCERPT_WIDTH
+    excerpt = build_excerpt(line, location.span, max(width, _MIN_EXCERPT_WIDTH))
+    yield join(styled(gutter, "faint"), excerpt.text, wrap=False)
+    yield join(
+        styled("| ".rjust(len(gutter)), "faint"),
+        " " * excerpt.indent,
+        styled("^" * excerpt.carets, role),
+        remark,
+        wrap=False,
+    )
+
+
+def _build_pod_table(pods: Sequence[PodSummary], style: Style) -> Table:
+    identities = [(pod.cluster, f"{pod.namespace}/{pod.kind}/{pod.name}") for pod in pods]
+    counts = Counter(identities)
+    rows = []
+    for pod, identity in zip(pods, identities, strict=True):
+        priority = "-" if pod.priority is None else str(pod.priority)
+        details = [" or ".join(pod.classes), pod.reason or _format_scores(pod)]
+        if counts[identity] > 1:
+            details.append(f"target={pod.target}")
+        cells = (*identity, pod.status, priority, "; ".join(filter(None, details)))
+        rows.append([*map(sanitize_text, cells)])
+    workload = Column("WORKLOAD", shrink=1, has_names=True, overflows=True)
+    table = Table(("CLUSTER", workload, "QOS", "PRIO", "DETAILS"), rows)
+    below = {index: f"  {row[-1]}" for index, row in enumerate(rows) if row[-1]}
+    if not below or (style.is_terminal and table.measure_width() > style.width):
+        return Table(table.columns[:-1], [row[:-1] for row in rows], details=below)
+    return table
+
+
+def _format_scores(pod: PodSummary) -> str:
+    parts = []
+    for node, scores in pod.scores.items():
+        highest = max(score.oom_score_adj for score in scores)
+        parts.append(f"{highest} on {node}")
+    text = ", ".join(parts)
+    return f"oom_score_adj {text}" if text else ""

@@ -1,0 +1,1 @@
+"""The console, and the text helpers that all reports share."""

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
 from qoslint.discovery.plan.scanner import Scanner
-from qoslint.project import loader
+from qoslint.project import revision_loader
 from qoslint.rendering.shared_renders import SharedRenders
 from tests.scenarios.builders import CONFIG
 
@@ -42,7 +42,7 @@ def compare_cold_and_warm_cache(monkeypatch, tmp_path_factory):
             assert _describe_discovery(warm) == _describe_discovery(cold)
         return scanner
 
-    monkeypatch.setattr(loader, "Scanner", scan_twice)
+    monkeypatch.setattr(revision_loader, "Scanner", scan_twice)
 
 
 def _describe_discovery(discovery):

@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.discovery.plan import scanner
 from qoslint.gitops.argocd.application_set import Expander
-from qoslint.project import loader
+from qoslint.project import revision_loader
 from tests.scenarios.diff.builders import INVALID_POD, POD, list_errors, make_application
 
 URL = "https://git.example/fleet.git"
@@ -44,7 +44,9 @@ ROOTS = {
 
 @pytest.fixture(params=ROOTS)
 def fleet(request, history, monkeypatch):
-    monkeypatch.setattr(loader, "Scanner", scanner.Scanner)  # Do not discover again to compare.
+    monkeypatch.setattr(
+        revision_loader, "Scanner", scanner.Scanner
+    )  # Do not discover again to compare.
     history.git("remote", "add", "origin", URL)
     return history.commit(FLEET | ROOTS[request.param])
 

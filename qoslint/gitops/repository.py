@@ -108,6 +108,8 @@ class LocalRepository(NamedTuple):
     """A function from the id of a remote source to its sorted files, which `files` omits."""
     is_ignored: Callable[[str], bool] = lambda _: False
     """Whether Git ignores a path."""
+    is_untracked: Callable[[str], bool] = lambda _: False
+    """Whether a file is ignored and not committed, so that only this clone has it."""
     may_be_unlisted: Callable[[str], bool] = lambda _: False
     """Whether a deployer may see a path that `files` omits, as in a sparse checkout."""
     record: Callable[[str, str], None] = lambda *_: None

@@ -85,6 +85,7 @@ class Checkout:
         """Start with an empty checkout. `remotes` has local copies of dependencies, by URL."""
         self._remotes = remotes
         self._tree = tree
+        self.is_ignored = is_ignored
         self.leftovers = LeftoverArchives(
             self.read_text, lambda file: is_ignored(tree.resolve(file) or file)
         )

@@ -140,6 +140,20 @@ def test_foreign_file_is_an_error_although_a_remote_base_is_unfetched(qoslint, c
     assert "Add the line `/.pre-commit-config.yaml` to .sourceignore" in result.stdout
 
 
+@pytest.mark.parametrize("scope", [".", "--staged"])
+def test_configuration_that_git_ignores_does_not_stop_flux(qoslint, create, scope):
+    root = create(FLUX % ("", "./"))
+    (root / ".git/info/exclude").write_text(".qoslint.yaml\n", "utf-8")
+    (root / ".qoslint.yaml").write_text("kubernetes: '1.35'\n", "utf-8")
+    (root / "apps/web.yaml").write_text(POD.replace("image: x", "image: x2"), "utf-8")
+    subprocess.run(["git", "add", "--all"], cwd=root, check=True)
+
+    result = qoslint("check", scope)
+
+    assert result.returncode == 0, result.stdout
+    assert "1 pod" in result.stdout
+
+
 def test_baseline_records_no_unfetched_source(qoslint, create):
     base = "resources:\n  - https://git.example/other//base?ref=v1\n"
     root = create(FLUX % ("", "./"), **{"crds/kustomization.yaml": base})

@@ -194,6 +194,7 @@ class GitOpsResolver:
             argo_clusters=self._options.argo_clusters,
             templates=templates,
             is_ignored=observe("ignored", is_ignored),
+            is_untracked=self._checkout.is_ignored,
             may_be_unlisted=observe("unlisted", may_be_unlisted),
             is_checked_revision=observe("revision", is_checked_revision),
             has_argocd_option=observe("argocd-option", self._has_argocd_option),

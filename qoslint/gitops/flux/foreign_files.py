@@ -38,7 +38,7 @@ def find_foreign_files(target: RenderTarget, read: ReadText) -> list[RenderError
     errors = []
     for entry in iter_strings(target.spec.additions.get("resources")):
         file = posixpath.normpath(posixpath.join(target.directory, entry))
-        if _is_foreign(read(file) or ""):
+        if is_foreign(read(file) or ""):
             remedy = f"Add the line `/{file}` to {IGNORE_FILE} at the root of the repository."
             if read(IGNORE_FILE) is None:
                 remedy += _DEFAULTS_WARNING
@@ -48,7 +48,7 @@ def find_foreign_files(target: RenderTarget, read: ReadText) -> list[RenderError
     return errors
 
 
-def _is_foreign(text: str) -> bool:
+def is_foreign(text: str) -> bool:
     """Return whether a text has data, but nothing of an object, not even of a broken one."""
     if "\nkind:" in text:  # This spares parsing nearly all files.
         return False

@@ -22,6 +22,7 @@ from qoslint.core.span import format_field_path
 from qoslint.core.text import join_truncated
 from qoslint.gitops.doubts import UNKNOWN_INPUT, find_variable_doubts
 from qoslint.gitops.flux import artifacts
+from qoslint.gitops.flux.foreign_files import is_foreign
 from qoslint.gitops.flux.ignore import IgnoreRules, find_ignore_rules
 from qoslint.gitops.flux.references import (
     FluxContext,
@@ -42,7 +43,7 @@ from qoslint.renderers.kustomize.unknown_fields import drop_unknown_fields, find
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderTarget, Substitution
 from qoslint.source.locations import find_field_line
-from qoslint.source.paths import iter_parents
+from qoslint.source.paths import iter_parents, join_path
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
@@ -224,7 +225,13 @@ def list_resources(directory: str, rules: IgnoreRules, context: FluxContext) -> 
     files = context.repository.list_files(directory)
     context.budget.spend(len(files))
     kept = [file for file in files if not rules.is_ignored(file, context)]
-    return list(_scan_manifests(directory, kept))
+    repository, resources = context.repository, []
+    for entry in _scan_manifests(directory, kept):
+        # Flux never sees a configuration that only this clone has, so that cannot stop the build.
+        file = join_path(directory, entry)
+        if not (repository.is_untracked(file) and is_foreign(repository.read(file) or "")):
+            resources.append(entry)
+    return resources
 
 
 def _scan_manifests(directory: str, files: list[str]) -> Iterator[str]:

@@ -87,11 +87,11 @@ INCIDENTS = {
     "ytsaurus/ytsaurus-k8s-operator#829, UKGovernmentBEIS/inspect_k8s_sandbox#120"
     " documented as Guaranteed, and not true for one container": {
         "app.yaml": make_pod(
-            "initContainers: [{name: init, image: x}] # ~ QOS102",
+            "initContainers: [{name: init, image: x}] # ~ QOS101, QOS102",
         ).replace(
             "metadata: {name: app, namespace: shop}",
             "metadata:\n  name: app\n  namespace: shop\n  annotations:\n"
-            "    qoslint.dev/expect-qos: Guaranteed # ~ QOS101",
+            "    qoslint.dev/expect-qos: Guaranteed",
         ),
     },
     "kubernetes/kubernetes#51430 a request above the namespace's default limit": {

@@ -242,7 +242,7 @@ ERRORS = {
     ),
     "VM above default limit": (VM + DEFAULTS, [("QOS202", 5)]),
     "VM gets limit for quota": (VM + DEFAULTS + QUOTA, []),
-    "expectation fails regardless": (make("Prometheus", "{}", EXPECT), [("QOS101", 4)]),
+    "expectation fails regardless": (make("Prometheus", "{}", EXPECT), [("QOS101", 5)]),
     "expectation may hold": (make("Prometheus", "{resources: EQUAL}", EXPECT), []),
     **{
         f"two faults in {kind}": (

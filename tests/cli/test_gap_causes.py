@@ -77,7 +77,7 @@ CASES = {
     GapCause.MISSPELLED_FIELD: Case({"a.yaml": DEPLOYER + "  projct: a"}),
     GapCause.UNREFERENCED_CONTEXT: Case(EXCLUDABLE["LimitRange, quota"]),
     GapCause.SHADOWED: Case(
-        {**CHART, "charts/web/values.yaml": f"{VALUES % '1Gi'}\n---\nlimits: {{cpu: 1}}"}
+        {**CHART, "charts/web/values.yaml": f"app: {{limits: {{cpu: 1}}}}\n{VALUES % '1Gi'}"}
     ),
     GapCause.JOINED: Case(EXCLUDABLE["without `---`"]),
     GapCause.JOINED_OUTPUT: Case({**CHART, TEMPLATE: WEB + POD % ("api", "1Gi")}),

@@ -8,7 +8,7 @@ from operator import attrgetter
 
 from qoslint.analysis.rejections import report_rejection
 from qoslint.cluster.admission.effective_pod import EffectivePod
-from qoslint.cluster.admission.wording import describe_container
+from qoslint.cluster.admission.wording import describe_container, format_resource_name
 from qoslint.k8s.admission.limit_ranges import compute_limit_range_totals
 from qoslint.k8s.api.pod import Pod
 from qoslint.k8s.api.pod_resources import find_peak_containers
@@ -42,8 +42,7 @@ def _describe_totals(pod: EffectivePod, resource: str) -> str:
     total_requests, total_limits = compute_limit_range_totals(pod.pod, pod.features)
     requests = _describe_total(pod.pod, "requests", resource, total_requests.get(resource))
     limits = _describe_total(pod.pod, "limits", resource, total_limits.get(resource))
-    name = "CPU" if resource == CPU else resource
-    return f"Adjust the pod's {name}: {requests}; {limits}."
+    return f"Adjust the pod's {format_resource_name(resource)}: {requests}; {limits}."
 
 
 def _describe_total(pod: Pod, section: str, resource: str, total: Quantity | None) -> str:

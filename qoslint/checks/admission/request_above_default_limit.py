@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.steps import AdmissionStep
-from qoslint.cluster.admission.wording import format_container_clause
+from qoslint.cluster.admission.wording import format_container_clause, format_resource_name
 from qoslint.core.findings import BuiltinProblem
-from qoslint.k8s.api.quantity import quantity_from_json
-from qoslint.plugin import CPU, FieldPath, Problem, RejectionReason, RelatedField, WorkloadView
+from qoslint.k8s.api.quantity import Quantity, quantity_from_json
+from qoslint.plugin import FieldPath, Problem, RejectionReason, RelatedField, WorkloadView
 
 
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
@@ -18,7 +18,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         *block, _, resource = rejection.path
         request = workload.get(*rejection.path)
         owner = format_container_clause(workload.evaluated.workload, rejection.path)
-        name = "CPU" if resource == CPU else resource
+        name = format_resource_name(str(resource))
         step = _find_step(workload.evaluated, (*block, "limits", resource))
         source = f" {step.after} from {step.actor}" if step else ""
         yield BuiltinProblem(
@@ -33,19 +33,26 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
 
 def _suggest_amounts(evaluated: EvaluatedWorkload, resource: str, request: object) -> str:
     """Suggest a higher limit, unless the maximum of a LimitRange would reject that too."""
-    scope = evaluated.effective.namespace_scope.scope if evaluated.effective else None
-    maximums = []
-    for limit_range in scope.limit_ranges if scope else ():
-        for item in limit_range.limits:
-            if item.type in ("Container", "Pod") and resource in item.max:
-                maximums.append(item.max[resource])
-    maximum = min(maximums, key=lambda amount: amount.nanos, default=None)
+    maximum = _find_lowest_maximum(evaluated, resource)
     if maximum is not None and request and maximum.nanos < quantity_from_json(request).nanos:
         return (
             f"Lower the request, or raise the LimitRange's `max` of {maximum} and then set "
             f"limits.{resource} to at least {request}."
         )
     return f"Set limits.{resource} to at least {request}, or lower the request."
+
+
+def _find_lowest_maximum(evaluated: EvaluatedWorkload, resource: str) -> Quantity | None:
+    scope = evaluated.effective.namespace_scope.scope if evaluated.effective else None
+    if scope is None:
+        return None
+    maximums = [
+        item.max[resource]
+        for limit_range in scope.limit_ranges
+        for item in limit_range.limits
+        if item.type in ("Container", "Pod") and resource in item.max
+    ]
+    return min(maximums, key=lambda amount: amount.nanos, default=None)
 
 
 def _find_step(evaluated: EvaluatedWorkload, path: FieldPath) -> AdmissionStep | None:

@@ -294,7 +294,7 @@ def test_advice_matches_usage_to_the_namespace_of_a_release(resize):
         "namespace: shop", "namespace: {{ .Release.Namespace }}"
     )
     _, output = resize(files, {"shop/web": PEAK}, "--downsize", "--dry-run")
-    (setting,) = re.findall("put `(.*?)` in .qoslint.yaml", output)
+    (setting,) = re.findall("`([^`]*)` to .qoslint.yaml", output)
     changed, _ = resize({**files, ".qoslint.yaml": setting}, {"shop/web": PEAK}, "--downsize")
     assert list(changed) == ["web/values.yaml"]
 

@@ -372,8 +372,8 @@ def test_submodules_are_copied_before_ignored_files(with_submodule, monkeypatch)
     assert {"sub/pod.yaml", "sub/templates/_helper"} < everything
     monkeypatch.setattr(revision_copies, "MAX_REVISION_BYTES", 3 * len(POD))
     assert everything - list_copied_files(with_submodule) == {"ignored/more.yaml"}
-    result = CliRunner().invoke(cli, ["diff", "HEAD"])
+    result = CliRunner().invoke(cli, ["diff", "HEAD", "-v"])
     assert "1 ignored or submodule file is over the copy limit" in result.stderr
     (with_submodule.root / "ignored/other.yaml").write_text(POD, "utf-8")
-    result = CliRunner().invoke(cli, ["diff", "HEAD"])
+    result = CliRunner().invoke(cli, ["diff", "HEAD", "-v"])
     assert "2 ignored or submodule files are over the copy limit" in result.stderr

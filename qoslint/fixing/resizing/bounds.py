@@ -47,6 +47,7 @@ class ProjectSizes(ClusterSizes):
         self.snapshots = state.config.snapshots
         self.tool_files = state.discovery.guessed_routes
         """By route, the file of a tool that sets values which qoslint does not see."""
+        self._chart_defaults = {document.source.id for document in state.chart_defaults}
         self._failures = state.discovery.invalid
         self._targets = state.discovery.plan.targets
         self.copies = dict(self._iter_copies(state.discovery.plan.graph))
@@ -75,6 +76,13 @@ class ProjectSizes(ClusterSizes):
             for parent, deployed in product(standalone, filter(_get_deployer, namesakes)):
                 if _is_copy_in_parent(parent, deployed, graph):
                     yield parent.workload.object.document, deployed.workload.object.document
+
+    def carries_values(self, document: Document) -> bool:
+        """Return whether a document is an input whose effect shows in the rendered objects."""
+        source = document.source
+        is_bundle = posixpath.basename(source.path) in FLEET_FILES and not source.rendered
+        is_defaults = source.id in self._chart_defaults
+        return is_bundle or is_defaults or get_kind(document.data) in VALUE_CARRIERS
 
     def iter_siblings(self, target: RenderTarget) -> Iterator[TargetStatus]:
         """Yield the other targets that the same GitOps object declares, even those that failed."""
@@ -112,7 +120,8 @@ class OtherChange(NamedTuple):
         identity, source = get_resource_id(self.document.data), self.document.source
         origin = source.rendered.target if source.rendered else source.path
         place = source.route.destination or source.route.variant
-        return f"{identity.kind} {identity.name} of {origin}" + (f" in {place}" if place else "")
+        label = f"{identity.kind} {identity.name} of {origin}" if identity.kind else origin
+        return f"{label} in {place}" if place else label
 
     @property
     def field(self) -> str:
@@ -220,10 +229,8 @@ class SizeBounds:
                 continue
             if old in self.sizes.copies and new in after.copies:
                 continue  # The original is judged.
-            if old.data == new.data or get_kind(old.data) in VALUE_CARRIERS:
+            if old.data == new.data or self.sizes.carries_values(old):
                 continue
-            if posixpath.basename(old.source.path) in FLEET_FILES and not old.source.rendered:
-                continue  # A bundle carries values too, but has no kind.
             for path, value in walk_fields(new.data):
                 if isinstance(value, dict | list) or value == get_at_path(old.data, path):
                     continue

@@ -255,7 +255,7 @@ def test_a_release_behind_a_broken_file_is_not_removed(history, upgrade, file):
         pytest.param({"heap": "-Xmx4g"}, ["QOS504"], id="a new finding"),
     ],
 )
-def test_an_upgrade_that_changes_no_pod_needs_no_probe(history, upgrade, values, rules):
+def test_an_upgrade_that_changes_no_pod_needs_no_trial(history, upgrade, values, rules):
     def build(version):
         java = '"command": ["java", "{{ .Values.heap }}"], "image"'
         templates = workload("web", {"app": "<.Values.resources>"}), workload("api", {"app": SIZED})
@@ -272,13 +272,13 @@ def test_an_upgrade_that_changes_no_pod_needs_no_probe(history, upgrade, values,
         mock.patch.object(
             rendering, "build_helm_request", wraps=rendering.build_helm_request
         ) as renders,
-        mock.patch.object(trials, "build_helm_request", wraps=trials.build_helm_request) as renders,
+        mock.patch.object(trials, "build_helm_request", wraps=trials.build_helm_request) as tried,
     ):
         report = json.loads(history.run("check", "--since=HEAD~1", "--format=json").stdout)
 
     assert [item["rule"] for item in report["findings"]] == rules
     if not rules:
-        assert (renders.call_count, renders.call_count) == (2, 0)
+        assert (renders.call_count, tried.call_count) == (2, 0)
     for finding in report["findings"]:
         assert finding["at"]["exact"]
 

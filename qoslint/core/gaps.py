@@ -59,7 +59,7 @@ class GapCause(StrEnum):
         "file",
         "Add it to `resources` and check again for rejected pods" + OR_EXCLUDE,
     )
-    SHADOWED = "pod settings under a repeated key", "file"
+    SHADOWED = "pod settings under a repeated key or after `---`", "file"
     JOINED = (
         "objects without `---` between them",
         "file",

@@ -149,9 +149,10 @@ def test_switch_that_is_off(repository):
 
 def test_condition_in_a_dependency_is_worked_around_in_the_values(repository):
     repository.write(wrap(guard("resources"), VALUES))
-    file, _, advice = find_problem(repository)
-    assert file == "web/values.yaml"
-    assert advice.endswith("Set `db.resources` too.")
+    findings = {item.rule: item for item in repository.check().findings}
+    assert findings["QOS103"].location.file == "web/values.yaml"
+    assert findings["QOS103"].help.endswith("Set `db.resources` too.")
+    assert findings["QOS711"].message.endswith("the chart uses it only with other values.")
     repository.write(wrap(guard("resources"), f"{VALUES}resources: {SIZED}"))
     assert_repaired(repository)
 

@@ -40,7 +40,7 @@ from qoslint.renderers.parsing import (
 )
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderResult
-from qoslint.source.document import Route, has_ignored_content, parse_valid_documents
+from qoslint.source.document import Document, Route, has_ignored_content, parse_valid_documents
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import find_field_line, find_overridden_keys
 from qoslint.source.path_roles import (
@@ -147,13 +147,11 @@ class FileAccounts:
 
     def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
         """Return the values files and kustomizations in which a duplicate hides a setting."""
-        candidates = []
-        for file in files:
-            if file in used and (
-                file in self.layout.kustomization_files or "values" in posixpath.basename(file)
-            ):
-                candidates.append(file)
-        found = self.tree.search_texts("shadowed", candidates, format_shadowing_advice)
+        inputs = [file for file in files if file in used]
+        kustomizations = [file for file in inputs if file in self.layout.kustomization_files]
+        values = [file for file in inputs if "values" in posixpath.basename(file)]
+        found = self.tree.search_texts("shadowed values", values, _format_key_advice)
+        found += self.tree.search_texts("shadowed patch", kustomizations, format_shadowing_advice)
         return [file for file in found if not self._find_unused_role(file)]
 
     def _name_reason(self, file: str) -> GapCause:
@@ -258,10 +256,26 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
 
 
 def format_shadowing_advice(text: str) -> str:
-    """Return how to keep a setting that a repeated key hides, or "" without one."""
+    """Return how to keep a setting that a repeated key or a `---` hides, or "" without one."""
+    return _format_key_advice(text) or _format_document_advice(text)
+
+
+def _parse_if_shadowing(text: str) -> Sequence[Document]:
     if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text) or not has_ignored_content(text):
-        return ""
-    for document in parse_valid_documents("values", text):
+        return ()
+    return parse_valid_documents("values", text)
+
+
+def _format_document_advice(text: str) -> str:
+    """Kustomize reads only the first document of a kustomization. Helm merges those of values."""
+    for document in _parse_if_shadowing(text):
+        if document.number and has_setting(document.text):
+            return f"Merge the document at line {document.line} into the first"
+    return ""
+
+
+def _format_key_advice(text: str) -> str:
+    for document in _parse_if_shadowing(text):
         for path, entries in find_overridden_keys(document).items():
             # An amount is a setting only under `requests` or `limits`.
             parent = path[-2] if len(path) > 1 else ""

@@ -335,7 +335,7 @@ class TestRepairedRoot:
         patch = {"op": "remove", "path": "/spec/containers/0/resources"}
         patches = [{"target": {"name": "api"}, "patch": json.dumps([patch])}]
         change = {"apps/kustomization.yaml": f"{self.ROOT}patches: {json.dumps(patches)}"}
-        assert "QOS103" in judge({**self.BASE, **partial, "apps/b.yaml": POD}, change).warnings
+        assert judge({**self.BASE, **partial, "apps/b.yaml": POD}, change).warnings == ["QOS001"]
 
     def test_warnings_of_another_new_application_are_shown(self, judge):
         template = "{{ if .Values.on }}\n" + BARE_POD + "{{ end }}\n"

@@ -84,11 +84,11 @@ def test_hook_names_the_edited_fixture(history):
 @pytest.mark.parametrize(
     "files",
     [
-        {"misc/a[1].yaml": BAD, "misc/b.yaml": "apiVersion: v1\nkind: Pod\nspec: ["},
-        {"misc/kustomization.yaml": "resources: [missing.yaml]"},
-        chart(BAD),
+        {"misc/a[1].yaml": ABOVE_LIMIT, "misc/b.yaml": "apiVersion: v1\nkind: Pod\nspec: ["},
+        {"prod/kustomization.yaml": "resources: [missing.yaml]"},
+        chart(ABOVE_LIMIT),
         {
-            "base/bad.yaml": BAD,
+            "base/bad.yaml": ABOVE_LIMIT,
             "base/kustomization.yaml": "resources: [bad.yaml]",
             "top/kustomization.yaml": "resources: [../base]",
         },

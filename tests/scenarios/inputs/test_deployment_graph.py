@@ -831,7 +831,7 @@ def qoslint(repository, monkeypatch):
 @pytest.mark.parametrize(
     ("files", "expected"),
     [
-        ({"apps/b.yaml": pod("b") + pod("a")}, ("apps/b.yaml", 10)),
+        ({"apps/b.yaml": pod("b") + pod("a")}, ("apps/b.yaml", 9)),
         (
             {"apps/b/kustomization.yaml": "resources: [a.yaml]", "apps/b/a.yaml": pod("a")},
             ("apps/b/kustomization.yaml", 1),
@@ -914,7 +914,7 @@ def test_application_sets_for_clusters_outside_git_share_a_placeholder(repositor
     repository.write({**PODS, "root.yaml": app("b", "b"), **member_sets("c", "d")})
     assert "a" in list_pods(repository)["unknown-cluster-member"]
     assert list_rules(repository) == []
-    assert qoslint("clusters").stderr.count("clusters are not in Git") == 1
+    assert qoslint("clusters", "-v").stderr.count("clusters are not in Git") == 1
     for cluster in ("name: east, labels: {role: member}", "name: local, labels: {}"):
         repository.write({".qoslint.yaml": f"clusters: [{{{cluster}}}]"})
         assert qoslint("check", "--require-complete").return_value == 0
@@ -924,11 +924,11 @@ def test_application_sets_for_clusters_outside_git_share_a_placeholder(repositor
 @pytest.mark.parametrize(
     ("resources", "file", "addition", "line"),
     [
-        ("", "c/pod.yaml", "kind: a: b\n", 8),
-        (f"- {REMOTE_BASE}\n", "c/pod.yaml", "kind: a: b\n", 8),
-        ("", "c/pod.yaml", "apiVersion: v1\nkind: Service\na: [\n", 10),
+        ("", "c/pod.yaml", "kind: a: b\n", 7),
+        (f"- {REMOTE_BASE}\n", "c/pod.yaml", "kind: a: b\n", 7),
+        ("", "c/pod.yaml", "apiVersion: v1\nkind: Service\na: [\n", 9),
         ("", "c/kustomization.yaml", "- missing.yaml\n", 3),
-        ("", "chart/templates/all.yaml", "{{ nope }}\n", 8),
+        ("", "chart/templates/all.yaml", "{{ nope }}\n", 7),
     ],
 )
 def test_change_that_breaks_standalone_target_is_an_error(

@@ -383,7 +383,7 @@ def test_value_that_joins_workloads_is_a_new_gap(history):
         (f"{SIZED}port: 80\nagent: {{debug: true}}\n", [5]),
         (f"{SIZED}  resources: {{}}\n", [4]),
         ("resources:\n  limits:\n    memory: 1Gi\n    memory: 2Gi\n", [4]),
-        (f"port: 80\n---\n{SIZED}", [2]),
+        (f"port: 80\n---\n{SIZED}", []),
         (f"{SIZED}---\nport: 8080\n", []),
         (f"agent: {{debug: true}}\nport: 80\nport: 81\n{SIZED}", []),
         (f"{SIZED}{SIZED}", []),

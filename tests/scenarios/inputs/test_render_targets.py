@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from qoslint.core.gaps import GapCause
-from tests.builders import format_workload
+from tests.builders import format_container, format_workload
 
 CHART = "{apiVersion: v2, name: web, version: 1.0.0}\n"
 REMOTE = "https://example.org/install.yaml"
@@ -93,7 +93,7 @@ def test_clusters_can_reuse_application_name(run_check):
             "overlays/b/web.yaml": "# One more line.\n" + format_workload("b"),
         }
     )
-    assert list_locations(report, "QOS103") == ["overlays/a/web.yaml:10", "overlays/b/web.yaml:11"]
+    assert list_locations(report, "QOS103") == ["overlays/a/web.yaml:9", "overlays/b/web.yaml:10"]
 
 
 def test_counts_unrendered_targets_with_same_name(run_check):
@@ -136,8 +136,9 @@ def test_inflated_chart_is_checked_once(run_check):
                 """,
             "shop/charts/web/Chart.yaml": CHART,
             "shop/charts/web/values.yaml": "cpu: 1\n",
-            "shop/charts/web/templates/web.yaml": format_workload("web")
-            + "        resources: {requests: {cpu: '{{ .Values.cpu }}'}}\n",
+            "shop/charts/web/templates/web.yaml": format_workload(
+                "web", format_container("{requests: {cpu: '{{ .Values.cpu }}'}}")
+            ),
         }
     )
     assert list_pods(report) == ["default/web"]

@@ -280,7 +280,9 @@ class _Suggester:
         """Return each key with its suggestions."""
         described = []
         for number, key in enumerate(self._keys):
-            candidates = effective if number < _MAX_SUGGESTED_KEYS else ()
+            # A key that works once all resource keys are set is right, and waits for one of them.
+            is_misplaced = number < _MAX_SUGGESTED_KEYS and key not in effective
+            candidates = effective if is_misplaced else ()
             described.append(self._describe_key(key, candidates))
         return described
 

@@ -179,7 +179,9 @@ class ValueUseFinder:
             is_disabled = is_under_any_key(key, disabled)
             is_overridden = get_at_path(merged, key) != setting.value
             if reads.has_setting(key):
-                if not (is_disabled or is_overridden) and _is_users_amount(setting, chart, tree):
+                # A block that only a condition tests is a switch, whose amounts go nowhere.
+                is_active = reads.has_value(key) and not (is_disabled or is_overridden)
+                if is_active and _is_users_amount(setting, chart, tree):
                     expected.append(setting)
                 continue
             if is_disabled and (outer := _find_unindented_key(setting, settings, tree, reads)):

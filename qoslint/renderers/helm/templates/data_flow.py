@@ -108,14 +108,18 @@ class ValueReads:
             for end, name in enumerate(key):
                 self._children.setdefault(key[:end], set()).add(name)
 
+    def has_value(self, key: FieldPath) -> bool:
+        """Return whether a template names a key, or writes a block that has it."""
+        is_written = any(item in self._written for item in self._iter_matches(key))
+        return is_written or self.count_named_steps(key) == len(key)
+
     def has_setting(self, key: FieldPath) -> bool:
         """Return whether a setting can affect the output, if only by the presence of its block."""
-        matches = list(self._iter_matches(key))
-        if any(item in self._written for item in matches):
+        if self.has_value(key):
             return True
-        depth = self.count_named_steps(key)
+        depth, matches = self.count_named_steps(key), self._iter_matches(key)
         is_entered = any(len(item) == depth and item in self._children for item in matches)
-        return depth == len(key) or (depth >= len(find_block(key)) and not is_entered)
+        return depth >= len(find_block(key)) and not is_entered
 
     def may_hold_resources(self, key: FieldPath) -> bool:
         """Return whether a key is written as a whole, or its `requests` or `limits` are read."""

@@ -59,7 +59,7 @@ def parse_schema_error(error: str, tree: ChartTree) -> Complaint:
     heading, *lines = error.splitlines()
     root = Complaint(heading)
     open_complaints: list[tuple[int, Complaint]] = []
-    for line in filter(None, lines):
+    for line in map(_sort_unknown_properties, filter(None, lines)):
         match = _COMPLAINT.fullmatch(line)
         if match is None or not root.children:
             root.children.append(Complaint(line, prefixes.get(line, ())))
@@ -75,6 +75,15 @@ def parse_schema_error(error: str, tree: ChartTree) -> Complaint:
             insort(open_complaints[-1][1].children, complaint, key=attrgetter("line"))
             open_complaints.append((indent, complaint))
     return root
+
+
+def _sort_unknown_properties(line: str) -> str:
+    """Helm's order differs from run to run, and the first name decides where the finding is."""
+    match = _UNKNOWN_PROPERTIES.search(line)
+    if match is None:
+        return line
+    names = ", ".join(sorted(match[1].split(", ")))
+    return line[: match.start(1)] + names + line[match.end(1) :]
 
 
 def _parse_key(match: re.Match[str]) -> list[str]:

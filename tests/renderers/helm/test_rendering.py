@@ -360,6 +360,19 @@ def test_schema_violation_is_reported_at_last_layer(checkout, embedded_helm):
     assert render_texts(checkout, embedded_helm, request._replace(skip_schema=True))
 
 
+@pytest.mark.slow
+def test_keys_that_a_schema_rejects_have_a_fixed_order(tmp_path, embedded_helm):
+    values = "".join(f"{name}: 1\n" for name in "hgfedcba")
+    files = {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/values.yaml": values,
+        "web/values.schema.json": '{"additionalProperties": false}',
+    }
+    write_files(tmp_path, files)
+    error = render_expecting_error(tmp_path, embedded_helm)
+    assert "'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h' not allowed" in error.message
+
+
 def test_invalid_or_missing_chart_yaml_is_reported(tmp_path, embedded_helm):
     write_files(
         tmp_path, {"web/Chart.yaml": "name: web\nversion: [\n", "none/templates/a.yaml": ""}

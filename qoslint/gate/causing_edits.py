@@ -14,10 +14,11 @@ that replaces it, or beside its deletion.
 
 from __future__ import annotations
 
+import operator
 import posixpath
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property
-from itertools import chain, islice
+from itertools import chain, islice, takewhile
 from typing import NamedTuple
 
 from qoslint.core.findings import (
@@ -281,18 +282,18 @@ class EditFinder:
             is_input = edit.file in clues.inputs
             lost_names = len(edit.removed_words & clues.words) + _refers_to(edit, clues.paths)
             is_gone = not edit.line and self._base.read_text(edit.file) is not None
-            shared = posixpath.commonprefix([edit.file.split("/"), location.file.split("/")])
+            shared = _count_shared_steps(edit.file.split("/"), location.file.split("/"))
             is_same_file = edit.file == location.file
             distance = abs(edit.line - location.span.start.line) if is_same_file else 0
             return (
                 not edit.is_comment,
                 is_input,
-                0 if is_input else len(shared),  # Other files count by their directory.
+                0 if is_input else shared,  # Other files count by their directory.
                 bool(lost_names) or is_gone,  # It removes something that the finding names.
                 -clues.inputs.get(edit.file, 0),
                 lost_names,
                 len(edit.words & clues.words),
-                len(shared),
+                shared,
                 -distance,
             )
 
@@ -384,9 +385,14 @@ def _list_key_words(path: FieldPath) -> frozenset[str]:
 def _measure_likeness(field: FieldChange, violation: Violation) -> tuple[bool, int]:
     """Return whether both are about one resource or class, and how much of their paths is equal."""
     path, other = field.ref.ref.path, (*violation.ref.object.root, *violation.ref.path)
-    shared = len(posixpath.commonprefix([list(map(str, path)), list(map(str, other))]))
+    shared = _count_shared_steps(map(str, path), map(str, other))
     words = _list_key_words(path) | {field.field}
     return not words.isdisjoint(_list_key_words(other)), shared
+
+
+def _count_shared_steps(first: Iterable[str], second: Iterable[str]) -> int:
+    """Return the length of the common prefix of two paths."""
+    return sum(takewhile(bool, map(operator.eq, first, second)))
 
 
 def _is_relevant(field: FieldChange, violation: Violation) -> bool:

@@ -9,9 +9,11 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple, Protocol
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
@@ -21,15 +23,42 @@ from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
+from qoslint.discovery.result import Discovery
 from qoslint.project.run_spec import RunSpec
+from qoslint.project.selection.selector import Selector
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.annotated_yaml import format_flow_value
 
-if TYPE_CHECKING:
-    from qoslint.project.state import ProjectState
-
 _DEFAULT = "default"
+
+
+class LoadedProject(Protocol):
+    """What this module reads of `ProjectState`, which gets one of its notices from here."""
+
+    @property
+    def config(self) -> Config:
+        """The effective configuration."""
+
+    @property
+    def discovery(self) -> Discovery:
+        """All documents and targets."""
+
+    @property
+    def inventory(self) -> Inventory:
+        """All objects."""
+
+    @property
+    def selector(self) -> Selector:
+        """The test of what is selected."""
+
+    @property
+    def all_clusters(self) -> Sequence[EvaluatedCluster]:
+        """The loaded clusters."""
+
+    @property
+    def clusters(self) -> Sequence[EvaluatedCluster]:
+        """The selected clusters, each with only its selected objects."""
 
 
 class Installation(NamedTuple):
@@ -48,7 +77,7 @@ class Placement(NamedTuple):
     release: str = ""
 
 
-def list_installations(state: ProjectState) -> Iterator[Installation]:
+def list_installations(state: LoadedProject) -> Iterator[Installation]:
     """Yield the installations of all clusters whose namespace or release name is only assumed."""
     charts = {(chart.name, chart.route): chart for chart in _list_own_charts(state)}
 
@@ -67,13 +96,13 @@ def list_installations(state: ProjectState) -> Iterator[Installation]:
                 yield Installation(name, chart, groups[key])
 
 
-def _list_own_charts(state: ProjectState) -> list[RenderTarget]:
+def _list_own_charts(state: LoadedProject) -> list[RenderTarget]:
     """Return the renders of charts that `charts` can configure, because they have no deployer."""
     targets = filter(None, (status.definition for status in state.discovery.plan.targets))
     return [item for item in targets if isinstance(item.spec, ChartSpec) and not item.deployer]
 
 
-def describe_settings(placements: Sequence[Placement], state: ProjectState) -> str:
+def describe_settings(placements: Sequence[Placement], state: LoadedProject) -> str:
     """Return sentences with the complete settings for placements, ready to paste."""
     config = state.config
     if config.is_release and not any(item.release for item in placements):
@@ -152,7 +181,7 @@ def format_values_path(file: str, chart: str) -> str:
     return file.removeprefix(prefix) if file.startswith(prefix) else f"/{file}"
 
 
-def _iter_context_objects(state: ProjectState) -> Iterator[KubeObject]:
+def _iter_context_objects(state: LoadedProject) -> Iterator[KubeObject]:
     """Yield the LimitRanges and quotas that --context adds."""
     paths = [path for path in state.config.option_context if path != "."]
     for item in state.inventory.iter_under(paths):
@@ -160,7 +189,7 @@ def _iter_context_objects(state: ProjectState) -> Iterator[KubeObject]:
             yield item.object
 
 
-def list_context_namespaces(state: ProjectState) -> list[str]:
+def list_context_namespaces(state: LoadedProject) -> list[str]:
     """Return the namespaces of the LimitRanges and quotas that --context adds, sorted."""
     namespaces = set()
     for obj in _iter_context_objects(state):
@@ -169,7 +198,7 @@ def list_context_namespaces(state: ProjectState) -> list[str]:
     return sorted(namespaces)
 
 
-def find_namespace_to_assume(state: ProjectState) -> str:
+def find_namespace_to_assume(state: LoadedProject) -> str:
     """Return the only namespace of --context if some workload states none, or else ""."""
     namespaces = list_context_namespaces(state)
     if len(namespaces) != 1 or namespaces == [_DEFAULT]:
@@ -177,7 +206,7 @@ def find_namespace_to_assume(state: ProjectState) -> str:
     return namespaces[0] if _list_unplaced(state) else ""
 
 
-def _list_unplaced(state: ProjectState) -> list[Installation]:
+def _list_unplaced(state: LoadedProject) -> list[Installation]:
     """Return the installations with a workload whose namespace nothing states."""
     unplaced = []
     for installation in list_installations(state):
@@ -207,12 +236,12 @@ def assume_namespace(run_spec: RunSpec, namespace: str) -> RunSpec:
     return replace(run_spec, config=config, base=base)
 
 
-def report_unapplied_context(state: ProjectState) -> Notice | None:
+def report_unapplied_context(state: LoadedProject) -> Notice | None:
     """Return a notice if --context misses a workload because one of them states no namespace."""
     return _report_unplaced_workload(state) or _report_unplaced_context(state)
 
 
-def _report_unplaced_context(state: ProjectState) -> Notice | None:
+def _report_unplaced_context(state: LoadedProject) -> Notice | None:
     """Return a notice if an object of --context has no namespace, and applies to no workload."""
     applied: set[KubeObject] = set()
     namespaces = set()
@@ -235,7 +264,7 @@ def _report_unplaced_context(state: ProjectState) -> Notice | None:
     return None
 
 
-def _report_unplaced_workload(state: ProjectState) -> Notice | None:
+def _report_unplaced_workload(state: LoadedProject) -> Notice | None:
     """Return a notice if --context has several namespaces, and a selected workload has none."""
     namespaces = list_context_namespaces(state)
     if len(namespaces) < 2 or _DEFAULT in namespaces:

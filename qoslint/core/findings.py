@@ -318,6 +318,13 @@ class Finding:
     """In a check of a change, where the change causes the finding."""
 
     @property
+    def edit_elsewhere(self) -> CausingEdit | None:
+        """The causing edit, unless that is the finding's own line."""
+        edit = self.causing_edit
+        own_line = self.location.file, self.location.span.start.line
+        return edit if edit and (edit.file, edit.line) != own_line else None
+
+    @property
     def full_message(self) -> str:
         """The message with its details, for the formats that have no lists."""
         sentences = (f"{line[:1].upper()}{line[1:]}." for line in self.details)

@@ -14,9 +14,6 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.serialization import register_types
 
-SEE_FINDINGS = "Run `qoslint check -v --select {rule}` to see the cause and its fix."
-SEE_MESSAGES = "Correct the cause that this report quotes for each."
-"""What replaces `SEE_FINDINGS` in a run with `-v`."""
 ADD_TO_CONTEXT = "a file that you pass with --context"
 OR_EXCLUDE = ", or pass `{exclude}`."
 _IGNORE_FIELDS = "add `ignoreFields: {fields}` to .qoslint.yaml."
@@ -100,7 +97,7 @@ class GapCause(StrEnum):
         "setting",
         "Move it to the right field. If `{command}` shows that it is right, " + _IGNORE_FIELDS,
     )
-    RENDER_FAILED = "rendering failed", "target", SEE_FINDINGS, "QOS901"
+    RENDER_FAILED = "rendering failed", "target", "", "QOS901"
     INVALID_OUTPUT = (
         "output does not parse",
         "target",
@@ -223,7 +220,7 @@ class GapCause(StrEnum):
         "target",
         "Fix what `qoslint check {paths}` reports.",
     )
-    UNSUPPORTED = "unsupported feature or missing input", "target", SEE_FINDINGS, "QOS901"
+    UNSUPPORTED = "unsupported feature or missing input", "target", "", "QOS901"
     OTHER_REVISION = (
         "another Git revision",
         "target",
@@ -306,6 +303,12 @@ class Gap:
     """Whether a file has a syntax error or is missing. Such gaps are listed first, by name."""
 
     @property
+    def needs_message(self) -> bool:
+        """Whether no remedy is known, so that only `message` says what to correct."""
+        is_unspecific = self.cause in (GapCause.RENDER_FAILED, GapCause.UNSUPPORTED)
+        return (is_unspecific or self.is_unfetchable) and not self.remedy
+
+    @property
     def identity(self) -> Hashable:
         """What is equal at two revisions if a change neither adds nor edits the gap."""
         if self.cause.kind == "file" and self.digest:  # Moving a file adds nothing.
@@ -324,7 +327,7 @@ class GapGroup:
     wording: str
     remedy: str
     verbose_remedy: str = ""
-    """The remedy for a run with `-v`, if it differs."""
+    """The remedy for a run with `-v`, which prints messages and settings. Default: `remedy`."""
     first_remedy: str = ""
     """The remedy for the first gap alone, as an example of one that is too long to print."""
     setting: Mapping[str, object] = field(default_factory=dict, hash=False)

@@ -115,6 +115,8 @@ class Reference:
     """The remedy, if the workload exists with another kind."""
     location: Location | None = None
     """For a missing path, the line that names it. `ref` is then the failure of the target."""
+    variable: str = ""
+    """For a Flux variable, its name."""
     is_assumed: bool = False
     """For a variable, whether only a source that is not in Git can supply it."""
     is_kept_in_git: bool = False
@@ -353,11 +355,12 @@ class ReferenceReader:
                 for cluster in sorted(self.router.find_names(source.route)):
                     yield Reference(
                         VARIABLE,
-                        name_variable(name),
+                        f"variable {name}",
                         label,
                         cluster,
                         provider,
                         ref,
+                        variable=name,
                         is_assumed=is_assumed,
                         is_kept_in_git=is_kept_in_git,
                     )
@@ -385,11 +388,6 @@ class ReferenceReader:
                     yield Reference(
                         PATH, path, rendered.target, cluster, None, ref, location=location
                     )
-
-
-def name_variable(name: str) -> str:
-    """Return the `Reference.name` of a Flux variable."""
-    return f"variable {name}"
 
 
 def _locate_file(obj: KubeObject) -> str:

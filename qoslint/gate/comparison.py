@@ -21,7 +21,6 @@ from qoslint.diff.references import (
     UndefinedVariable,
     find_broken_references,
     find_new_undefined_variables,
-    name_variable,
 )
 from qoslint.diff.upgrades import Upgrade
 from qoslint.discovery.result import PatchUse
@@ -162,8 +161,8 @@ class ComparedRevisions:
     def _iter_undefined_variables(self) -> Iterator[UndefinedVariable]:
         base, head = self.base.discovery.plan, self.head.discovery.plan
         for target, name, (file, line) in find_new_undefined_variables(base, head):
-            reported = (item.after.name for item in self.broken_references)
-            if self.head.selector.has_target(target) and name_variable(name) not in reported:
+            is_reported = any(item.after.variable == name for item in self.broken_references)
+            if self.head.selector.has_target(target) and not is_reported:
                 span = get_line_span(self.head.read_text(file) or "", line)
                 yield UndefinedVariable(target, name, Location(file, span))
 
@@ -173,11 +172,9 @@ class ComparedRevisions:
     @cached_property
     def broken_references(self) -> list[BrokenReference]:
         """The selected references that the repository no longer satisfies."""
-        return list(self._select_broken_references())
-
-    def _select_broken_references(self) -> Iterator[BrokenReference]:
         base, head = self.base, self.head
         is_external = cache(self._is_external_at_base)
+        selected = []
         for item in find_broken_references(_read_references(base), _read_references(head)):
             user, provider = item.after.ref.object, item.before.provider
             is_removed_here = provider is not None and head.selector.paths.contains(provider.file)
@@ -187,7 +184,8 @@ class ComparedRevisions:
             if not is_selected or (is_switched and is_external(item.after.name)):
                 continue
             if not self._is_only_excluded(item):
-                yield item
+                selected.append(item)
+        return selected
 
     def _is_external_at_base(self, name: str) -> bool:
         """Return whether the base relies on an object from elsewhere, such as `Secret db`.

@@ -8,7 +8,7 @@ from functools import cached_property
 
 from qoslint.cluster.assembly.spec import build_kind_filter
 from qoslint.config.rule_pages import RuleTrait
-from qoslint.core.doubts import ASSUMED_VERSION, Doubt, DoubtKind, Doubts
+from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.findings import FieldRef, Severity
 from qoslint.core.span import get_at_path
 from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault
@@ -70,9 +70,8 @@ class ErrorEvidence:
         specs = filter(None, map(router.find_spec, router.find_names(route)))
         if not any(spec.is_version_stated for spec in specs):
             return evidence
-        return evidence._replace(
-            doubts=tuple(item for item in evidence.doubts if item != ASSUMED_VERSION)
-        )
+        doubts = (item for item in evidence.doubts if item.kind is not DoubtKind.ASSUMED_VERSION)
+        return evidence._replace(doubts=tuple(doubts))
 
     def _find_deployment_status(self, document: Document) -> DeploymentStatus:
         source = document.source

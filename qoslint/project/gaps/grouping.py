@@ -27,7 +27,7 @@ from functools import cache, cached_property, partial
 from itertools import chain, takewhile
 
 from qoslint.core.fields import Fields, as_list
-from qoslint.core.gaps import SEE_FINDINGS, SEE_MESSAGES, Gap, GapCause, GapGroup
+from qoslint.core.gaps import Gap, GapCause, GapGroup
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
@@ -36,6 +36,8 @@ from qoslint.source.paths import PathSet, iter_parents
 
 _SLOT = re.compile(r"\{(\w+)\}")
 _REPORT_SLOT = "{verbose_report}"
+_SEE_FINDINGS = "Run `qoslint check -v --select {rule}` to see the cause and its fix."
+_SEE_MESSAGES = "Correct the cause that this report quotes for each."
 _RANKS = {cause: rank for rank, cause in enumerate(GapCause)}
 
 
@@ -49,23 +51,29 @@ def group_gaps(gaps: Iterable[Gap], discovery: Discovery, checked: int) -> tuple
     groups = []
     for alike in group_by(ranked, _identify_entry).values():
         first = alike[0]
-        remedy = first.remedy or first.cause.remedy
-        if len(alike) > 1 and "{file}" in remedy:
-            remedy = f"For each file: {remedy[0].lower()}{remedy[1:]}"
-        verbose = remedy.replace(_REPORT_SLOT, "this report")
-        remedy = remedy.replace(_REPORT_SLOT, "`qoslint check -v`")
-        if remedy == SEE_FINDINGS:
-            verbose = SEE_MESSAGES
+        remedy, verbose_remedy = _choose_remedies(alike)
         group = GapGroup(
             gaps=tuple(alike),
             wording=_fill_template(first.wording or first.cause.value, alike, exclusions),
             remedy=_fill_template(remedy, alike, exclusions),
-            verbose_remedy="" if verbose == remedy else _fill_template(verbose, alike, exclusions),
+            verbose_remedy=_fill_template(verbose_remedy, alike, exclusions),
             first_remedy=_fill_template(remedy, [first], exclusions),
             setting=_merge_settings(gap.setting for gap in alike),
         )
         groups.append(group)
     return tuple(groups)
+
+
+def _choose_remedies(alike: Sequence[Gap]) -> tuple[str, str]:
+    """Return the templates for the default text and for `-v`, which must not advise `-v`."""
+    first = alike[0]
+    if first.needs_message:
+        return _SEE_FINDINGS, _SEE_MESSAGES
+    remedy = first.remedy or first.cause.remedy
+    if len(alike) > 1 and "{file}" in remedy:
+        remedy = f"For each file: {remedy[0].lower()}{remedy[1:]}"
+    brief = remedy.replace(_REPORT_SLOT, "`qoslint check -v`")
+    return brief, remedy.replace(_REPORT_SLOT, "this report")
 
 
 def _rank_gaps(gaps: Sequence[Gap], checked: int) -> list[Gap]:
@@ -84,7 +92,7 @@ def _rank_gaps(gaps: Sequence[Gap], checked: int) -> list[Gap]:
 
 def _identify_entry(gap: Gap) -> Hashable:
     if gap.cause.kind != "input":
-        return gap.cause, gap.wording, gap.remedy, gap.is_broken
+        return gap.cause, gap.wording, gap.remedy, gap.is_broken, gap.is_unfetchable
     # Such gaps are printed one by one, unless several objects get theirs from the same line.
     return gap.cause, gap.remedy, gap.file, gap.line or gap.subject, *gap.arguments.values()
 

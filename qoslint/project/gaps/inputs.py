@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from qoslint.core.findings import OBJECT
-from qoslint.core.gaps import OR_EXCLUDE, SEE_FINDINGS, Gap, GapCause
+from qoslint.core.gaps import OR_EXCLUDE, Gap, GapCause
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.inference.other_tools import get_tool_advice
 from qoslint.discovery.inference.variants import is_production
@@ -62,8 +62,8 @@ def iter_target_gaps(
         failure = next((failures[key] for key in keys if key in failures), None)
         if failure and not target.blocked_by:
             # The failure's line is traced through any parent that renders the target.
-            gap = replace(gap, file=failure.file, line=failure.span.start.line)
-            gap = replace(gap, is_broken=_is_broken_file(failure))
+            line = failure.span.start.line
+            gap = replace(gap, file=failure.file, line=line, is_broken=_is_broken_file(failure))
         directory, name = posixpath.split(target.files[-1])
         is_root = name in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES) and not target.declared_by
         remote = failure.remote if failure else None
@@ -87,7 +87,7 @@ def iter_target_gaps(
                 remedy="If so, map the URL to `.` under `remotes`.",
             )
         elif gap.cause is GapCause.REMOTE and not has_untried_source:
-            yield replace(gap, remedy=SEE_FINDINGS, is_unfetchable=True)
+            yield replace(gap, is_unfetchable=True)
         elif gap.cause is GapCause.STANDALONE and values_advice:
             yield replace(gap, remedy=values_advice)
         elif gap.cause is GapCause.STANDALONE and is_root and directory not in used_directories:

@@ -243,8 +243,8 @@ def format_message_with_related(finding: Finding) -> str:
 
 def describe_causing_edit(finding: Finding) -> str:
     """Return a sentence that names the causing edit, or "" if that is the finding's own line."""
-    edit, location = finding.causing_edit, finding.location
-    if edit is None or (edit.file, edit.line) == (location.file, location.span.start.line):
+    edit = finding.edit_elsewhere
+    if edit is None:
         return ""
     if edit.line:
         return sanitize_text(f"Caused by the edit at {edit.file}:{edit.line}.")
@@ -277,8 +277,8 @@ def build_annotations(findings: Iterable[Finding], texts: SourceTextLookup) -> l
 
 def _build_annotation(findings: Sequence[Finding], texts: SourceTextLookup) -> Annotation:
     first = findings[0]
-    location, edit = first.location, first.causing_edit
-    if edit and edit.line and describe_causing_edit(first):
+    location, edit = first.location, first.edit_elsewhere
+    if edit and edit.line:
         location = Location(edit.file, get_line_span(texts(edit.file) or "", edit.line))
     lines = []
     for finding in findings[:_MAX_ANNOTATED_FINDINGS]:

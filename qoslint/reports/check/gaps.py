@@ -19,7 +19,7 @@ from qoslint.core.findings import (
     Report,
     Severity,
 )
-from qoslint.core.gaps import SEE_MESSAGES, Gap, GapCause, GapGroup
+from qoslint.core.gaps import Gap, GapCause, GapGroup
 from qoslint.core.style import Style
 from qoslint.core.text import join_truncated, join_with_and
 
@@ -95,7 +95,7 @@ def describe_groups_verbosely(groups: Iterable[GapGroup]) -> list[GapEntry]:
     entries = []
     for group in groups:
         text = _describe_group(group)
-        if group.verbose_remedy == SEE_MESSAGES and len(group.gaps) == 1:
+        if len(group.gaps) == 1 and group.gaps[0].needs_message:
             text += f": {group.gaps[0].message}"
         remedy = group.verbose_remedy or group.remedy
         entries.append(GapEntry(sanitize_text(text), escape_hidden(remedy)))
@@ -192,7 +192,7 @@ def format_unchecked_names(groups: Iterable[GapGroup]) -> Iterator[str]:
             yield sanitize_text(f"Unchecked {subjects} ({group.wording}):")
             lines = []
             for gap in group.gaps:
-                if group.verbose_remedy == SEE_MESSAGES:
+                if gap.needs_message:
                     lines.append(f"{gap.subject}: {gap.message}")
                 else:
                     lines.append(gap.subject + _quote_failure(gap))

@@ -198,9 +198,9 @@ def _build_list(
     if first.clusters and all(set(item.clusters) == set(first.clusters) for item in findings):
         title = join_sentences(title, f"Found in {_name_clusters(first.clusters)}.")
         entries = [[replace(item, clusters=()) for item in alike] for alike in entries]
-    causes = set(map(describe_causing_edit, findings))
-    if len(causes) == 1 and all(causes):
-        title = join_sentences(title, *causes)
+    edit = first.edit_elsewhere
+    if edit and all(item.edit_elsewhere == edit for item in findings):
+        title = join_sentences(title, describe_causing_edit(first))
         entries = [[replace(item, causing_edit=None) for item in alike] for alike in entries]
     sections = []
     for advice, members in group_by(entries, lambda alike: _get_wording(alike[0]).advice).items():

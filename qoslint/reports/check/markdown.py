@@ -123,9 +123,11 @@ def _format_finding(finding: Finding, rule: RuleInfo | None, report: Report) -> 
     if remedy := finding.help or (rule and rule.help):
         lines.append(f"**Fix:** {_escape(remedy)}")
     places = [_link_line(finding.location.file, finding.location.span.start.line, report)]
-    if (cause := describe_causing_edit(finding)) and (edit := finding.causing_edit):
-        link = edit.line and _link_line(edit.file, edit.line, report)
-        places.append(f"caused by {link}" if link else _escape(cause))
+    edit = finding.edit_elsewhere
+    if edit and edit.line:
+        places.append(f"caused by {_link_line(edit.file, edit.line, report)}")
+    elif edit:
+        places.append(_escape(describe_causing_edit(finding)))
     name = f"{finding.rule} {rule.name}" if rule else finding.rule
     places.append(_link(name, _find_rule_url(rule) if rule else ""))
     lines.append(" · ".join(places))
@@ -187,15 +189,18 @@ def _format_row(pod: PodChange, has_clusters: bool) -> str:
     name = _escape(pod.label)
     if has_clusters:
         name += f"<br>in {_escape(join_truncated(pod.clusters, limit=_MAX_CELL_LINES))}"
-    cells = []
-    for lines, absence in ((pod.before, "not deployed"), (pod.after, "removed")):
-        status, *values = map(_escape, lines or [absence])
-        if pod.before[:1] != pod.after[:1] and lines is pod.after:
-            status = f"**{status}**"
-        if len(values) > _MAX_CELL_LINES:
-            values[_MAX_CELL_LINES:] = [f"and {len(values) - _MAX_CELL_LINES} more"]
-        cells.append("<br>".join([status, *values]))
-    return f"| {' | '.join([name, *cells])} |"
+    before = [_escape(line) for line in pod.before] or ["not deployed"]
+    after = [_escape(line) for line in pod.after] or ["removed"]
+    if after[0] != before[0]:
+        after[0] = f"**{after[0]}**"
+    return f"| {name} | {_format_cell(*before)} | {_format_cell(*after)} |"
+
+
+def _format_cell(status: str, *values: str) -> str:
+    lines = [status, *values[:_MAX_CELL_LINES]]
+    if len(values) > _MAX_CELL_LINES:
+        lines.append(f"and {len(values) - _MAX_CELL_LINES} more")
+    return "<br>".join(lines)
 
 
 def _format_unchecked(report: Report, style: Style) -> Iterator[str]:

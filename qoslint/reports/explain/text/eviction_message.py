@@ -35,6 +35,7 @@ from qoslint.reports.explain.text.labels import (
     build_section,
     format_optional,
     format_scores,
+    list_scores,
 )
 
 _MAX_PODS_PER_GROUP = 10
@@ -469,7 +470,7 @@ def _tabulate_containers(workload: KilledWorkloadJson) -> Block:
             container["name"],
             container["requests"].get("memory", "-"),
             container["limits"].get("memory", "-"),
-            format_scores(container, container["oomScoreAdj"]) or "-",
+            format_scores(list_scores(container, container["oomScoreAdj"])) or "-",
         )
         for container in workload["pod"]["containers"]
     ]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 
 from qoslint.reports.common.console import Block, styled
 from qoslint.reports.explain.document import PodExplanation
@@ -34,14 +34,20 @@ def label_container(pod: PodExplanation, name: str | None) -> str:
     return name if kind == "container" else f"{name} ({kind})"
 
 
-def format_scores(container: ContainerJson, nodes: Collection[str]) -> str:
-    """Format the oom_score_adj on `nodes` as `969` or `969..985`, or "" if there is none."""
+def list_scores(container: ContainerJson, nodes: Collection[str]) -> list[int]:
+    """Return the distinct values of oom_score_adj on `nodes`, sorted."""
     by_node = (
         *container["oomScoreAdj"].items(),
         *container.get("oomScoreAdjOfLargest", {}).items(),
     )
-    scores = sorted({score for node, score in by_node if node in nodes})
-    return "..".join(map(str, scores[:1] + scores[1:][-1:]))
+    return sorted({score for node, score in by_node if node in nodes})
+
+
+def format_scores(scores: Sequence[int]) -> str:
+    """Format sorted scores as `969` or `969..985`, or "" if there is none."""
+    if len(scores) > 1:
+        return f"{scores[0]}..{scores[-1]}"
+    return str(scores[0]) if scores else ""
 
 
 def format_optional(value: str | int | None) -> str:

@@ -15,6 +15,7 @@ from qoslint.reports.explain.text.labels import (
     format_optional,
     format_scores,
     label_container,
+    list_scores,
 )
 from qoslint.reports.explain.text.node_rank import describe_rank, list_rank_values
 from qoslint.reports.explain.text.protection import GROUP_NAMES
@@ -100,7 +101,7 @@ def _list_values(
     )
     for container in evaluation["containers"]:
         label = label_container(pod, container["name"])
-        if scores := format_scores(container, nodes):
+        if scores := format_scores(list_scores(container, nodes)):
             yield f"oom_score_adj of {label}", scores
         if not verbose:
             continue

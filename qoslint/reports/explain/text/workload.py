@@ -32,6 +32,7 @@ from qoslint.reports.explain.text.labels import (
     format_optional,
     format_scores,
     label_container,
+    list_scores,
 )
 from qoslint.reports.explain.text.node_rank import describe_rank
 from qoslint.reports.explain.text.protection import (
@@ -204,11 +205,11 @@ def _tabulate_resources(
         return value + "*" * (list(footnotes).index(source) + 1)
 
     nodes = [node["name"] for node in pod["nodes"] if node["scores"]]
-    owners: list[tuple[str | None, ResourcesJson, str]] = [
-        (entry["name"], entry, format_scores(entry, nodes)) for entry in evaluation["containers"]
+    owners: list[tuple[str | None, ResourcesJson, list[int]]] = [
+        (entry["name"], entry, list_scores(entry, nodes)) for entry in evaluation["containers"]
     ]
     if qos["decidedBy"] == "pod":
-        owners.insert(0, (None, evaluation["podResources"], ""))
+        owners.insert(0, (None, evaluation["podResources"], []))
     shown = owners
     if not verbose and len(owners) > _MAX_ROWS:
         failing = {entry["container"] for entry in qos["resources"] if not entry["equal"]}
@@ -222,7 +223,7 @@ def _tabulate_resources(
             cells.append(f"{request} / {limit}")
         if pod["usage"]:
             cells.append(_format_usage(pod["usage"].get(name or "")))
-        rows.append((*cells, scores))
+        rows.append((*cells, format_scores(scores)))
     columns: list[Column | str] = [
         Column("CONTAINER", shrink=1),
         "CPU REQ/LIMIT",
@@ -236,7 +237,7 @@ def _tabulate_resources(
         yield f"and {len(owners) - len(shown)} more containers"
     for count, (source, location) in enumerate(footnotes.items(), start=1):
         yield styled(f"{'*' * count} from {source}{location}", "faint")
-    if verbose and any(".." in scores for _, _, scores in shown):
+    if verbose and any(len(scores) > 1 for _, _, scores in shown):
         yield styled("oom_score_adj depends on the memory of the node.", "faint")
     if not pod["nodes"]:
         yield styled(

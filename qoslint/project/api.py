@@ -268,9 +268,11 @@ class Project:
             matches, assignments, query, targets, self.config.headroom
         )
         # What is assumed about other workloads does not concern this answer.
-        general = set(report_assumptions(self.state.clusters))
+        about_context = self.state.unapplied_context
+        general = set(report_assumptions(self.state.clusters, about_context))
         shared = (item for item in self.state.notices if item not in general)
-        own = report_assumptions(replace(owner, workloads=(match,)) for match, owner in matches)
+        explained = (replace(owner, workloads=(match,)) for match, owner in matches)
+        own = report_assumptions(explained, about_context)
         # An unread target or file may hold a LimitRange, but other pods change nothing.
         unread = (gap for gap in self.state.gaps if gap.cause.kind in ("target", "file", "input"))
         coverage = self.state.build_coverage((*unread, *select_gaps(notices)))

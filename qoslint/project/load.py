@@ -12,7 +12,7 @@ from qoslint.cluster.assembly.cluster import assemble_clusters
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
-from qoslint.project.placement import assume_namespace, find_namespace_to_assume
+from qoslint.project.context_namespaces import assume_namespace, find_namespace_to_assume
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.demand import load_needed_parts
@@ -37,7 +37,7 @@ def load_run(run_spec: RunSpec, shared: SharedRenders | None = None) -> ProjectS
     shared = shared or SharedRenders()
     state = _load_state(run_spec, shared)
     # Only the loaded context shows its namespaces, and a chart must be rendered for its own.
-    if namespace := find_namespace_to_assume(state):
+    if namespace := find_namespace_to_assume(state.passed_context, state.installations):
         state = _load_state(assume_namespace(run_spec, namespace), shared)
     shared.save_plans()
     state.require_selected_cluster()

@@ -20,6 +20,7 @@ from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_g
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.discovery.plan.skipped_values import read_chart_defaults
 from qoslint.discovery.result import Discovery, PatchAudit
+from qoslint.project.context_namespaces import list_passed_context, report_unapplied_context
 from qoslint.project.gaps.grouping import group_gaps
 from qoslint.project.gaps.inputs import (
     build_file_gap,
@@ -33,7 +34,7 @@ from qoslint.project.gaps.objects import (
     iter_stray_setting_gaps,
     iter_workload_gaps,
 )
-from qoslint.project.placement import report_unapplied_context
+from qoslint.project.installations import Installations
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.selector import Selector
@@ -132,6 +133,22 @@ class ProjectState:
         return list(read_chart_defaults(self.loader.tree, self.discovery.plan.targets))
 
     @cached_property
+    def installations(self) -> Installations:
+        """The releases and manifests whose namespace or release name is only assumed."""
+        targets = self.discovery.plan.targets
+        return Installations(self.config, targets, self.all_clusters, self.selector.router)
+
+    @cached_property
+    def passed_context(self) -> list[KubeObject]:
+        """The LimitRanges and quotas that --context adds."""
+        return list_passed_context(self.config, self.inventory)
+
+    @cached_property
+    def unapplied_context(self) -> Notice | None:
+        """The notice that --context misses a selected workload for want of a namespace."""
+        return report_unapplied_context(self.passed_context, self.installations, self.clusters)
+
+    @cached_property
     def counts(self) -> Coverage:
         """The coverage of the selection, without its gaps."""
         return compute_coverage(self.selected, self.inventory, self.clusters)
@@ -189,7 +206,7 @@ class ProjectState:
             *self.selected.notices,
             *filter(self.selector.has_cluster_notice, cluster_notices),
             *report_missing_namespaces(clusters),
-            *report_assumptions(self.clusters, report_unapplied_context(self)),
+            *report_assumptions(self.clusters, self.unapplied_context),
         )
 
     @cached_property

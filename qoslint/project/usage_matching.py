@@ -26,7 +26,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import split_variant
-from qoslint.project.placement import Installation, Placement, describe_settings, list_installations
+from qoslint.project.installations import Installation, InstallationSetting
 from qoslint.project.state import ProjectState
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget
@@ -45,7 +45,7 @@ class _NamePattern(NamedTuple):
     object_name: str
     name: str
     """The name with `_SENTINEL` in place of the release."""
-    is_placed: bool
+    has_namespace: bool
     """Whether its namespace is stated."""
     containers: frozenset[str]
     """The names of its containers, with `_SENTINEL` too."""
@@ -70,12 +70,23 @@ class _NamePattern(NamedTuple):
 
 
 class _Match(NamedTuple):
-    """A placement, and the measurements that it would match."""
+    """A setting, and one measurement for each workload that it would match."""
 
-    placement: Placement
+    setting: InstallationSetting
     usages: Sequence[MeasuredUsage]
-    rivals: Sequence[str]
+    rivals: Sequence[str] = ()
     """The other releases or namespaces that match as well."""
+
+    @property
+    def has_environment_name(self) -> bool:
+        """Whether the namespace or the release is named after the cluster, as `shop-prod` is."""
+        installation, namespace, release = self.setting
+        return split_variant(installation.cluster) <= split_variant(f"{namespace}-{release}")
+
+    @property
+    def score(self) -> tuple[int, bool, bool]:
+        """More workloads are better, then the cluster's name, then the assumed release name."""
+        return len(self.usages), self.has_environment_name, not self.setting.release
 
 
 def load_project_usage(state: ProjectState, clusters: Sequence[EvaluatedCluster]) -> LoadedUsage:
@@ -95,7 +106,7 @@ def _suggest_settings(
     unmatched: UnmatchedUsage, usage: LoadedUsage, state: ProjectState
 ) -> Iterator[Remark]:
     matches = []
-    for installation in list_installations(state):
+    for installation in state.installations:
         if installation.cluster not in unmatched.clusters:
             continue
         measured = usage.by_cluster[installation.cluster].usages
@@ -111,8 +122,8 @@ def _suggest_settings(
     if not matches:
         return
 
-    by_cluster = group_by(matches, lambda match: match.placement.installation.cluster)
-    named = [name for name, own in by_cluster.items() if _has_environment_name(own[0].placement)]
+    by_cluster = group_by(matches, lambda match: match.setting.installation.cluster)
+    named = [name for name, own in by_cluster.items() if own[0].has_environment_name]
     candidates = named or list(by_cluster)
     first = by_cluster[candidates[0]][0]
     message = _describe_match(first)
@@ -122,7 +133,8 @@ def _suggest_settings(
             f"{unmatched.file}`, where NAME is one of {join_truncated(sorted(candidates))}."
         )
     else:
-        remedy = describe_settings([match.placement for match in by_cluster[candidates[0]]], state)
+        settings = [match.setting for match in by_cluster[candidates[0]]]
+        remedy = state.installations.describe_settings(settings)
         if first.rivals:
             remedy += f" The pods of {join_truncated(first.rivals)} match too, so check the choice."
     if any(usage.by_cluster[name].usages for name in unmatched.clusters):
@@ -134,7 +146,7 @@ def _suggest_settings(
 
 
 def _describe_match(match: _Match) -> str:
-    installation, namespace, release = match.placement
+    installation, namespace, release = match.setting
     label = match.usages[0].label[:_MAX_NAME_LENGTH]
     if installation.chart is None:
         return f"The usage of {label} is not used, because its manifest names no namespace."
@@ -199,9 +211,9 @@ def _find_best_match(
     found: dict[tuple[str, str], dict[PodOwner, MeasuredUsage]] = defaultdict(dict)
     for usage in usages:
         for pattern in patterns:
-            if pattern.is_placed and usage.namespace not in (None, pattern.owner.namespace):
+            if pattern.has_namespace and usage.namespace not in (None, pattern.owner.namespace):
                 continue
-            namespace = "" if pattern.is_placed else usage.namespace or ""
+            namespace = "" if pattern.has_namespace else usage.namespace or ""
             for release in _iter_releases(pattern, usage):
                 found[namespace, release].setdefault(pattern.owner, usage)
     # A workload whose name is fixed matches under every release in its namespace.
@@ -210,21 +222,21 @@ def _find_best_match(
             matched.update(found.get((namespace, ""), {}))
 
     assumed = installation.chart.assumed_release if installation.chart else ""
-    ranked = []
+    matches = []
     for (namespace, release), matched in found.items():
-        placement = Placement(installation, namespace, "" if release == assumed else release)
-        if placement.namespace or placement.release:
-            score = len(matched), _has_environment_name(placement), not placement.release
-            ranked.append((score, placement, list(matched.values())))
-    if not ranked:
+        stated_release = "" if release == assumed else release
+        if namespace or stated_release:
+            setting = InstallationSetting(installation, namespace, stated_release)
+            matches.append(_Match(setting, list(matched.values())))
+    if not matches:
         return None
-    best = max(score for score, _, _ in ranked)
-    (placement, matched_usages), *others = (item[1:] for item in ranked if item[0] == best)
+    best = max(matches, key=lambda match: match.score)
     rivals = []
-    for other, other_usages in others:
-        if other_usages != matched_usages:  # Two release names can give the same pods.
-            rivals.append("/".join(filter(None, (other.namespace, other.release))))
-    return _Match(placement, matched_usages, rivals)
+    for other in matches:
+        # Two release names can give the same pods.
+        if other.score == best.score and other.usages != best.usages:
+            rivals.append("/".join(filter(None, (other.setting.namespace, other.setting.release))))
+    return best._replace(rivals=rivals)
 
 
 def _iter_releases(pattern: _NamePattern, usage: MeasuredUsage) -> Iterator[str]:
@@ -250,9 +262,3 @@ def _iter_releases(pattern: _NamePattern, usage: MeasuredUsage) -> Iterator[str]
             has_container = usage.container in owner.running
         if has_container and find_owners(PodOwnerIndex([owner]), anywhere):
             yield release
-
-
-def _has_environment_name(placement: Placement) -> bool:
-    """Return whether the namespace or the release is named after the cluster, as `shop-prod` is."""
-    words = split_variant(f"{placement.namespace}-{placement.release}")
-    return split_variant(placement.installation.cluster) <= words

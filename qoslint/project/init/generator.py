@@ -17,8 +17,8 @@ from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
 from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal, build_proposal
 from qoslint.project.init.verification import comment_out_changes
+from qoslint.project.installations import format_values_path
 from qoslint.project.load import load_run
-from qoslint.project.placement import format_values_path
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState

@@ -1,0 +1,167 @@
+"""The namespace and the release name of workloads, where only a deployment script states them.
+
+Usage and --context describe a real cluster, so they match only if the configuration states both.
+This module finds the workloads that lack them, and words the setting to add:
+
+    charts: [{path: chart, environments: {prod: {release: books, namespace: finance}}}]
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.config.loader import Config
+from qoslint.core.fields import as_mapping
+from qoslint.core.grouping import group_by
+from qoslint.core.schema import Json
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
+from qoslint.discovery.targets import TargetStatus
+from qoslint.renderers.records import ChartSpec
+from qoslint.renderers.target import RenderTarget
+from qoslint.source.annotated_yaml import format_flow_value
+
+
+class Installation(NamedTuple):
+    """Workloads that get their namespace together: a release, or the manifests of a cluster."""
+
+    cluster: str
+    chart: RenderTarget | None
+    workloads: Sequence[EvaluatedWorkload]
+
+
+class InstallationSetting(NamedTuple):
+    """What the configuration should state about an installation. A field is "" if it need not."""
+
+    installation: Installation
+    namespace: str
+    release: str = ""
+
+
+@dataclass(frozen=True)
+class Installations:
+    """The installations of a run whose namespace or release name is only assumed."""
+
+    config: Config
+    targets: Sequence[TargetStatus]
+    clusters: Sequence[EvaluatedCluster]
+    router: ClusterRouter
+
+    def __iter__(self) -> Iterator[Installation]:
+        """Yield the installations of all loaded clusters."""
+        charts = {(chart.name, chart.route): chart for chart in self._standalone_charts}
+
+        def find_chart_key(workload: EvaluatedWorkload) -> object:
+            source = workload.workload.object.document.source
+            key = source.rendered.target if source.rendered else "", source.route
+            return key if key in charts else None
+
+        for cluster in self.clusters:
+            name = cluster.cluster.name
+            groups = group_by(cluster.workloads, find_chart_key)
+            if manifests := [item for item in groups.get(None, ()) if not item.stated_namespace]:
+                yield Installation(name, None, manifests)
+            for key, chart in charts.items():
+                if key in groups and (chart.assumed_release or chart.namespace is None):
+                    yield Installation(name, chart, groups[key])
+
+    def list_without_namespace(self) -> list[Installation]:
+        """Return the installations with a workload whose namespace nothing states."""
+        found = []
+        for installation in self:
+            spec = self.router.find_spec(installation.cluster)
+            # A cluster's `namespace` is for its manifests, and not for the release of a chart.
+            if spec and spec.is_namespace_stated and not installation.chart:
+                continue
+            if not all(item.stated_namespace for item in installation.workloads):
+                found.append(installation)
+        return found
+
+    def describe_settings(self, settings: Sequence[InstallationSetting]) -> str:
+        """Return sentences with the complete configuration for the settings, ready to paste."""
+        config = self.config
+        if config.is_release and not any(item.release for item in settings):
+            return f"Pass `--release-namespace {settings[0].namespace}`."
+        file = config.file.name if config.file else ".qoslint.yaml"
+        sentences = []
+        new_entries: dict[str, list[Json]] = {}
+        for setting in settings:
+            chart, name = setting.installation.chart, setting.installation.cluster
+            if chart and chart.is_configured and not config.is_release:
+                environment = format_flow_value(self._build_environments([chart], setting))
+                sentences.append(
+                    f"In {file}, change the environment of the chart in {chart.directory or '.'}/ "
+                    f"to `{environment[1:-1]}`."
+                )
+            elif chart:
+                new_entries.setdefault("charts", []).append(self._build_chart_entry(chart, setting))
+            elif any(spec.declared and spec.name == name for spec in config.clusters):
+                namespace = format_flow_value(setting.namespace)
+                sentences.append(f"In {file}, add `namespace: {namespace}` to cluster {name}.")
+            else:
+                # An entry is complete unless it says otherwise, which would reject unknown classes.
+                cluster = {"name": name, "namespace": setting.namespace, "complete": False}
+                new_entries.setdefault("clusters", []).append(cluster)
+        for key, entries in new_entries.items():
+            if config.file and key in config.file.data:
+                for entry in entries:
+                    sentences.append(f"In {file}, add `- {format_flow_value(entry)}` to `{key}`.")
+            else:
+                sentences.append(f"Add `{key}: {format_flow_value(entries)}` to {file}.")
+        return " ".join(sentences)
+
+    @cached_property
+    def _standalone_charts(self) -> list[RenderTarget]:
+        """The renders of charts that `charts` can configure, because they have no deployer."""
+        targets = filter(None, (status.definition for status in self.targets))
+        return [item for item in targets if isinstance(item.spec, ChartSpec) and not item.deployer]
+
+    def _build_chart_entry(self, chart: RenderTarget, setting: InstallationSetting) -> Json:
+        """An entry replaces the guessed environments, so it must repeat all of them."""
+        siblings = [item for item in self._standalone_charts if item.file == chart.file]
+        home = self.config.file.directory if self.config.file else ""
+        return {
+            "path": posixpath.relpath(chart.directory or ".", home or "."),
+            "environments": self._build_environments(siblings, setting),
+        }
+
+    def _build_environments(
+        self, renders: Sequence[RenderTarget], setting: InstallationSetting
+    ) -> dict[str, Json]:
+        """Return the `environments` of a `charts` entry that has these renders of one chart."""
+        environments: dict[str, Json] = {}
+        for render in renders:
+            fields = dict(self._find_written_environment(render) or _describe_values(render))
+            if render is setting.installation.chart:
+                stated = {"release": setting.release, "namespace": setting.namespace}
+                fields.update({key: value for key, value in stated.items() if value})
+            environments[render.variant or DEFAULT_VARIANT] = fields
+        return environments
+
+    def _find_written_environment(self, render: RenderTarget) -> Mapping[str, Json]:
+        file = self.config.file
+        if file is None or not render.is_configured:
+            return {}
+        for field in self.config.chart_entries.get(render.directory, ()):
+            environments = file.get_value(field).get("environments", {})
+            if render.variant in environments:
+                return as_mapping(environments[render.variant])
+        return {}
+
+
+def _describe_values(render: RenderTarget) -> dict[str, Json]:
+    assert isinstance(render.spec, ChartSpec)
+    files = [format_values_path(layer.file, render.directory) for layer in render.spec.layers]
+    return {"values": files} if files else {}
+
+
+def format_values_path(file: str, chart: str) -> str:
+    """Return a values file as `charts` spells it. Both arguments are relative to the root."""
+    prefix = posixpath.join(chart, "")
+    return file.removeprefix(prefix) if file.startswith(prefix) else f"/{file}"

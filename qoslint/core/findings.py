@@ -154,6 +154,8 @@ class BuiltinProblem(Problem):
     """The gap that the problem reports, if it reports one."""
     doubts: Doubts = ()
     """Why the problem may not happen in the cluster."""
+    is_from_preset: bool = False
+    """Whether the settings of a node preset cause it, so that the repository has no line to edit."""
 
     @classmethod
     def from_problem(cls, problem: Problem) -> BuiltinProblem:

@@ -155,7 +155,7 @@ def _bind_to_objects(
         for affected in subject.affected_objects:
             bound = _state_assumptions(rule, _bind_problem(problem, affected), affected)
             if subject.is_from_preset and subject.is_from_preset(bound.ref):
-                bound = replace(bound, severity=Severity.NOTE)
+                bound = replace(BuiltinProblem.from_problem(bound), is_from_preset=True)
             if subject.may_be_unused:
                 bound = _mark_fragment(rule, bound)
             if _is_repeated_warning(rule, bound, affected):
@@ -324,11 +324,13 @@ def _locate_related(location: Location, message: str) -> RelatedLocation:
 
 
 def _resolve_severity(
-    rule: Rule, problem: Problem, affected: AffectedObject, location: Location
+    rule: Rule, problem: BuiltinProblem, affected: AffectedObject, location: Location
 ) -> Severity:
     """Prefer the problem's severity unless the config overrides the rule's."""
     if rule.configured_severity:
         return rule.configured_severity
+    if problem.is_from_preset:
+        return Severity.NOTE
     severity = problem.severity or rule.severity
     if severity is Severity.WARNING and is_minor_advice(rule.page, affected.evaluated, location):
         return Severity.NOTE

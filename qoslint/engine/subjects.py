@@ -64,7 +64,7 @@ class CheckSubject(NamedTuple):
     may_be_unused: bool = False
     """Whether it may never reach a cluster as written, so that no problem is an error."""
     is_from_preset: Callable[[FieldRef], bool] | None = None
-    """The test of which fields the repository has no line for, so that a problem is a note."""
+    """For a node, the test of which fields only its preset sets."""
     is_selected: Callable[[ObjectId], bool] | None = None
     """For a subject with many objects, the test of which ones to report problems for."""
     build_view: Callable[[Any], object] | None = None

@@ -2,18 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
-from qoslint.analysis.priorities import infer_importance
+from qoslint.analysis.priorities import Importance, infer_importance
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.config.rule_pages import RuleOptions
-from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
+from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 
 _FIELD = "terminationGracePeriodSeconds"
 _KUBELET_FIELDS = ("evictionSoft", "evictionMaxPodGracePeriod")
+
+
+class _AllowedGrace(NamedTuple):
+    """The longest grace period of an eviction on a node, and the phrase that explains it."""
+
+    node: NodeProfile
+    seconds: int
+    reason: str
 
 
 def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[Problem]:
@@ -34,30 +45,29 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
         importance, requested = infer_importance(evaluated), _get_requested_grace(evaluated)
         if evaluated not in placement.known or not (importance or options["pods"] == "all"):
             continue
-        nodes_by_reason: dict[str, list[str]] = {}
-        has_own_setting = False
-        for index, (seconds, reason) in enumerate(allowed_graces):
-            if (
-                seconds is not None
-                and seconds < requested
-                and evaluated in placement.pods_on(index)
-            ):
-                node = cluster.kubelets[index].node
-                nodes_by_reason.setdefault(reason, []).append(node.name)
-                has_own_setting |= not node.is_left_to_preset(_KUBELET_FIELDS)
-        if nodes_by_reason:
-            is_warning = has_own_setting and importance is not None and importance.strong
-            nodes = "; ".join(
-                f"{reason} on {join_truncated(names)}" for reason, names in nodes_by_reason.items()
-            )
-            importance_label = importance.label if importance else ""
-            yield Problem(
-                evaluated.field_ref((_FIELD,)),
-                f"{OBJECT}{importance_label} has a {requested}s grace "
-                f"period, but eviction allows {nodes}.",
-                severity=None if is_warning else Severity.NOTE,
-                object_label=evaluated.label,
-            )
+        too_short = []
+        for index, allowed in enumerate(allowed_graces):
+            if allowed and allowed.seconds < requested and evaluated in placement.pods_on(index):
+                too_short.append(allowed)
+        if too_short:
+            yield _report_truncation(evaluated, too_short, importance)
+
+
+def _report_truncation(
+    evaluated: EvaluatedWorkload, allowed: Sequence[_AllowedGrace], importance: Importance | None
+) -> Problem:
+    clauses = []
+    for reason, alike in group_by(allowed, lambda item: item.reason).items():
+        clauses.append(f"{reason} on {join_truncated([item.node.name for item in alike])}")
+    importance_label = importance.label if importance else ""
+    return BuiltinProblem(
+        evaluated.field_ref((_FIELD,)),
+        f"{OBJECT}{importance_label} has a {_get_requested_grace(evaluated)}s grace period, but "
+        f"eviction allows {'; '.join(clauses)}.",
+        severity=None if importance and importance.strong else Severity.NOTE,
+        object_label=evaluated.label,
+        is_from_preset=all(item.node.is_left_to_preset(_KUBELET_FIELDS) for item in allowed),
+    )
 
 
 def _get_requested_grace(evaluated: EvaluatedWorkload) -> int:
@@ -68,13 +78,14 @@ def _get_requested_grace(evaluated: EvaluatedWorkload) -> int:
     return effective.pod.termination_grace_period_seconds or 0
 
 
-def _get_max_eviction_grace(kubelet: Kubelet) -> tuple[int | None, str]:
-    """Return (maximum seconds, explanation), or (None, "") if the kubelet never evicts."""
+def _get_max_eviction_grace(kubelet: Kubelet) -> _AllowedGrace | None:
+    """Return None if the kubelet never evicts."""
     thresholds = kubelet.resources.thresholds
     if not thresholds:
-        return None, ""
+        return None
     if all(threshold.is_hard for threshold in thresholds):
-        return 1, "1s (only hard thresholds)"
+        return _AllowedGrace(kubelet.node, 1, "1s (only hard thresholds)")
     configured = kubelet.configuration.eviction_max_pod_grace_period
-    max_seconds = max(1, configured)
-    return max_seconds, f"at most {max_seconds}s (evictionMaxPodGracePeriod {configured})"
+    seconds = max(1, configured)
+    reason = f"at most {seconds}s (evictionMaxPodGracePeriod {configured})"
+    return _AllowedGrace(kubelet.node, seconds, reason)

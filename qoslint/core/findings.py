@@ -155,7 +155,7 @@ class BuiltinProblem(Problem):
     doubts: Doubts = ()
     """Why the problem may not happen in the cluster."""
     is_from_preset: bool = False
-    """Whether the settings of a node preset cause it, so that the repository has no line to edit."""
+    """Whether a node preset causes it, so that the repository has no line to edit."""
 
     @classmethod
     def from_problem(cls, problem: Problem) -> BuiltinProblem:

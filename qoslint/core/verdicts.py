@@ -150,7 +150,8 @@ class _Row(NamedTuple):
 _ERROR, _WARNING, _LISTED = Severity.ERROR, Severity.WARNING, None
 _Status = DeploymentStatus
 _MAXIMUMS: Mapping[DeploymentStatus, _Row] = {
-    #                         resources invalid   broken   missing   other    environment
+    #                         resources invalid   broken   missing   other    environ-  unavail-
+    #                                   object    input    file      failure  ment      able
     _Status.DEPLOYED:    _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
     _Status.IGNORED:     _Row(_WARNING, _WARNING, _LISTED, _LISTED,  _LISTED, _LISTED,  _LISTED),
     _Status.ENTRY_POINT: _Row(_ERROR,   _ERROR,   _ERROR,  _ERROR,   _ERROR,  _ERROR,   _WARNING),
@@ -205,15 +206,13 @@ def decide(evidence: Evidence) -> Verdict:
 def _choose_row(evidence: Evidence) -> DeploymentStatus:
     if evidence.history is History.BROKEN:
         return DeploymentStatus.DEPLOYED  # What worked must keep working, wherever it is.
-    is_unclaimed = evidence.deployment_status in (
-        DeploymentStatus.UNREACHED,
-        DeploymentStatus.STANDALONE,
-    )
+    status = evidence.deployment_status
+    is_unclaimed = status in (DeploymentStatus.UNREACHED, DeploymentStatus.STANDALONE)
     if evidence.history is History.ADDED and is_unclaimed:
         return DeploymentStatus.IN_USE  # It is not a leftover, and a later change may deploy it.
-    if evidence.is_only_input and evidence.deployment_status is DeploymentStatus.STANDALONE:
+    if evidence.is_only_input and status is DeploymentStatus.STANDALONE:
         return DeploymentStatus.IN_USE
-    return evidence.deployment_status
+    return status
 
 
 def _find_maximum(deployment_status: DeploymentStatus, evidence: Evidence) -> Severity | None:

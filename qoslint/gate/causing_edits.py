@@ -14,11 +14,10 @@ that replaces it, or beside its deletion.
 
 from __future__ import annotations
 
-import operator
 import posixpath
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cache, cached_property
-from itertools import chain, islice, takewhile
+from functools import cache, cached_property, partial
+from itertools import chain, islice
 from typing import NamedTuple
 
 from qoslint.core.findings import (
@@ -69,6 +68,22 @@ class _Clues(NamedTuple):
     """The files and directories that a responsible line may refer to."""
 
 
+class _Closeness(NamedTuple):
+    """How likely an edit is to be the cause. The fields are compared in order, and more wins."""
+
+    is_not_comment: bool
+    is_input: bool
+    shared_path_of_other_file: int
+    """For a file that is not an input, the steps that its path shares with the finding's."""
+    removes_subject: bool
+    """Whether it deletes the file, or removes a name that the finding has."""
+    negative_input_distance: int
+    removed_names: int
+    shared_words: int
+    shared_path: int
+    negative_line_distance: int
+
+
 class EditFinder:
     """The search for the causing edits in one comparison."""
 
@@ -87,17 +102,20 @@ class EditFinder:
         The result is None only if the revisions differ in no file that qoslint reads.
         """
         violations = group[:_MAX_VIOLATIONS]
-        edits = chain(
-            [self._find_head_edit(location)],
-            chain.from_iterable(map(self._iter_field_edits, violations)),
-        )
-        edit = next(filter(None, edits), None)
+        edit = self._find_head_edit(location) or self._find_field_edit(violations)
         if edit and edit.line:
             return edit
         clues = self._collect_clues(location, violations)
         if edit:  # A deleted file has no line, but the line that listed the file may be edited too.
             return self._find_referring_line(edit, clues) or edit
         return self._find_nearest(location, clues)
+
+    def _find_field_edit(self, violations: Iterable[Violation]) -> CausingEdit | None:
+        for violation in violations:
+            for edit in self._iter_field_edits(violation):
+                if edit:
+                    return edit
+        return None
 
     def _iter_field_edits(self, violation: Violation) -> Iterator[CausingEdit | None]:
         """Try the fields that may cause a violation, the most likely first."""
@@ -239,7 +257,9 @@ class EditFinder:
             for file, distance in self._list_inputs(name).items():
                 inputs[file] = min(distance, inputs.get(file, distance))
         for config in (self._head.config.file, self._base.config.file):
-            if config:  # An object that renders, and has no similar edit, is an unlikely cause.
+            # A failed target is likely at fault itself. An object that renders, and has no
+            # similar edit, is not, so then the configuration is closer than the object's own files.
+            if config:
                 inputs[config.name] = 1 if is_failure else -1
         paths = {*files, *chain.from_iterable(map(iter_parents, files))} - {""}
         return _Clues(inputs, frozenset(words), frozenset(paths))
@@ -278,26 +298,8 @@ class EditFinder:
     def _find_nearest(self, location: Location, clues: _Clues) -> CausingEdit | None:
         """Prefer an input whose edit names the subject, then any such edit, then the closest."""
 
-        def rank(edit: LineEdit) -> tuple[object, ...]:
-            is_input = edit.file in clues.inputs
-            lost_names = len(edit.removed_words & clues.words) + _refers_to(edit, clues.paths)
-            is_gone = not edit.line and self._base.read_text(edit.file) is not None
-            shared = _count_shared_steps(edit.file.split("/"), location.file.split("/"))
-            is_same_file = edit.file == location.file
-            distance = abs(edit.line - location.span.start.line) if is_same_file else 0
-            return (
-                not edit.is_comment,
-                is_input,
-                0 if is_input else shared,  # Other files count by their directory.
-                bool(lost_names) or is_gone,  # It removes something that the finding names.
-                -clues.inputs.get(edit.file, 0),
-                lost_names,
-                len(edit.words & clues.words),
-                shared,
-                -distance,
-            )
-
-        best = max(self._iter_edits(clues), key=rank, default=None)
+        measure = partial(self._measure_closeness, location, clues)
+        best = max(self._iter_edits(clues), key=measure, default=None)
         if best is None:
             return None
         if best.line:
@@ -306,6 +308,26 @@ class EditFinder:
         if self._base.read_text(best.file) is not None:
             edit = CausingEdit(best.file, renamed_to=self._files.find_successor(best.file) or "")
         return self._find_referring_line(edit, clues) or edit
+
+    def _measure_closeness(self, location: Location, clues: _Clues, edit: LineEdit) -> _Closeness:
+        is_input = edit.file in clues.inputs
+        removed_names = len(edit.removed_words & clues.words) + _refers_to(edit, clues.paths)
+        is_deleted = not edit.line and self._base.read_text(edit.file) is not None
+        shared_path = _count_shared_steps(edit.file.split("/"), location.file.split("/"))
+        line_distance = 0
+        if edit.file == location.file:
+            line_distance = abs(edit.line - location.span.start.line)
+        return _Closeness(
+            is_not_comment=not edit.is_comment,
+            is_input=is_input,
+            shared_path_of_other_file=0 if is_input else shared_path,
+            removes_subject=removed_names > 0 or is_deleted,
+            negative_input_distance=-clues.inputs.get(edit.file, 0),
+            removed_names=removed_names,
+            shared_words=len(edit.words & clues.words),
+            shared_path=shared_path,
+            negative_line_distance=-line_distance,
+        )
 
     def _find_referring_line(self, gone: CausingEdit, clues: _Clues) -> CausingEdit | None:
         """Return an edited line that named a file which is gone, or one of its directories."""
@@ -392,7 +414,12 @@ def _measure_likeness(field: FieldChange, violation: Violation) -> tuple[bool, i
 
 def _count_shared_steps(first: Iterable[str], second: Iterable[str]) -> int:
     """Return the length of the common prefix of two paths."""
-    return sum(takewhile(bool, map(operator.eq, first, second)))
+    count = 0
+    for step, other in zip(first, second, strict=False):
+        if step != other:
+            break
+        count += 1
+    return count
 
 
 def _is_relevant(field: FieldChange, violation: Violation) -> bool:

@@ -59,46 +59,55 @@ def trace_for_filters(
     separate = _find_separate_refs(problems)
     comments = [item for item in suppressions if item.form is SuppressionForm.COMMENT]
     commented_codes = tuple(item.suppression.code for item in comments)
-    change = state.selection.change
 
-    def defer(problem: BoundProblem) -> Violation | None:
-        """Return the untraced violation, or None if the line is needed."""
+    untraced: dict[int, Violation] = {}
+    for index, problem in enumerate(problems):
         document = _find_rendered_document(problem, state)
         if document is None or state.config.rules.baseline:  # A baseline counts distinct lines.
-            return None
+            continue
         if _may_have_comment(problem, document, commented_sources, commented_codes):
-            return None
+            continue
         if _is_harmed_by_patch(problem, state):  # The line tells whether the patch explains it.
-            return None
-
+            continue
         violation = _build_untraced(problem, document, is_separate=_identify(problem) in separate)
-        is_error = violation.severity is Severity.ERROR
-        is_countable = violation.is_separate or violation.is_chart_default
-        is_only_counted = is_countable and not (is_error or problem.problem.edits)
-        if change is None:
-            is_listed = state.run_spec.needs.all_lines or state.base is not None
-            return violation if is_only_counted and not is_listed else None
+        if _can_wait(violation, document, state, unchanged_releases):
+            untraced[index] = violation
 
-        # The edit cannot be at the line of an object whose source is the same.
-        if not change.has_source_of(document):
-            return violation if is_only_counted or _has_chart(document) else None
-        # An error of an upgraded release can be at the line of the version.
-        if name_target(document) in unchanged_releases and not is_error:
-            return violation
-        # Only the head's lines are compared with the edits.
-        is_base = state.base is None
-        return violation if is_base and is_only_counted else None
-
-    deferred = [defer(problem) for problem in problems]
-    needed = [problem for problem, item in zip(problems, deferred, strict=True) if item is None]
+    needed = [problem for index, problem in enumerate(problems) if index not in untraced]
     traced = iter(locate_problems(needed, partial(locate_refs, documents=state.documents)))
     violations = []
-    for problem, untraced in zip(problems, deferred, strict=True):
-        violation = untraced or next(traced)
+    for index, problem in enumerate(problems):
+        violation = untraced.get(index) or next(traced)
         if _identify(problem) in separate:
             violation = replace(violation, is_separate=True)
         violations.append(violation)
     return violations
+
+
+def _can_wait(
+    violation: Violation,
+    document: Document,
+    state: ProjectState,
+    unchanged_releases: Container[TargetName],
+) -> bool:
+    """Return whether the counts and the comparison with a change are right without its line."""
+    assert violation.untraced is not None
+    is_error = violation.severity is Severity.ERROR
+    is_countable = violation.is_separate or violation.is_chart_default
+    is_only_counted = is_countable and not (is_error or violation.untraced.problem.edits)
+    change = state.selection.change
+    if change is None:
+        is_listed = state.run_spec.needs.all_lines or state.base is not None
+        return is_only_counted and not is_listed
+    # The edit cannot be at the line of an object whose source is the same.
+    if not change.has_source_of(document):
+        return is_only_counted or _has_chart(document)
+    # An error of an upgraded release can be at the line of the version.
+    if name_target(document) in unchanged_releases and not is_error:
+        return True
+    # Only the head's lines are compared with the edits.
+    is_base = state.base is None
+    return is_base and is_only_counted
 
 
 def trace_reported(
@@ -109,9 +118,9 @@ def trace_reported(
     locate = partial(locate_refs, documents=state.documents)
     traced = {}
     for old, new in zip(problems, locate_problems([*problems.values()], locate), strict=True):
-        traced[old] = replace(
-            new.with_evidence(old.evidence) if old.evidence else new, is_separate=old.is_separate
-        )
+        if old.evidence:
+            new = new.with_evidence(old.evidence)
+        traced[old] = replace(new, is_separate=old.is_separate)
     return traced
 
 

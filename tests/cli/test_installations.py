@@ -100,7 +100,7 @@ def test_setting_keeps_a_configured_environment_and_prefers_its_namespace(qoslin
 
 @pytest.mark.parametrize(
     "files",
-    [build_chart(resources=LARGE), {"web.yaml": format_pod("web", format_container(LARGE))}],
+    [build_chart(resources=LARGE), {"web.yaml": format_pod("ledger", format_container(LARGE))}],
 )
 def test_context_applies_if_it_has_one_namespace(qoslint, repository, files):
     repository.write({f"app/{name}": text for name, text in files.items()})
@@ -114,6 +114,9 @@ def test_context_applies_if_it_has_one_namespace(qoslint, repository, files):
     assert result.returncode == 0
     assert "has the namespaces blog and shop" in " ".join(result.stdout.split())
     assert "Pass one with --context" not in result.stdout
+    explained = qoslint("explain", "ledger", "-v", *both[1:]).stderr
+    assert "has the namespaces blog and shop" in " ".join(explained.split())
+    assert "Pass one with --context" not in explained
     (setting,) = re.findall(r"Add `(.*)` to \.qoslint\.yaml", result.stdout)
     repository.write({"app/.qoslint.yaml": setting})
     assert qoslint(*both).returncode == 1

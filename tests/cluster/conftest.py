@@ -22,6 +22,7 @@ from qoslint.renderers.options import ChartEnvironment, RenderOptions
 from qoslint.renderers.records import RendererMode
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.encoding import read_text
 from qoslint.source.worktree import WorkTree
 from tests.conftest import Repository
 from tests.corpus import CORPUS
@@ -58,11 +59,15 @@ class ClusterRepository(Repository):
         """The cached discovery result, for a repository that does not change."""
         return self.discover()
 
+    def build_inventory(self, *paths: str) -> Inventory:
+        read = functools.partial(read_text, WorkTree(self.root))
+        return Inventory(self.discover(*paths), KINDS, read)
+
     def assemble(
         self, *specs: ClusterSpec, paths: Sequence[str] = (".",)
     ) -> tuple[dict[str, Cluster], Sequence[Notice]]:
         """Return the clusters by name and the notices. Without specs, infer the clusters."""
-        inventory = Inventory(self.discover(*paths), KINDS)
+        inventory = self.build_inventory(*paths)
         clusters = assemble_clusters(
             specs or [ClusterSpec(complete=False, declared=False)], inventory
         )

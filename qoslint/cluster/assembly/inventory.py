@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import bisect
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import chain, groupby
 from operator import attrgetter
 from typing import Any, TypeAlias
@@ -16,6 +16,7 @@ from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str, get_str
+from qoslint.core.findings import SourceTextLookup
 from qoslint.core.grouping import group_by
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
 from qoslint.discovery.layout import RepositoryLayout
@@ -129,16 +130,13 @@ class Inventory:
     """All parsed objects, and `Discovery.releases`, by API group and kind."""
 
     def __init__(
-        self,
-        discovery: Discovery,
-        kinds: KindRegistry,
-        read_text: Callable[[str], str | None] = lambda _: None,
+        self, discovery: Discovery, kinds: KindRegistry, read_text: SourceTextLookup
     ) -> None:
         """Index the discovered objects in file and document order."""
         ordered = sorted(discovery.documents, key=_document_sort_key)
         self._kinds = kinds
         self._read_text = read_text
-        self._unbuilt_names: dict[str, list[tuple[TargetStatus, frozenset[str]]]] = {}
+        self._list_unbuilt_names = cache(self._search_unbuilt_names)
         self._interner = interner = ValueInterner()
         plan = discovery.plan
         all_items = []
@@ -196,19 +194,18 @@ class Inventory:
         """Return the targets that did not render, and whose input files define this object."""
         return [target for target, names in self._list_unbuilt_names(kind) if name in names]
 
-    def _list_unbuilt_names(self, kind: str) -> list[tuple[TargetStatus, frozenset[str]]]:
-        # The text is searched, because a chart's template does not parse.
-        if kind not in self._unbuilt_names:
-            found = self._unbuilt_names[kind] = []
-            rendered = {(key.name, route) for key, route in self.by_target}
-            for target in self.targets:
-                if not target.reason or (target.name, target.route) in rendered:
-                    continue  # The output of a partial render shows which objects it has.
-                for text in filter(None, map(self._read_text, target.inputs)):
-                    for document in _DOCUMENT_START.split(text):
-                        if f"kind: {kind}" in document:
-                            found.append((target, find_field_values(document, "name")))
-        return self._unbuilt_names[kind]
+    def _search_unbuilt_names(self, kind: str) -> list[tuple[TargetStatus, frozenset[str]]]:
+        """Search the text of the inputs, because a chart's template does not parse."""
+        found = []
+        rendered = {(key.name, route) for key, route in self.by_target}
+        for target in self.targets:
+            if not target.reason or (target.name, target.route) in rendered:
+                continue  # The output of a partial render shows which objects it has.
+            for text in filter(None, map(self._read_text, target.inputs)):
+                for document in _DOCUMENT_START.split(text):
+                    if f"kind: {kind}" in document:
+                        found.append((target, find_field_values(document, "name")))
+        return found
 
     def iter_opaque_config_maps(self) -> Iterator[KubeObject]:
         """Yield the ConfigMaps that no operator model reads, except examples."""

@@ -60,7 +60,8 @@ def _match_condition(condition: Fields, request: AdmissionRequest) -> Match:
     key, operator = as_str(condition.get("key")), as_str(condition.get("operator")).lower()
     if _OPERATION.fullmatch(key.replace(" ", "")):
         lists_create = "CREATE" in get_strings(condition, "value")
-        accepts_create = not lists_create if "not" in operator else lists_create
+        is_negated = "not" in operator
+        accepts_create = lists_create != is_negated
         return Match.YES if accepts_create else Match.MAYBE  # An update can change a controller.
 
     variable = _METADATA.fullmatch(key)

@@ -37,14 +37,11 @@ class DeploymentStatuses:
             paths.add(target.directory or ".")
         if target.is_configured or not self.named.isdisjoint(paths):
             return DeploymentStatus.DEPLOYED
-        deployment_status = self._find_for_route(target.route)
+        status = self._find_for_route(target.route)
         # Without an entry point, nothing tells the deployers in use from the others.
-        if (
-            deployment_status in (DeploymentStatus.IN_USE, DeploymentStatus.STANDALONE)
-            and target.deployer
-        ):
+        if target.deployer and status in (DeploymentStatus.IN_USE, DeploymentStatus.STANDALONE):
             return DeploymentStatus.DEPLOYED
-        return deployment_status
+        return status
 
     def _find_for_route(self, route: Route) -> DeploymentStatus:
         if self.graph.is_deployed(route):

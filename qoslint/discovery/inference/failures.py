@@ -160,9 +160,7 @@ def _add_deployment_status(
 
     def complete(evidence: Evidence) -> Evidence:
         row = deployment_status
-        if deployment_status in _UNCLAIMED and _may_be_entry_point(
-            target, evidence.fault, checkout
-        ):
+        if row in _UNCLAIMED and _may_be_entry_point(target, evidence.fault, checkout):
             row = DeploymentStatus.ENTRY_POINT
         return evidence._replace(
             deployment_status=row, is_environment=is_environment, is_only_input=is_only_input

@@ -50,15 +50,12 @@ class CustomApis:
         graph, crds = build_graph(), list(crds)
         has_changed = False
         for chart in charts:
+            groups = chart.output.tested_groups
             found: set[str] = set()
             for owner, route, apis in crds:
-                if owner == chart.target.id or not _is_same_cluster(
-                    route, chart.target.route, graph
-                ):
-                    continue
-                found.update(
-                    api for api in apis if api.partition("/")[0] in chart.output.tested_groups
-                )
+                is_own = owner == chart.target.id
+                if not is_own and _is_same_cluster(route, chart.target.route, graph):
+                    found.update(api for api in apis if api.partition("/")[0] in groups)
             known = self._by_target.setdefault(chart.target.id, set())
             has_changed |= not found <= known
             known |= found

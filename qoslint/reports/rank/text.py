@@ -51,6 +51,13 @@ class _Section(Enum):
     NEVER_EVICTED = "critical"
 
 
+_SECTIONS: Mapping[str, _Section] = {
+    EvictionGroup.EXPOSED: _Section.EXPOSED,
+    EvictionGroup.WITHIN_REQUEST: _Section.WITHIN_REQUEST,
+    EvictionGroup.NEVER_EVICTED: _Section.NEVER_EVICTED,
+}
+
+
 def render_rankings(document: RankDocument, style: Style) -> str:
     """Render a table for each node profile. Verbose output has every pod, and the derivation."""
     return render(_build_blocks(document, style.verbosity), style)
@@ -186,7 +193,7 @@ def _get_section(row: RankingRowJson, signal: str) -> _Section:
     # Under PID pressure, priority is compared before the lack of statistics.
     if not row["hasStats"] and row["evictable"] and signal != "pid.available":
         return _Section.NOT_RUNNING
-    return _Section.UNCERTAIN if row["uncertain"] else _Section[EvictionGroup(row["group"]).name]
+    return _Section.UNCERTAIN if row["uncertain"] else _SECTIONS[row["group"]]
 
 
 def _get_display_order(row: RankingRowJson, signal: str) -> tuple[int, int, bool, bool]:

@@ -56,7 +56,7 @@ def test_arbitrary_objects_assemble_into_clusters(objects):
         [("a.yaml", parse_file_text("a.yaml", text, build_kind_filter(KINDS, ())))],
         read_layout(RecordingTree(WorkTree(Path()), Recorder()), ()),
     )
-    inventory = Inventory(discovery, KINDS)
+    inventory = Inventory(discovery, KINDS, {"a.yaml": text}.get)
     for spec in (ClusterSpec(complete=False, declared=False), ClusterSpec(name="all")):
         clusters = assemble_clusters([spec], inventory)
         for cluster in clusters:

@@ -2,9 +2,7 @@
 
 import pytest
 
-from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.assembly.spec import ClusterSpec
-from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
 from qoslint.cluster.manifests.workloads import KUSTOMIZED
 from qoslint.k8s.api.admission_outcome import AdmissionCause
 
@@ -301,5 +299,5 @@ def test_cluster_without_files_is_empty(repository, assemble_one):
 def test_inventory_lists_non_workloads(repository, deployment, limit_range):
     default = "{apiVersion: kubeflow.org/v1alpha1, kind: PodDefault, spec: {sidecars: []}}"
     repository.write_documents("a.yaml", deployment(), limit_range(), default)
-    inventory = Inventory(repository.discover(), build_kind_registry(load_builtin_kinds()))
+    inventory = repository.build_inventory()
     assert [obj.kind for obj in inventory.non_workloads] == ["LimitRange", "PodDefault"]

@@ -18,7 +18,7 @@ from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_mapping
 from qoslint.core.findings import Notice
 from qoslint.core.gaps import Gap, GapCause
-from qoslint.core.measurements import Evidence, MeasuredUsage, UsageResource
+from qoslint.core.measurements import MeasuredUsage, UsageEvidence, UsageResource
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and
@@ -276,14 +276,14 @@ def _parse_container(
 
 def _parse_evidence(
     file: ConfigFile, path: FieldPath, resource: UsageResource, date: datetime.date
-) -> Evidence:
+) -> UsageEvidence:
     entry = file.get_value(path)
     workload, _, container = str(path[-1]).rpartition("/")
     autoscaled = file.data.get("autoscalers", {}).get(workload, ())
     kills, resident = entry.get("oomKills"), None
     if resource is UsageResource.MEMORY and "resident" in entry:
         resident = parse_field(file, (*path, "resident"), resource)
-    return Evidence(
+    return UsageEvidence(
         days=entry.get("days"),
         oom_kills=(kills or 1) if "oomKilled" in entry else kills,
         resident=resident,

@@ -41,7 +41,7 @@ class UsageResource(StrEnum):
         return format_bytes(amount)
 
 
-class Evidence(NamedTuple):
+class UsageEvidence(NamedTuple):
     """What a snapshot knows about a container beyond its peak. None is unknown."""
 
     days: float | None = None
@@ -85,7 +85,7 @@ class MeasuredUsage(NamedTuple):
     """The memory limit at a recent OOM kill; 0 without a limit, and None without a kill."""
     node: str = ""
     """The name of the pod's node, if the measurement is part of a `NodeSample`."""
-    evidence: Evidence = Evidence()
+    evidence: UsageEvidence = UsageEvidence()
     may_be_peak: bool = False
     """Whether a query may have computed each sample from many, as `max_over_time` does."""
 
@@ -125,7 +125,7 @@ class MeasuredRange(NamedTuple):
     """This and the following fields are those of `MeasuredUsage`."""
     recommended: int = 0
     oom_limit: int | None = None
-    evidence: Evidence = Evidence()
+    evidence: UsageEvidence = UsageEvidence()
 
     def clamp(self, lo: int, hi: int) -> tuple[int, int]:
         """Return the measured minimum and maximum clamped to [lo, hi]."""

@@ -27,6 +27,16 @@ def get_at_path(value: object, path: Iterable[str | int]) -> object:
     return value
 
 
+def list_parent_paths(path: FieldPath) -> list[FieldPath]:
+    """Return the paths of the fields around a field, starting with the root's empty path."""
+    return [path[:end] for end in range(len(path))]
+
+
+def list_path_prefixes(path: FieldPath) -> list[FieldPath]:
+    """Return the paths of the fields around a field, outermost first, and then its own path."""
+    return [path[: end + 1] for end in range(len(path))]
+
+
 def walk_fields(value: object, path: FieldPath = ()) -> Iterator[tuple[FieldPath, object]]:
     """Yield the path and value of every entry and list item at any depth, parents first."""
     if not isinstance(value, dict | list):

@@ -94,6 +94,9 @@ def _get_node_names(properties: PodProperties) -> set[str]:
 
 def find_changed_container(change: WorkloadChange, name: str) -> Container | None:
     """Return container `name` from the head pod, else from the base pod, else None."""
-    sides = (entry.effective for entry in (change.after, change.before) if entry)
-    containers = (pair[1] for entry in sides if entry for pair in entry.pod.containers_with_paths())
-    return next((entry for entry in containers if entry.name == name), None)
+    for side in (change.after, change.before):
+        if side and side.effective:
+            for _, container in side.effective.pod.containers_with_paths():
+                if container.name == name:
+                    return container
+    return None

@@ -147,8 +147,9 @@ def _describe_pod_changes(
     if get_pod_status(before) != get_pod_status(after):
         yield format_transition(get_pod_status(before), get_pod_status(after))
     if priority := change.find_difference("priority"):
-        values = ("unknown" if value is None else value for value in priority[1:])
-        yield f"priority {format_transition(*values)}"
+        old = "unknown" if priority.before is None else priority.before
+        new = "unknown" if priority.after is None else priority.after
+        yield f"priority {format_transition(old, new)}"
     # The autoscalers of a pod that is rejected or unknown are not looked up.
     if before.effective and after.effective and count_replicas(before) != count_replicas(after):
         yield f"replicas {format_transition(count_replicas(before), count_replicas(after))}"

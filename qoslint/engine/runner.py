@@ -113,7 +113,7 @@ class Violation:
         return is_note and is_left_to_chart_users(self.rule.page, self.affected.evaluated)
 
 
-class CheckRun(NamedTuple):
+class CheckOutcome(NamedTuple):
     """The problems, and one message for each check call that raised an exception."""
 
     problems: tuple[BoundProblem, ...]
@@ -128,7 +128,7 @@ def run_checks(
     rules: Sequence[Rule],
     collect: Callable[[CheckKind], Iterable[CheckSubject]],
     workloads: Sequence[Workload] = (),
-) -> CheckRun:
+) -> CheckOutcome:
     """Run each rule on the subjects that `collect` gives for its kind.
 
     An exception in a check is recorded, and the run continues.
@@ -137,7 +137,7 @@ def run_checks(
     problems = _call_checks(rules, collect, failures.append)
     bound = _bind_to_objects(problems, workloads)
     adapted = tuple(_adapt_to_operators(bound, workloads))
-    return CheckRun(adapted, tuple(failures))
+    return CheckOutcome(adapted, tuple(failures))
 
 
 def locate_problems(problems: Sequence[BoundProblem], locate: RefLocator) -> list[Violation]:

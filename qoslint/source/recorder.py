@@ -112,7 +112,9 @@ class PlanStore:
             for read in results.keys() & numbers:
                 searches[name][results[read]].append(numbers[read])
         reads = [self.reads[number] for number in kept]
-        renumbered = [(key, [numbers[read] for read in old], result) for key, old, result in rows]
+        renumbered = []
+        for key, old_reads, result in rows:
+            renumbered.append((key, [numbers[read] for read in old_reads], result))
         self._cache.put(self._key, [reads, renumbered, searches])
         self.is_modified = False
 

@@ -23,7 +23,7 @@ from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.findings import FieldRef
 from qoslint.core.grouping import group_by
-from qoslint.core.measurements import Evidence, MeasuredRange, MeasuredUsage, UsageResource
+from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageEvidence, UsageResource
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import Quantity
 
@@ -244,15 +244,15 @@ def _merge_ranges(intervals: list[MeasuredRange]) -> MeasuredRange:
 
 def _merge_evidence(
     intervals: Sequence[MeasuredRange], combine: Callable[[list[int]], int]
-) -> Evidence:
+) -> UsageEvidence:
     """Keep what is known of all the ranges. `combine` merges their resident memory."""
-    items = [interval.evidence for interval in intervals] or [Evidence()]
+    items = [interval.evidence for interval in intervals] or [UsageEvidence()]
     days = [item.days for item in items if item.days is not None]
     kills = [item.oom_kills for item in items if item.oom_kills is not None]
     residents = [item.resident for item in items if item.resident is not None]
     # Kills in only some of the ranges are still evidence, but zero counts only if all are known.
     oom_kills = sum(kills) if len(kills) == len(items) or any(kills) else None
-    return Evidence(
+    return UsageEvidence(
         days=min(days) if len(days) == len(items) else None,
         oom_kills=oom_kills,
         resident=combine(residents) if len(residents) == len(items) else None,

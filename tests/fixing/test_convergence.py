@@ -16,7 +16,7 @@ from qoslint.config.amounts import parse_amount
 from qoslint.core.measurements import UsageResource
 from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.collection import format_snapshot
-from qoslint.usage.snapshot.usage import ContainerUsage, History, OomKill, WorkloadUsage
+from qoslint.usage.snapshot.usage import ContainerUsage, OomKill, UsageHistory, WorkloadUsage
 from tests.fixing.builders import autoscaler, env
 from tests.usage.snapshot.builders import days_ago, deployment, live_pod, memory
 
@@ -94,7 +94,7 @@ def run_week(name, week, limit, rng):
     return ContainerUsage(
         memory=round(limit * 0.96) if application.fills_cache else resident,
         cpu={"": [application.millicores * rng.uniform(0.95, 1.05) for _ in range(seconds // 660)]},
-        history=History(week * WEEK, week * WEEK + seconds, seconds, seconds),
+        history=UsageHistory(week * WEEK, week * WEEK + seconds, seconds, seconds),
         resident=resident,
     )
 

@@ -92,7 +92,7 @@ def _report_exceeded_quota(
     yield Problem(
         ref,
         f"{name} has no room for its pods: they need {totals}.",
-        () if not checked else (RelatedField(amount, largest.label),),
+        related=(RelatedField(amount, largest.label),) if checked else (),
         object_label=name if checked else largest.label,
         help=f"Raise the quota or reduce {first.key}: {join_truncated(breakdown)}.",
         contributors=tuple(share.evaluated.workload.object.id for share in shares),

@@ -43,13 +43,7 @@ _NAME_INFIXES: Mapping[tuple[str, str], tuple[str, ...]] = {
     ("batch", "CronJob"): (f"-{_TIME}-", f"-{_TIME}-{_NUMBER}-"),
 }
 _ORDINAL_KINDS = frozenset({("apps", "StatefulSet")})
-_INFIX_PATTERNS = [
-    (
-        re.compile(f"(.+){part}"),
-        frozenset(type for type in _NAME_INFIXES if part in _NAME_INFIXES[type]),
-    )
-    for part in dict.fromkeys(chain(*_NAME_INFIXES.values()))
-]
+_INFIX_PATTERNS = {infix: re.compile(f"(.+){infix}") for infix in chain(*_NAME_INFIXES.values())}
 _ENDS_RANDOM = re.compile(f"(.+)({_RANDOM})")
 _ENDS_ORDINAL = re.compile(f"(.+)-{_NUMBER}")
 # An ordinal with an optional shard, or a generated suffix with an optional daemon id (Rook).
@@ -190,12 +184,12 @@ class PodOwnerIndex:
             yield from self._match_generated_prefix(match[1])
 
     def _match_generated_prefix(self, prefix: str) -> Iterator[PodOwner]:
-        for pattern, types in _INFIX_PATTERNS:
+        for infix, pattern in _INFIX_PATTERNS.items():
             match = pattern.fullmatch(prefix)
             if not match:
                 continue
             for owner in self._by_name.get(match[1], ()):
-                if owner.group_kind in types:
+                if infix in _NAME_INFIXES.get(owner.group_kind, ()):
                     yield owner
         if len(prefix) == _MAX_PREFIX_LENGTH:
             yield from (owner for owner in self._long_named if _is_truncated_prefix(owner, prefix))

@@ -32,7 +32,7 @@ from qoslint.cluster.manifests.quantities import is_numeric
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_mapping
-from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.core.span import FieldPath, get_at_path, list_path_prefixes, walk_fields
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.renderers.parsing import has_setting
 
@@ -71,7 +71,7 @@ def find_stray_settings(
     pod_fields = {path for item in workloads if not item.built for path in _list_pod_fields(item)}
     settings = []
     for path in _iter_settings(obj):
-        if path not in used and pod_fields.isdisjoint(_list_prefixes(path)):
+        if path not in used and pod_fields.isdisjoint(list_path_prefixes(path)):
             settings.append(path)
     if not settings:
         return []  # The usual case, which need not evaluate the model again.
@@ -116,11 +116,6 @@ def _has_text_settings(value: object) -> bool:
     return isinstance(value, str) and "\n" in value and has_setting(value)
 
 
-def _list_prefixes(path: FieldPath) -> list[FieldPath]:
-    """Return the fields around a path, outermost first, and the path itself."""
-    return [path[: end + 1] for end in range(len(path))]
-
-
 def _is_within(path: FieldPath, parent: FieldPath) -> bool:
     return path[: len(parent)] == parent
 
@@ -140,7 +135,7 @@ class _ModelFields:
                 for spec in self._expand(template.spec):
                     fields.update((*spec, name) for name in (*CONTAINER_LISTS, _PRIORITY))
             fields |= list_read_fields(obj, kind)
-        self._fields = {prefix for path in fields for prefix in _list_prefixes(path)}
+        self._fields = {prefix for path in fields for prefix in list_path_prefixes(path)}
         self._branches = {path[:-1] for path in self._fields if path[-1] not in _BLOCK_FIELDS}
         self._by_name: dict[object, list[FieldPath]] = {}
         for path in sorted(self._fields | self._listed, key=str):
@@ -172,7 +167,7 @@ class _ModelFields:
         """Return the outermost field around a setting that has a place, or else its block."""
         if _has_text_settings(get_at_path(self._data, setting)):
             return StraySetting(setting, is_text=True)
-        for path in _list_prefixes(setting):
+        for path in list_path_prefixes(setting):
             if path not in self._fields and (destinations := self._find_destinations(path)):
                 return StraySetting(path, destinations)
         return StraySetting(setting if setting[-1] == _PRIORITY else setting[:-2] or setting[:1])

@@ -28,12 +28,13 @@ _LABEL_EXISTS = re.compile(rf"{_STRING}in{_LABELS}|has\({_LABELS}\.(\w+)\)")
 
 def match_conditions(parent: Fields, request: AdmissionRequest) -> Match:
     """Match the `matchConditions` of a webhook or policy: YES if it has none, else NO or MAYBE."""
-    matches = (
-        Match.NO if _is_excluded(term, request) else Match.MAYBE
-        for _, condition in enumerate_mappings(parent.get("matchConditions"))
-        for term in _split_conjunction(as_str(condition.get("expression")))
-    )
-    return min(matches, default=Match.YES)
+    result = Match.YES
+    for _, condition in enumerate_mappings(parent.get("matchConditions")):
+        for term in _split_conjunction(as_str(condition.get("expression"))):
+            if _is_excluded(term, request):
+                return Match.NO
+            result = Match.MAYBE
+    return result
 
 
 @lru_cache(maxsize=256)

@@ -76,7 +76,6 @@ def _iter_generators(
     namespaces: Mapping[str, KubeObject | None],
     scope_objects: Sequence[KubeObject],
 ) -> Iterator[Generator]:
-    path: FieldPath
     for obj in context.by_kind[PROFILE_KIND]:
         path = ("spec", "resourceQuotaSpec")
         spec = as_mapping(get_at_path(obj.data, path))
@@ -87,19 +86,25 @@ def _iter_generators(
         for kind in _KINDS:
             if kind.lower() in obj.document.text.lower():
                 yield Generator(obj, ("spec",), kind, (), namespaces)
-    rules = (
-        (rule, Generator(obj, ("spec", "rules", index, "generate"), kind, (), namespaces))
-        for policy_kind in KYVERNO_KINDS
-        for obj in context.by_kind[policy_kind]
-        for index, rule in iter_rules(obj)
-        for kind in _KINDS
-        if kind in _iter_generated_kinds(as_mapping(rule.get("generate")))
-    )
-    for count, (rule, unknown) in enumerate(rules):
+    for count, (rule, unknown) in enumerate(_iter_generate_rules(context, namespaces)):
         if count < _MAX_RULES:
             yield _evaluate_rule(unknown, rule, context, namespaces, scope_objects)
         else:
             yield unknown
+
+
+def _iter_generate_rules(
+    context: PolicyContext, namespaces: Mapping[str, KubeObject | None]
+) -> Iterator[tuple[Fields, Generator]]:
+    """Yield each Kyverno rule that generates a LimitRange or quota, with an unknown result."""
+    for policy_kind in KYVERNO_KINDS:
+        for obj in context.by_kind[policy_kind]:
+            for index, rule in iter_rules(obj):
+                generated = set(_iter_generated_kinds(as_mapping(rule.get("generate"))))
+                path = ("spec", "rules", index, "generate")
+                for kind in _KINDS:
+                    if kind in generated:
+                        yield rule, Generator(obj, path, kind, (), namespaces)
 
 
 def _iter_generated_kinds(generate: Fields) -> Iterator[str]:

@@ -19,7 +19,6 @@ from qoslint.cluster.manifests.selectors import (
     parse_label_requirement,
 )
 from qoslint.cluster.mutation.conditions import match_conditions
-from qoslint.cluster.mutation.kyverno import AUTOGEN_KINDS
 from qoslint.cluster.mutation.matching import (
     AdmissionRequest,
     Match,
@@ -34,11 +33,13 @@ from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import Json
 from qoslint.source.document import load_yaml
 
+_POD_KINDS = {
+    "": ("Pod", "ReplicationController"),
+    "apps": ("DaemonSet", "Deployment", "ReplicaSet", "StatefulSet"),
+    "batch": ("CronJob", "Job"),
+}
 _BUILTIN_REQUESTS = tuple(
-    AdmissionRequest(group, kind, "", None)
-    for group in ("", "apps", "batch")
-    for kind in ("Pod", *AUTOGEN_KINDS)
-    if (kind in ("Pod", "ReplicationController")) == (not group)
+    AdmissionRequest(group, kind, "", None) for group, kinds in _POD_KINDS.items() for kind in kinds
 )
 
 

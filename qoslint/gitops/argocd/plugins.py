@@ -103,4 +103,6 @@ def _iter_definitions(text: str, *, is_embedded: bool = False) -> Iterator[tuple
             if "generate" in value:
                 yield name, value
             owner = get_str(value, "metadata", "name")
-            pending += [(owner if key == "spec" else str(key), item) for key, item in value.items()]
+            for key, item in value.items():
+                # A manifest names the plugin in its metadata, and Helm values name it by key.
+                pending.append((owner if key == "spec" else str(key), item))

@@ -284,18 +284,24 @@ def _apply_lock(metadata: Mapping[str, object], lock: str) -> Mapping[str, objec
     pins = as_list(get_field(parse_if_text(lock or "{}"), "dependencies"))
     entries = list(as_list(metadata.get("dependencies")))
     for index, entry in enumerate(entries[:MAX_CHARTS]):
-        # The lock has the URL that an alias stands for.
-        is_alias = parse_repository_alias(get_str(entry, "repository"))
-        keys = ("name",) if is_alias else ("name", "repository")
-        versions = (
-            get_str(pin, "version")
-            for pin in (*pins[index : index + 1], *pins[:MAX_CHARTS])
-            if all(get_str(pin, key) == get_str(entry, key) for key in keys)
-            if is_version_in_range(get_str(pin, "version"), get_str(entry, "version") or "*")
-        )
-        if isinstance(entry, dict) and (version := next(versions, "")):
+        # The pin at the same position is the likeliest, if two dependencies have one name.
+        version = _find_pinned_version(entry, (*pins[index : index + 1], *pins[:MAX_CHARTS]))
+        if isinstance(entry, dict) and version:
             entries[index] = _LockedEntry(entry, version)
     return {**metadata, "dependencies": entries} if pins else metadata
+
+
+def _find_pinned_version(entry: object, pins: Iterable[object]) -> str:
+    """Return the version of the first pin that is for a dependency and in its range, or ""."""
+    # The lock has the URL that an alias stands for.
+    is_alias = parse_repository_alias(get_str(entry, "repository"))
+    keys = ("name",) if is_alias else ("name", "repository")
+    for pin in pins:
+        is_same_chart = all(get_str(pin, key) == get_str(entry, key) for key in keys)
+        version = get_str(pin, "version")
+        if is_same_chart and is_version_in_range(version, get_str(entry, "version") or "*"):
+            return version
+    return ""
 
 
 class _LockedEntry(dict[str, object]):

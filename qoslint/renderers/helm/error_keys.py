@@ -13,7 +13,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
-from qoslint.core.span import FieldPath, walk_fields
+from qoslint.core.span import FieldPath, list_parent_paths, walk_fields
 from qoslint.renderers.errors import HelmCause, RenderError
 from qoslint.renderers.helm.values import merge_layers
 from qoslint.renderers.records import ValuesLayer
@@ -35,7 +35,7 @@ def find_named_key(cause: HelmCause, layers: Sequence[ValuesLayer]) -> FieldPath
         return ()
     keys = list(_iter_set_keys(cause, values))
     # A schema complains about each section on the way to the wrong key, as in `'allOf' failed`.
-    sections = {key[:end] for key in keys for end in range(len(key))}
+    sections = {parent for key in keys for parent in list_parent_paths(key)}
     innermost = (key for key in keys if not (cause.is_schema_error and key in sections))
     return next(innermost, ())
 

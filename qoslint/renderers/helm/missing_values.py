@@ -19,7 +19,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
+from qoslint.core.span import FieldPath, FileLine, get_at_path, list_parent_paths, walk_fields
 from qoslint.renderers.errors import Blank, HelmCause
 from qoslint.renderers.helm.preparation import PreparedChart
 from qoslint.renderers.helm.templates.conditions import find_deciding_keys
@@ -227,7 +227,7 @@ def _find_blocking_keys(
 
 
 def _list_leaves(keys: Collection[FieldPath]) -> set[FieldPath]:
-    parents = {key[:end] for key in keys for end in range(len(key))}
+    parents = {parent for key in keys for parent in list_parent_paths(key)}
     return set(keys) - parents
 
 

@@ -15,7 +15,7 @@ from typing import TypeAlias
 from qoslint.core.errors import SnapshotError
 from qoslint.core.text import join_truncated
 from qoslint.usage.snapshot.prometheus import Prometheus
-from qoslint.usage.snapshot.usage import CPU_STEP_MINUTES, ContainerUsage, History, OomKill
+from qoslint.usage.snapshot.usage import CPU_STEP_MINUTES, ContainerUsage, OomKill, UsageHistory
 
 _Query: TypeAlias = Callable[[str], Mapping[tuple[str, str], float]]
 """`Prometheus.query_containers`, for one namespace and window."""
@@ -142,7 +142,7 @@ def read_usages(
         usage = ContainerUsage(
             memory=math.ceil(peak),
             cpu=cpu.get(key, {}),
-            history=histories.get(key, History()),
+            history=histories.get(key, UsageHistory()),
             resident=None if resident is None else math.ceil(min(resident, peak)),
             has_tmpfs=key in unreclaimable,
         )
@@ -165,14 +165,14 @@ def read_kills(
         yield *key, OomKill(limit, date.date().isoformat(), count)
 
 
-def _read_histories(query: _Query) -> dict[tuple[str, str], History]:
+def _read_histories(query: _Query) -> dict[tuple[str, str], UsageHistory]:
     firsts = query(f"min_over_time({_TIMES})")
     lasts = query(f"max_over_time({_TIMES})")
     steps = query(f"count_over_time({_TIMES})")
     watched, unexplained = query(_WATCHED), query(_UNEXPLAINED)
-    histories = dict.fromkeys(unexplained, History(has_unexplained_restart=True))
+    histories = dict.fromkeys(unexplained, UsageHistory(has_unexplained_restart=True))
     for key in firsts.keys() & lasts.keys() & steps.keys():
-        histories[key] = History(
+        histories[key] = UsageHistory(
             start=firsts[key] - _STEP,
             end=lasts[key],
             measured=steps[key] * _STEP,

@@ -53,7 +53,7 @@ _DAY = 86400
 _MIN_WATCHED_SHARE = 0.9
 
 
-class History(NamedTuple):
+class UsageHistory(NamedTuple):
     """The period in which one container of one pod has metrics. Times are in seconds."""
 
     start: float = 0
@@ -72,7 +72,7 @@ class ContainerUsage:
     memory: int
     cpu: Mapping[str, Sequence[float]]
     """The samples by node, which is "" if the metrics do not name it."""
-    history: History | None = None
+    history: UsageHistory | None = None
     """None for a sample of the metrics API."""
     resident: int | None = None
     has_tmpfs: bool = False

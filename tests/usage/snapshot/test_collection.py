@@ -12,7 +12,7 @@ from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
-from qoslint.usage.snapshot.usage import ContainerUsage, History, WorkloadUsage
+from qoslint.usage.snapshot.usage import ContainerUsage, UsageHistory, WorkloadUsage
 from tests.usage.snapshot.builders import (
     build_object,
     days_ago,
@@ -144,7 +144,7 @@ def test_refused_list_matters_only_if_the_api_may_exist(
 def run_pod(name, millicores, node="", first_step=0):
     """Return the usage of a pod with the given CPU samples, which are 11 minutes apart."""
     seconds = 660 * len(millicores)
-    history = History(660 * first_step, 660 * first_step + seconds, seconds)
+    history = UsageHistory(660 * first_step, 660 * first_step + seconds, seconds)
     return name, "app", ContainerUsage(2**20, {node: millicores}, history)
 
 

@@ -15,7 +15,13 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from qoslint.core.findings import Location
-from qoslint.core.span import FieldPath, format_field_path, get_at_path, get_line_span
+from qoslint.core.span import (
+    FieldPath,
+    format_field_path,
+    get_at_path,
+    get_line_span,
+    list_path_prefixes,
+)
 from qoslint.renderers.helm.charts import ChartTree
 from qoslint.renderers.helm.resource_settings import iter_settings
 from qoslint.renderers.helm.scopes import iter_own_charts
@@ -40,7 +46,7 @@ def iter_conditions(loaded: LoadedRelease) -> Iterator[Condition]:
     """Yield the conditions that may withhold a setting of the release."""
     tree, merged = loaded.prepared.tree, loaded.merged
     settings = [key for key, _ in iter_settings(merged)]
-    holders = {key[: end + 1] for key in settings for end in range(len(key))}
+    holders = {prefix for key in settings for prefix in list_path_prefixes(key)}
     for (tested, key), step in _find_guards(loaded.reads.steps).items():
         if key not in holders or get_at_path(merged, tested):
             continue

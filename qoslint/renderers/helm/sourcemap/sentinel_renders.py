@@ -8,11 +8,12 @@ The source map and the search for unread values share the renders of the resourc
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
-from itertools import chain, groupby
+from itertools import chain
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
@@ -169,7 +170,7 @@ class LoadedRelease:
 def _halve(group: Sequence[ValueSentinel]) -> Sequence[Sequence[ValueSentinel]]:
     """Split a group in two, between blocks. Return no parts if it has only one block."""
     ordered = sorted(group, key=lambda sentinel: str(find_block(sentinel.key)))
-    sizes = [len(list(block)) for _, block in groupby(ordered, lambda item: find_block(item.key))]
+    sizes = list(Counter(find_block(sentinel.key) for sentinel in ordered).values())
     middle = sum(sizes[: len(sizes) // 2])
     return (ordered[:middle], ordered[middle:]) if middle else ()
 

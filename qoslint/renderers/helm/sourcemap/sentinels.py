@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from itertools import islice
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.core.span import FieldPath, get_at_path, list_parent_paths, walk_fields
 from qoslint.k8s.api import quantity
 from qoslint.renderers.helm.resource_settings import (
     RESOURCE_SECTIONS,
@@ -105,7 +105,7 @@ def iter_equal_keys(merged: HelmValues, texts: Collection[str]) -> Iterator[Fiel
 
 def iter_scalar_keys(keys: Sequence[FieldPath], names: Collection[str]) -> Iterator[FieldPath]:
     """Yield the innermost keys that are amounts or end in one of the lowercase `names`."""
-    parents = {key[:end] for key in keys for end in range(len(key))}
+    parents = {parent for key in keys for parent in list_parent_paths(key)}
     for key in keys:
         if key not in parents and (str(key[-1]).lower() in names or is_amount_key(key)):
             yield key

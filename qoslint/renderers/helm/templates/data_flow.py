@@ -141,7 +141,7 @@ class ValueReads:
         """
         pending: list[tuple[FieldPath, object, list[Key]]] = [((), merged, [()])]
         budget = _MAX_SEARCH_STEPS
-        while pending and budget > 0:
+        while pending:
             key, value, patterns = pending.pop()
             if value is None:
                 yield key
@@ -152,7 +152,9 @@ class ValueReads:
             if ANY in names and isinstance(value, dict | list):
                 steps += value if isinstance(value, dict) else range(len(value))
             budget -= len(names) + len(steps) * len(patterns)
-            for step in reversed(dict.fromkeys(steps if budget > 0 else ())):
+            if budget <= 0:
+                return
+            for step in reversed(dict.fromkeys(steps)):
                 matches = [(*item, name) for item in patterns for name in (str(step), ANY)]
                 named = [item for item in matches if item[-1] in self._children.get(item[:-1], ())]
                 pending.append(((*key, step), get_at_path(value, (step,)), named))

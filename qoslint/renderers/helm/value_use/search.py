@@ -17,7 +17,13 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.core.span import (
+    FieldPath,
+    get_at_path,
+    list_parent_paths,
+    list_path_prefixes,
+    walk_fields,
+)
 from qoslint.renderers.helm.charts import ChartTree, parse_dependencies
 from qoslint.renderers.helm.rendering import collect_templates
 from qoslint.renderers.helm.resource_settings import (
@@ -257,7 +263,7 @@ class _Suggester:
         self._containers = containers
         self._tree, self._keys, self._reads = loaded.prepared.tree, keys, loaded.reads
         self._steps = list(walk_steps(loaded.reads.steps))
-        self._counts = Counter(key[:end] for key in keys for end in range(len(key)))
+        self._counts = Counter(parent for key in keys for parent in list_parent_paths(key))
         self._destinations: dict[FieldPath, list[FieldPath]] = {}
         self._own_charts = dict(iter_own_charts(self._tree))
         self._declared = dict(_iter_declared_settings(self._tree, self._own_charts))
@@ -274,7 +280,7 @@ class _Suggester:
         for key, value in iter_settings(loaded.merged):
             is_set = get_at_path(loaded.prepared.values, key) or self._declared.get(key) != value
             if is_set and key not in unread:
-                self._overridden.update(key[: end + 1] for end in range(len(key)))
+                self._overridden.update(list_path_prefixes(key))
 
     def describe_keys(self, effective: Sequence[FieldPath]) -> list[UnreadKey]:
         """Return each key with its suggestions."""

@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import NamedTuple
 
-from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.core.span import FieldPath, get_at_path, list_path_prefixes, walk_fields
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree
 from qoslint.renderers.helm.resource_settings import iter_nulls, iter_settings
@@ -81,11 +81,10 @@ def rank_keys(chart: ChartSpec) -> dict[FieldPath, int]:
     """
     layers = split_layers(chart.layers)
     numbers: dict[object, int] = {layer: number for number, layer in enumerate(layers, 1)}
-    ranks = {}
+    ranks: dict[FieldPath, int] = {}
     for setting in iter_release_settings(chart):
         rank = numbers.get(setting.source, len(layers) + 1)
-        for end in range(len(setting.key)):
-            ranks[setting.key[: end + 1]] = rank
+        ranks.update(dict.fromkeys(list_path_prefixes(setting.key), rank))
     return ranks
 
 
@@ -101,7 +100,7 @@ def list_dropped_nulls(
         values = build_release_values(layers, parameters, "")
         in_force = coalesce_values(tree, values) if tree else values
         # A null can remove a setting, or a block that has one.
-        blocks = {key[: end + 1] for key, _ in iter_settings(in_force) for end in range(len(key))}
+        blocks = {block for key, _ in iter_settings(in_force) for block in list_path_prefixes(key)}
         for index, layer in enumerate(layers):
             if not layer.omitted:
                 continue

@@ -1,5 +1,5 @@
 """Analysis tests share the fixtures of the model tests."""
 
-from tests.cluster.conftest import deployment, limit_range, repository
+from tests.cluster.conftest import limit_range, repository
 
-__all__ = ["deployment", "limit_range", "repository"]
+__all__ = ["limit_range", "repository"]

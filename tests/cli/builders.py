@@ -14,12 +14,10 @@ clusters:
 """
 
 
-def make_pod(name, request=None, priority=0, limit=None, extra_spec=""):
+def ranked_pod(name, request=None, priority=0, limit=None, extra_spec=""):
+    """Return a pod of the class that `make_priority_class(priority)` defines."""
     container = format_container(format_memory(request, limit))
-    return (
-        format_pod(name, container, spec=f"  priorityClassName: p{priority}\n{extra_spec}")
-        + "---\n"
-    )
+    return format_pod(name, container, priorityClassName=f"p{priority}", spec=extra_spec) + "---\n"
 
 
 def make_priority_class(value):
@@ -32,10 +30,10 @@ def make_priority_class(value):
 FOUR_PODS = (
     make_priority_class(0)
     + make_priority_class(1000)
-    + make_pod("a")
-    + make_pod("b", "512Mi", 1000)
-    + make_pod("c", "512Mi")
-    + make_pod("d", "1Gi", limit="1Gi")
+    + ranked_pod("a")
+    + ranked_pod("b", "512Mi", 1000)
+    + ranked_pod("c", "512Mi")
+    + ranked_pod("d", "1Gi", limit="1Gi")
 )
 USAGE = """\
 usage:

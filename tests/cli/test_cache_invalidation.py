@@ -8,6 +8,7 @@ import shutil
 
 import pytest
 
+from tests.builders import pod
 from tests.renderers.conftest import package_chart
 
 pytestmark = pytest.mark.slow
@@ -15,23 +16,20 @@ pytestmark = pytest.mark.slow
 K = "app/kustomization.yaml"
 
 
-def pod(memory="1Mi"):
-    return (
-        "apiVersion: v1\nkind: Pod\nmetadata:\n  name: p\nspec:\n  containers:\n"
-        f"  - name: p\n    image: p\n    resources:\n      requests:\n        memory: {memory}\n"
-    )
+def requesting_pod(memory="1Mi"):
+    return pod("p", f"\n        requests:\n          memory: {memory}")
 
 
 def chart(directory="web", memory="{{ .Values.memory }}", default="1Mi", metadata=""):
     return {
         f"{directory}/Chart.yaml": f"apiVersion: v2\nname: web\nversion: 1.0.0\n{metadata}",
         f"{directory}/values.yaml": f"memory: {default}",
-        f"{directory}/templates/pod.yaml": pod(memory),
+        f"{directory}/templates/pod.yaml": requesting_pod(memory),
     }
 
 
 def overlay(fields):
-    return {K: f"resources: [pod.yaml]\n{fields}", "app/pod.yaml": pod()}
+    return {K: f"resources: [pod.yaml]\n{fields}", "app/pod.yaml": requesting_pod()}
 
 
 def make_object(api_version, kind, fields):
@@ -52,11 +50,11 @@ def helm_release(fields):
 def flux_kustomization(fields, memory="1Mi"):
     spec = f"spec: {{path: ./app, {SOURCE}, {fields}}}"
     deployer = make_object("kustomize.toolkit.fluxcd.io/v1", "Kustomization", spec)
-    return {**overlay(""), "app/pod.yaml": pod(memory), **deployer}
+    return {**overlay(""), "app/pod.yaml": requesting_pod(memory), **deployer}
 
 
 SOURCE = "sourceRef: {kind: GitRepository, name: flux-system, namespace: flux-system}"
-PATCHES = f"patches: [{{patch: {json.dumps(pod('SIZE'))}}}]"
+PATCHES = f"patches: [{{patch: {json.dumps(requesting_pod('SIZE'))}}}]"
 PARENT = "apiVersion: v2\nname: parent\nversion: 1.0.0\n"
 REPLACEMENT = (
     "{source: {kind: ConfigMap, fieldPath: data.memory}, targets: "
@@ -66,7 +64,7 @@ TRANSFORMER = "apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: t}\
 INFLATE = {K: "helmCharts: [{name: web}]"}
 
 REPOSITORIES = {
-    "manifest": {"pod.yaml": pod("SIZE")},
+    "manifest": {"pod.yaml": requesting_pod("SIZE")},
     "chart-values": chart(default="SIZE"),
     "chart-template": chart(memory="SIZE"),
     "chart-metadata": chart(memory="{{ .Chart.AppVersion }}", metadata="appVersion: SIZE"),
@@ -86,25 +84,25 @@ REPOSITORIES = {
     "base": {
         K: "resources: [../base]",
         "base/kustomization.yaml": "resources: [pod.yaml]",
-        "base/pod.yaml": pod("SIZE"),
+        "base/pod.yaml": requesting_pod("SIZE"),
     },
     "component": {
         **overlay("components: [../part]"),
         "part/kustomization.yaml": f"kind: Component\n{PATCHES}",
     },
-    "patch": {**overlay("patches: [{path: patch.yaml}]"), "app/patch.yaml": pod("SIZE")},
+    "patch": {**overlay("patches: [{path: patch.yaml}]"), "app/patch.yaml": requesting_pod("SIZE")},
     "generator-input": {
         **overlay(f"configMapGenerator: [{{name: c, envs: [env]}}]\nreplacements: [{REPLACEMENT}]"),
         "app/env": "memory=SIZE",
     },
     "transformer": {
         **overlay("transformers: [t.yaml]"),
-        "app/t.yaml": f"{TRANSFORMER}patch: {json.dumps(pod('SIZE'))}",
+        "app/t.yaml": f"{TRANSFORMER}patch: {json.dumps(requesting_pod('SIZE'))}",
     },
     "transformer-input": {
         **overlay("transformers: [t.yaml]"),
         "app/t.yaml": f"{TRANSFORMER}path: patch.yaml",
-        "app/patch.yaml": pod("SIZE"),
+        "app/patch.yaml": requesting_pod("SIZE"),
     },
     "inflated-template": {**INFLATE, **chart("app/charts/web", memory="SIZE")},
     "inflated-defaults": {**INFLATE, **chart("app/charts/web", default="SIZE")},

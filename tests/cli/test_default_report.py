@@ -9,10 +9,11 @@ import subprocess
 
 import pytest
 
+from tests.builders import pod
 from tests.cli.builders import APPLICATION as PINNED_APPLICATION
 from tests.cli.builders import LIMIT_RANGE, PROW_JOB
 from tests.cluster.mutation.builders import manifest, workload
-from tests.remote.download.builders import chart_files, pod
+from tests.remote.download.builders import chart_files
 from tests.reports.check.builders import APPLICATION
 
 REJECTED = "{requests: {cpu: %d}, limits: {cpu: 1}}"

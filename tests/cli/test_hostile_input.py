@@ -20,12 +20,12 @@ spec:
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {{name: {name}}}\nspec: {spec}\n"
 
 
-def make_pod(spec, name="hostile"):
+def make_pod_with_spec(spec, name="hostile"):
     return POD.format(name=name, spec=spec)
 
 
 def make_pod_with_resources(resources):
-    return make_pod(f"{{containers: [{{name: c, image: x, resources: {resources}}}]}}")
+    return make_pod_with_spec(f"{{containers: [{{name: c, image: x, resources: {resources}}}]}}")
 
 
 ALIAS_BOMB = "\n".join(
@@ -35,9 +35,9 @@ ALIAS_BOMB = "\n".join(
 )
 BROKEN_MIDDLE_DOCUMENT = "\n---\n".join(
     [
-        make_pod("{containers: [{name: a, image: x}]}", "one"),
+        make_pod_with_spec("{containers: [{name: a, image: x}]}", "one"),
         "kind: Pod\nspec: {containers: [",
-        make_pod("{}", "three"),
+        make_pod_with_spec("{}", "three"),
     ]
 )
 
@@ -57,16 +57,18 @@ HOSTILE_MANIFESTS = {
     "nan": make_pod_with_resources("{requests: {memory: NaN}}"),
     "yaml-nan": make_pod_with_resources("{requests: {memory: .nan}}"),
     "digits": make_pod_with_resources("{requests: {memory: " + "9" * 10_000 + "}}"),
-    "containers-null": make_pod("{containers: null}"),
-    "containers-mapping": make_pod("{containers: {a: b}}"),
-    "containers-text": make_pod("hello"),
+    "containers-null": make_pod_with_spec("{containers: null}"),
+    "containers-mapping": make_pod_with_spec("{containers: {a: b}}"),
+    "containers-text": make_pod_with_spec("hello"),
     "resources-list": make_pod_with_resources("[]"),
     "resources-text": make_pod_with_resources("much"),
     "requests-number": make_pod_with_resources("{requests: 5}"),
-    "many": make_pod(
+    "many": make_pod_with_spec(
         "{containers: [" + ", ".join(f"{{name: c{n}, image: x}}" for n in range(5_000)) + "]}"
     ),
-    "ansi": make_pod(r'{containers: [{name: "\e[31mred\a\u202e", image: "x"}]}', r'"\e]0;title\a"'),
+    "ansi": make_pod_with_spec(
+        r'{containers: [{name: "\e[31mred\a\u202e", image: "x"}]}', r'"\e]0;title\a"'
+    ),
     "deep-selector": (
         "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: d}\nspec: {selector: 7, "
         "template: []}\n"
@@ -91,7 +93,9 @@ HOSTILE_MANIFESTS = {
     + "}\n",
     "empty-keys": "kind: Pod\n? \n: \n'': {'': }\nspec: {containers: [{'': ''}]}\n",
     "surrogate": 'apiVersion: v1\nkind: Pod\nmetadata: {name: "\\ud800"}\nspec: {containers: [{name: a}]}\n',
-    "priority": make_pod("{priority: 99999999999999999999, containers: [{name: a, image: x}]}"),
+    "priority": make_pod_with_spec(
+        "{priority: 99999999999999999999, containers: [{name: a, image: x}]}"
+    ),
     "long-line": "kind: Pod\nmetadata: {name: "
     + "x" * 1_000_000
     + "}\nspec: {containers: [{name: a, image: x}]}\n",
@@ -106,9 +110,9 @@ HOSTILE_MANIFESTS = {
             )
             for n in range(100)
         ]
-        + [make_pod("{containers: [{name: c, image: x}]}")]
+        + [make_pod_with_spec("{containers: [{name: c, image: x}]}")]
     ),
-    "object-in-names": make_pod(
+    "object-in-names": make_pod_with_spec(
         "{containers: [{name: '" + "{object}" * 1_300 + "', image: x}]}", "n" * 1_000_000
     ),
     "shared-spec": (
@@ -127,14 +131,14 @@ HOSTILE_MANIFESTS = {
             for n in range(200)
         ]
         + [
-            make_pod(
+            make_pod_with_spec(
                 "{priorityClassName: " + "x" * 60 + "y, containers: [{name: c, image: x}]}",
                 f"p{n}",
             )
             for n in range(200)
         ]
     ),
-    "unicode-breaks": make_pod('{containers: [{name: "a\\u2028b\\x85c", image: x}]}'),
+    "unicode-breaks": make_pod_with_spec('{containers: [{name: "a\\u2028b\\x85c", image: x}]}'),
 }
 
 
@@ -246,7 +250,7 @@ def test_an_unreadable_file_is_counted(qoslint, repository):
 
 def test_facts_escapes_control_characters(qoslint, repository):
     name = r'"a\x9b31m\u202e\x7f\e[2J"'
-    repository.write({"a.yaml": make_pod("{containers: [{name: c, image: x}]}", name)})
+    repository.write({"a.yaml": make_pod_with_spec("{containers: [{name: c, image: x}]}", name)})
     result = qoslint("facts")
     assert result.returncode == 0
     assert not {"\x9b", "\u202e", "\x7f", "\x1b"} & set(result.stdout)
@@ -259,7 +263,7 @@ def test_facts_scales_linearly_with_containers(qoslint_process, repository):
     limits = "{limits: [{type: Container, default: {memory: 1Gi}}]}"
     repository.write(
         {
-            "a.yaml": make_pod(f"{{containers: [{containers}]}}"),
+            "a.yaml": make_pod_with_spec(f"{{containers: [{containers}]}}"),
             "l.yaml": f"apiVersion: v1\nkind: LimitRange\nmetadata: {{name: l}}\nspec: {limits}\n",
         }
     )
@@ -268,7 +272,9 @@ def test_facts_scales_linearly_with_containers(qoslint_process, repository):
 
 
 def test_exception_matching_is_not_quadratic(qoslint_process, repository):
-    pods = [make_pod("{containers: [{name: c, image: x}]}", f"p{n}") for n in range(6_000)]
+    pods = [
+        make_pod_with_spec("{containers: [{name: c, image: x}]}", f"p{n}") for n in range(6_000)
+    ]
     exceptions = [f"{{rule: QOS103, object: '*/Pod/p{n}', reason: r}}" for n in range(1, 6_000)]
     config = f"rules: {{exceptions: [{', '.join(exceptions)}]}}\n"
     repository.write({"a.yaml": "---\n".join(pods), ".qoslint.yaml": config})

@@ -5,17 +5,9 @@ import json
 import pytest
 
 from qoslint.cli.main import cli
+from tests.builders import format_pod
 
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata: {name: NAME}
-spec: {containers: [{name: app, image: x, resources: {limits: {memory: "MEMORY"}}}]}
-"""
-
-
-def make_pod(name="web", memory="1Gi"):
-    return POD.replace("NAME", name).replace("MEMORY", memory)
+POD = format_pod("web", limits="memory: 1Gi")
 
 
 def list_pods(result, key="name"):
@@ -29,7 +21,7 @@ def list_pods(result, key="name"):
 @pytest.mark.parametrize("command", ["check", "rank", "nodes", "simulate", "explain web", "facts"])
 def test_node_needs_no_config(qoslint, repository, command, node):
     profile = "{name: own-profile, capacity: {cpu: 2, memory: 8Gi}}"
-    pod = make_pod(memory="9Gi" if command == "check" else "1Gi")
+    pod = format_pod("web", limits="memory: 9Gi") if command == "check" else POD
     repository.write({"app/pod.yaml": pod, "app/n.yaml": profile, "n.yaml": profile})
     result = qoslint(*command.split(), "app", "--node", node, "-o", "json")
     assert result.returncode != 2, result.stderr
@@ -39,7 +31,7 @@ def test_node_needs_no_config(qoslint, repository, command, node):
 
 def test_node_replaces_configured_profiles(qoslint, repository):
     config = "nodes: [eks/m5.large, {name: small, capacity: {memory: 2Gi}}]"
-    repository.write({"pod.yaml": make_pod(), ".qoslint.yaml": config})
+    repository.write({"pod.yaml": POD, ".qoslint.yaml": config})
     result = qoslint("pods", "-ojson", "--node", "small", "--node", "memory=4Gi")
     assert list_pods(result, "minOomScoreAdj") + list_pods(result, "maxOomScoreAdj") == [500, 750]
     assert "m5.large" not in result.stderr
@@ -49,7 +41,7 @@ def test_node_replaces_configured_profiles(qoslint, repository):
     "config", [{}, {".qoslint.yaml": "clusters: [{name: a, paths: [.], kubernetes: '1.35'}]"}]
 )
 def test_kube_version(qoslint, repository, config):
-    repository.write({"pod.yaml": make_pod(), **config})
+    repository.write({"pod.yaml": POD, **config})
     (cluster,) = json.loads(qoslint("facts", "--kube-version", "v1.33.2").stdout)["clusters"]
     assert cluster["kubernetes"] == "1.33"
 
@@ -69,7 +61,7 @@ def test_unsupported_version_uses_the_nearest(
 ):
     node = f"{{name: b, version: v{version}.4, capacity: {{memory: 8Gi, cpu: 2}}}}"
     config = config.replace("VERSION", version)
-    repository.write({"pod.yaml": make_pod(), ".qoslint.yaml": config, "node.yaml": node})
+    repository.write({"pod.yaml": POD, ".qoslint.yaml": config, "node.yaml": node})
     result = qoslint("check", *arguments.replace("VERSION", version).split())
     assert result.returncode == 0
     notice = f"Kubernetes {version} is not modeled; using the nearest, {nearest}."
@@ -79,7 +71,7 @@ def test_unsupported_version_uses_the_nearest(
 @pytest.mark.slow
 def test_charts_are_rendered_for_the_stated_version(qoslint, repository):
     chart = "{apiVersion: v2, name: web, version: 1.0.0, kubeVersion: <1.30.0-0}"
-    repository.write({"web/Chart.yaml": chart, "web/templates/pod.yaml": make_pod()})
+    repository.write({"web/Chart.yaml": chart, "web/templates/pod.yaml": POD})
     assert len(json.loads(qoslint("pods", "-o", "json", "--kube-version=1.29").stdout)["pods"]) == 1
 
 
@@ -94,14 +86,19 @@ def test_charts_are_rendered_for_the_stated_version(qoslint, repository):
     ],
 )
 def test_exclude_in_subdirectory(qoslint, repository, config, arguments, expected):
-    files = {f"k8s/{path}.yaml": make_pod(path[-1]) for path in ("a", "old/b", "new/old/c")}
+    files = {
+        f"k8s/{path}.yaml": format_pod(path[-1], limits="memory: 1Gi")
+        for path in ("a", "old/b", "new/old/c")
+    }
     repository.write({**files, ".git/HEAD": "", "k8s/.qoslint.yaml": f"exclude: {config}"})
     result = qoslint("pods", "-ojson", *arguments.split(), cwd=repository.root / "k8s")
     assert list_pods(result) == expected.split()
 
 
 def test_named_file_is_checked_although_excluded(qoslint, repository):
-    repository.write({"a.yaml": make_pod(memory="5m"), ".qoslint.yaml": "exclude: [a.yaml]"})
+    repository.write(
+        {"a.yaml": format_pod("web", limits="memory: 5m"), ".qoslint.yaml": "exclude: [a.yaml]"}
+    )
     assert qoslint("check", "a.yaml").returncode == 1
 
 
@@ -118,8 +115,8 @@ def test_chart_values(qoslint, repository, extra):
         {
             "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
             "web/values.yaml": "parts: [web]\nmemory: 1Gi\n",
-            "web/templates/pod.yaml": make_pod(
-                '{{ join "-" .Values.parts }}', "{{ .Values.memory }}"
+            "web/templates/pod.yaml": format_pod(
+                '{{ join "-" .Values.parts }}', limits="memory: '{{ .Values.memory }}'"
             ),
             "prod.yaml": "# production\nmemory: 500m\n",
             **extra,
@@ -136,7 +133,7 @@ def test_chart_values(qoslint, repository, extra):
 
 
 def test_statistics_and_rule_names(qoslint, repository):
-    repository.write({f"{name}.yaml": make_pod(name, "500m") for name in "ab"})
+    repository.write({f"{name}.yaml": format_pod(name, limits="memory: 500m") for name in "ab"})
     result = qoslint("check", "--statistics", "--select", "tiny-memory")
     assert result.returncode == 1
     assert result.stdout.splitlines()[1].split() == ["2", "QOS701", "error", "tiny-memory"]
@@ -144,7 +141,7 @@ def test_statistics_and_rule_names(qoslint, repository):
 
 
 def test_output_and_format_combine(qoslint, repository):
-    root = repository.write({"app/a.yaml": make_pod()}).root
+    root = repository.write({"app/a.yaml": POD}).root
     printed = qoslint("check", "app", "-o", "json", "--output", "json:report").stdout
     assert (
         printed
@@ -155,12 +152,14 @@ def test_output_and_format_combine(qoslint, repository):
 
 @pytest.mark.slow
 def test_configured_baseline(qoslint, repository):
-    repository.write({"a.yaml": make_pod("a", "500m"), ".qoslint.yaml": "baseline: known.json"})
+    repository.write(
+        {"a.yaml": format_pod("a", limits="memory: 500m"), ".qoslint.yaml": "baseline: known.json"}
+    )
     assert qoslint("check").returncode == 1
     qoslint("check", "--write-baseline", "known.json")
     assert qoslint("check", "--require-current-baseline").returncode == 0
 
-    repository.commit().write({"b.yaml": make_pod("b", "500m")})
+    repository.commit().write({"b.yaml": format_pod("b", limits="memory: 500m")})
     (repository.root / "known.json").unlink()
     qoslint("check", "--write-baseline", "known.json")
     result = qoslint("check", "--since", "HEAD")
@@ -169,7 +168,7 @@ def test_configured_baseline(qoslint, repository):
 
 
 def test_configured_baseline_stays_in_project(qoslint, repository):
-    repository.write({"a.yaml": make_pod(), ".qoslint.yaml": "baseline: ../known.json"})
+    repository.write({"a.yaml": POD, ".qoslint.yaml": "baseline: ../known.json"})
     result = qoslint("check")
     assert (result.returncode, ".qoslint.yaml:1: baseline" in result.stderr) == (2, True)
 

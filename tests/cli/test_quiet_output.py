@@ -9,9 +9,10 @@ import subprocess
 import pytest
 
 from qoslint.core.escaping import escape_markdown
+from tests.builders import pod
 from tests.cli.conftest import run_in_process
 from tests.cluster.mutation.builders import manifest, workload
-from tests.remote.download.builders import chart_files, pod
+from tests.remote.download.builders import chart_files
 
 REJECTED = "{requests: {cpu: 2}, limits: {cpu: 1}}"
 SYSTEM_CLASS = "priorityClassName: system-node-critical"

@@ -7,6 +7,7 @@ import shlex
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.builders import pod
 from tests.cli.builders import (
     APPLICATION,
     CHART,
@@ -22,7 +23,6 @@ from tests.cli.builders import (
     WEB,
 )
 from tests.cluster.mutation.builders import manifest, workload
-from tests.remote.download.builders import pod
 
 pytestmark = pytest.mark.slow
 

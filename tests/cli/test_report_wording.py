@@ -9,8 +9,9 @@ import shlex
 import pytest
 
 from qoslint.core.text import truncate, truncate_start
+from tests.builders import pod
 from tests.cli.builders import LIMIT_RANGE
-from tests.remote.download.builders import chart_files, pod
+from tests.remote.download.builders import chart_files
 
 TOP = "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\ndefault web app 20m 100Mi\n"
 LIMITED = "app: {resources: {requests: {memory: 64Mi}, limits: {memory: %s}}}"

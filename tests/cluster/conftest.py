@@ -148,23 +148,6 @@ def make_workloads(parse_workloads):
 
 
 @pytest.fixture
-def deployment():
-    """Return a factory for valid Deployment manifests."""
-
-    def write(name: str = "api", namespace: str | None = None, cpu: str = "1") -> str:
-        namespace_field = f", namespace: {namespace}" if namespace else ""
-        return (
-            f"apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}{namespace_field}}}\n"
-            f"spec:\n  selector: {{matchLabels: {{app: {name}}}}}\n"
-            f"  template:\n    metadata: {{labels: {{app: {name}}}}}\n"
-            f"    spec:\n      containers:\n"
-            f"        - {{name: main, image: image, resources: {{requests: {{cpu: '{cpu}'}}}}}}\n"
-        )
-
-    return write
-
-
-@pytest.fixture
 def limit_range():
     """Return a factory for LimitRange manifests with a default CPU limit."""
 

@@ -6,9 +6,10 @@ import os
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.builders import build_object, deployment
 from tests.control_plane.servers import History, run_control_plane, run_prometheus
 from tests.programs import require_program
-from tests.usage.snapshot.builders import build_object, deployment, live_pod, memory
+from tests.usage.snapshot.builders import live_pod, memory
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("programs")]
 

@@ -10,18 +10,12 @@ import pytest
 
 from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
+from tests.builders import build_object, deployment
 from tests.control_plane.servers import History, run_prometheus
 from tests.programs import require_program
 from tests.remote.download.builders import chart_spec, flux_source, release
 from tests.remote.download.servers import WebServer, pack
-from tests.usage.snapshot.builders import (
-    build_object,
-    days_ago,
-    deployment,
-    limit_range,
-    live_node,
-    live_pod,
-)
+from tests.usage.snapshot.builders import days_ago, limit_range, live_node, live_pod
 
 pytestmark = pytest.mark.slow
 

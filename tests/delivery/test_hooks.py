@@ -8,43 +8,23 @@ from pathlib import Path
 
 import pytest
 
+from tests.builders import format_container, format_pod
 from tests.conftest import REPOSITORY_NAME
+from tests.delivery.builders import BARE, LIMITS, REJECTED, limited_pod
 from tests.programs import require_program
 
 pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parent.parent.parent
 GUIDE = (ROOT / "docs/guides/ci.md").read_text("utf-8")
-LIMITS = """
-    apiVersion: v1
-    kind: LimitRange
-    metadata: {name: limits, namespace: shop}
-    spec:
-      limits:
-        - {type: Container, default: {cpu: 100m, memory: 100Mi}}
-    """
-POD = """
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: NAME, namespace: shop}
-    spec:
-      containers:
-        - {name: app, image: app, RESOURCES}
-    """
-GOOD = "resources: {requests: {cpu: 100m, memory: 100Mi}, limits: {memory: 200Mi}}"
-REJECTED = "resources: {requests: {cpu: 100m, memory: 100Mi}, limits: {memory: 50Mi}}"
-NO_RESOURCES = "imagePullPolicy: Always"
+SIZE = "{requests: {cpu: 100m, memory: 100Mi}, limits: {memory: 200Mi}}"
 CHART = {
     "chart/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n",
-    "chart/templates/pod.yaml": POD.replace("NAME", "charted").replace(
-        "RESOURCES", '{{ include "resources" . }}'
+    "chart/templates/pod.yaml": format_pod(
+        "charted", format_container('{{ include "resources" . }}'), namespace="shop"
     ),
-    "chart/templates/_helpers.tpl": '{{ define "resources" }}' + GOOD + "{{ end }}\n",
+    "chart/templates/_helpers.tpl": '{{ define "resources" }} ' + SIZE + " {{ end }}\n",
 }
-
-
-def make_pod(name="web", resources=GOOD):
-    return POD.replace("NAME", name).replace("RESOURCES", resources)
 
 
 def run(*command, directory):
@@ -117,26 +97,26 @@ def hooked_repo(clone, hook_tool, source_copy):
 
 
 def test_try_repo_runs_the_hook(clone, hook_tool, source_copy):
-    clone.commit({"pod.yaml": make_pod(resources=REJECTED)})
+    clone.commit({"pod.yaml": REJECTED})
     result = run(hook_tool, "try-repo", str(source_copy), "--all-files", directory=clone.directory)
     assert result.returncode == 1, result.stdout
-    assert result.stdout.count("--> pod.yaml:6:") == result.stdout.count("QOS201") == 1
+    assert result.stdout.count("--> pod.yaml:5:") == result.stdout.count("QOS201") == 1
 
 
 def test_first_commit_is_checked_in_full(hooked_repo):
-    hooked_repo.clone.write({"pod.yaml": make_pod(resources=REJECTED)})
+    hooked_repo.clone.write({"pod.yaml": REJECTED})
     hooked_repo.clone.git("add", "--all")
     committed, output = hooked_repo.commit()
     assert not committed
     assert "QOS201" in output
-    hooked_repo.clone.write({"pod.yaml": make_pod()})
+    hooked_repo.clone.write({"pod.yaml": limited_pod()})
     hooked_repo.clone.git("add", "--all")
     assert hooked_repo.commit()[0]
 
 
 def test_omits_preexisting_findings(hooked_repo):
-    hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED), "pod.yaml": make_pod()})
-    hooked_repo.clone.write({"pod.yaml": make_pod(resources=GOOD.replace("200Mi", "300Mi"))})
+    hooked_repo.clone.commit({"old.yaml": limited_pod("old", "50Mi"), "pod.yaml": limited_pod()})
+    hooked_repo.clone.write({"pod.yaml": limited_pod(limit="300Mi")})
     hooked_repo.clone.git("add", "--all")
     committed, output = hooked_repo.commit()
     assert committed
@@ -144,7 +124,7 @@ def test_omits_preexisting_findings(hooked_repo):
 
 
 def test_skips_commit_of_unrelated_files(hooked_repo):
-    hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED)})
+    hooked_repo.clone.commit({"old.yaml": limited_pod("old", "50Mi")})
     hooked_repo.clone.write({"main.go": "package main\n"})
     hooked_repo.clone.git("add", "--all")
     committed, output = hooked_repo.commit()
@@ -156,11 +136,13 @@ def test_skips_commit_of_unrelated_files(hooked_repo):
 
 
 def test_checks_index_instead_of_working_tree(hooked_repo):
-    hooked_repo.clone.commit({"pod.yaml": make_pod(), "other.yaml": make_pod("other")})
-    hooked_repo.clone.write({"pod.yaml": make_pod(resources=REJECTED)})
+    hooked_repo.clone.commit({"pod.yaml": limited_pod(), "other.yaml": limited_pod("other")})
+    hooked_repo.clone.write({"pod.yaml": REJECTED})
     hooked_repo.clone.git("add", "--all")
-    hooked_repo.clone.write({"pod.yaml": make_pod(), "other.yaml": make_pod("other", NO_RESOURCES)})
-    hooked_repo.clone.write({"untracked.yaml": make_pod("untracked", REJECTED)})
+    hooked_repo.clone.write(
+        {"pod.yaml": limited_pod(), "other.yaml": format_pod("other", namespace="shop")}
+    )
+    hooked_repo.clone.write({"untracked.yaml": limited_pod("untracked", "50Mi")})
     committed, output = hooked_repo.commit()
     assert not committed
     assert "QOS201" in output
@@ -172,20 +154,20 @@ def test_checks_index_instead_of_working_tree(hooked_repo):
 
 def test_checks_temporary_commit_index(hooked_repo):
     """`git commit --all` and `git commit FILE` use a temporary index."""
-    hooked_repo.clone.commit({"pod.yaml": make_pod(), "other.yaml": make_pod("other")})
-    hooked_repo.clone.write({"pod.yaml": make_pod(resources=REJECTED)})
+    hooked_repo.clone.commit({"pod.yaml": limited_pod(), "other.yaml": limited_pod("other")})
+    hooked_repo.clone.write({"pod.yaml": REJECTED})
     committed, output = hooked_repo.commit("--all")
     assert not committed
     assert "QOS201" in output
     assert "shop/web" in output
-    hooked_repo.clone.write({"other.yaml": make_pod("other", GOOD.replace("200Mi", "300Mi"))})
+    hooked_repo.clone.write({"other.yaml": limited_pod("other", "300Mi")})
     committed, output = hooked_repo.commit("other.yaml")
     assert committed
     assert "shop/web" not in output
 
 
 def test_reports_effect_of_deleted_limit_range(hooked_repo):
-    hooked_repo.clone.commit({"pod.yaml": make_pod(resources=NO_RESOURCES), "limits.yaml": LIMITS})
+    hooked_repo.clone.commit({"pod.yaml": BARE, "limits.yaml": LIMITS})
     hooked_repo.clone.git("rm", "--quiet", "limits.yaml")
     committed, output = hooked_repo.commit()
     assert committed
@@ -198,7 +180,7 @@ def test_reports_effect_of_deleted_limit_range(hooked_repo):
 def test_fail_on_argument_blocks_commit(clone, hook_tool, source_copy):
     hooked_repo = HookedRepository(clone, hook_tool)
     hooked_repo.install_hook(source_copy, ", args: [--fail-on, warning]")
-    clone.commit({"pod.yaml": make_pod(resources=NO_RESOURCES), "limits.yaml": LIMITS})
+    clone.commit({"pod.yaml": BARE, "limits.yaml": LIMITS})
     clone.git("rm", "--quiet", "limits.yaml")
     committed, output = hooked_repo.commit()
     assert not committed
@@ -228,7 +210,7 @@ def test_runs_once_if_other_hook_types_are_installed(hooked_repo):
 
 
 def test_all_files_says_that_it_checks_only_staged_changes(hooked_repo):
-    hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED)})
+    hooked_repo.clone.commit({"old.yaml": limited_pod("old", "50Mi")})
     hooked_repo.clone.write({"main.go": "package main\n"})
     hooked_repo.clone.git("add", "--all")
     result = run(hooked_repo.tool, "run", "--all-files", directory=hooked_repo.clone.directory)
@@ -236,8 +218,8 @@ def test_all_files_says_that_it_checks_only_staged_changes(hooked_repo):
 
 
 def test_push_checks_pushed_range(hooked_repo):
-    first = hooked_repo.clone.commit({"old.yaml": make_pod("old", REJECTED)})
-    second = hooked_repo.clone.commit({"pod.yaml": make_pod(resources=REJECTED)})
+    first = hooked_repo.clone.commit({"old.yaml": limited_pod("old", "50Mi")})
+    second = hooked_repo.clone.commit({"pod.yaml": REJECTED})
     refs = ("run", "--from-ref", first, "--to-ref", second)
     result = run(hooked_repo.tool, *refs, directory=hooked_repo.clone.directory)
     assert result.returncode == 1, result.stdout

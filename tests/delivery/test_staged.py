@@ -7,32 +7,8 @@ import subprocess
 import pytest
 
 from tests.cli.conftest import run_in_process
+from tests.delivery.builders import BARE, LIMITS, REJECTED, limited_pod
 from tests.project import builders
-
-LIMITS = """
-    apiVersion: v1
-    kind: LimitRange
-    metadata: {name: limits, namespace: shop}
-    spec:
-      limits:
-        - {type: Container, default: {cpu: 100m, memory: 100Mi}}
-    """
-
-
-def make_pod(name="web", limit="200Mi"):
-    return f"""
-        apiVersion: v1
-        kind: Pod
-        metadata: {{name: {name}, namespace: shop}}
-        spec:
-          containers:
-            - name: app
-              image: app
-              resources: {{requests: {{memory: 100Mi, cpu: 100m}}, limits: {{memory: {limit}}}}}
-        """
-
-
-REJECTED = make_pod(limit="50Mi")
 
 
 @pytest.fixture
@@ -52,14 +28,14 @@ def run_check(clone):
 
 
 def test_checks_staged_contents(clone, run_check):
-    clone.commit({"pod.yaml": make_pod(), "old.yaml": make_pod("old", "50Mi")})
+    clone.commit({"pod.yaml": limited_pod(), "old.yaml": limited_pod("old", "50Mi")})
     clone.write({"pod.yaml": REJECTED})
     clone.git("add", "--all")
-    clone.write({"pod.yaml": make_pod(), "untracked.yaml": make_pod("untracked", "50Mi")})
+    clone.write({"pod.yaml": limited_pod(), "untracked.yaml": limited_pod("untracked", "50Mi")})
     clone.git("rm", "--cached", "--quiet", "old.yaml")
     status, output = run_check("--staged")
     assert status == 1
-    assert "pod.yaml:8:" in output
+    assert "pod.yaml:5:" in output
     assert "QOS201" in output
     assert "shop/web" in output
     assert "shop/old" not in output
@@ -67,8 +43,7 @@ def test_checks_staged_contents(clone, run_check):
 
 
 def test_reports_effect_of_staged_deletion(clone, run_check):
-    bare = make_pod().replace("              resources:", "              #")
-    clone.commit({"limits.yaml": LIMITS, "pod.yaml": bare})
+    clone.commit({"limits.yaml": LIMITS, "pod.yaml": BARE})
     clone.git("rm", "--quiet", "limits.yaml")
     status, output = run_check("--staged", "--fail-on", "warning")
     assert status == 1
@@ -76,7 +51,7 @@ def test_reports_effect_of_staged_deletion(clone, run_check):
 
 
 def test_all_staged_files_are_new_before_first_commit(clone, run_check):
-    clone.write({"pod.yaml": REJECTED, "other.yaml": make_pod("other", "50Mi")})
+    clone.write({"pod.yaml": REJECTED, "other.yaml": limited_pod("other", "50Mi")})
     clone.git("add", "pod.yaml")
     status, output = run_check("--staged")
     assert status == 1
@@ -114,7 +89,7 @@ def test_skips_files_that_cannot_affect_pods(clone, run_check, file, relevant):
         {
             "chart/Chart.yaml": "apiVersion: v2\nname: web\nversion: 0.1.0\n",
             "overlay/kustomization.yaml": "resources: [pod.yaml]\n",
-            "overlay/pod.yaml": make_pod(),
+            "overlay/pod.yaml": limited_pod(),
             "docs/index.md": "",
         }
     )
@@ -126,14 +101,14 @@ def test_skips_files_that_cannot_affect_pods(clone, run_check, file, relevant):
 
 
 def test_link_to_a_directory_is_relevant(clone, run_check):
-    clone.commit({"envs/a/pod.yaml": make_pod()})
+    clone.commit({"envs/a/pod.yaml": limited_pod()})
     (clone.directory / "current").symlink_to("envs/a")
     clone.git("add", "--all")
     assert "no staged file affects pods" not in run_check("--staged")[1]
 
 
 def test_deleting_documentation_is_relevant(clone, run_check):
-    clone.commit({"pod.yaml": make_pod(), "jobs/README.md": "Jobs\n"})
+    clone.commit({"pod.yaml": limited_pod(), "jobs/README.md": "Jobs\n"})
     clone.git("rm", "--quiet", "jobs/README.md")
     assert "no staged file affects pods" not in run_check("--staged")[1]
 
@@ -149,7 +124,7 @@ def test_deleting_documentation_is_relevant(clone, run_check):
 )
 def test_edit_behind_a_link_is_judged_by_the_link(clone, run_check, link, destination, relevant):
     (clone.directory / link).symlink_to(destination)
-    clone.commit({"docs/pod.md": make_pod(), "docs/other.md": make_pod()})
+    clone.commit({"docs/pod.md": limited_pod(), "docs/other.md": limited_pod()})
     clone.write({"docs/pod.md": REJECTED})
     clone.git("add", "--all")
     assert ("no staged file affects pods" in run_check("--staged")[1]) is not relevant
@@ -157,7 +132,7 @@ def test_edit_behind_a_link_is_judged_by_the_link(clone, run_check, link, destin
 
 def test_directory_without_a_manifest_exists_in_the_index(clone, run_check):
     clone.git("remote", "add", "origin", builders.URL)
-    clone.commit({"web.yaml": builders.application("web", "web"), "web/pod.yaml": make_pod()})
+    clone.commit({"web.yaml": builders.application("web", "web"), "web/pod.yaml": limited_pod()})
     clone.write({"jobs.yaml": builders.application("jobs", "jobs"), "jobs/.gitkeep": ""})
     clone.git("add", "--all")
     assert run_check("--staged")[0] == 0
@@ -173,7 +148,7 @@ def test_nothing_staged_checks_everything_except_during_commit(clone, run_check)
 
 
 def test_honors_git_index_file(clone, run_check):
-    clone.commit({"pod.yaml": make_pod()})
+    clone.commit({"pod.yaml": limited_pod()})
     index = str(clone.directory / ".git" / "index.other")
     clone.write({"pod.yaml": REJECTED})
     clone.git("read-tree", "HEAD", GIT_INDEX_FILE=index)
@@ -183,7 +158,7 @@ def test_honors_git_index_file(clone, run_check):
 
 
 def test_push_compares_with_from_ref(clone, run_check):
-    clone.commit({"old.yaml": make_pod("old", "50Mi")})
+    clone.commit({"old.yaml": limited_pod("old", "50Mi")})
     first = clone.git("rev-parse", "HEAD")
     clone.commit({"pod.yaml": REJECTED})
     status, output = run_check("--staged", PRE_COMMIT_FROM_REF=first)
@@ -193,11 +168,11 @@ def test_push_compares_with_from_ref(clone, run_check):
 
 
 def test_unresolved_merge_is_an_error(clone, run_check):
-    clone.commit({"pod.yaml": make_pod()})
+    clone.commit({"pod.yaml": limited_pod()})
     clone.git("checkout", "--quiet", "-b", "other")
     clone.commit({"pod.yaml": REJECTED})
     clone.git("checkout", "--quiet", "main")
-    clone.commit({"pod.yaml": make_pod(limit="300Mi")})
+    clone.commit({"pod.yaml": limited_pod(limit="300Mi")})
     clone.git("merge", "other", check=False)
     status, output = run_check("--staged")
     assert status == 2
@@ -206,7 +181,7 @@ def test_unresolved_merge_is_an_error(clone, run_check):
 
 @pytest.mark.parametrize("options", [("--since", "HEAD"), ("--fix",)])
 def test_rejects_incompatible_options(clone, run_check, options):
-    clone.commit({"pod.yaml": make_pod()})
+    clone.commit({"pod.yaml": limited_pod()})
     clone.write({"pod.yaml": REJECTED})
     clone.git("add", "--all")
     status, output = run_check("--staged", *options)
@@ -215,9 +190,8 @@ def test_rejects_incompatible_options(clone, run_check, options):
 
 
 def test_context_applies_but_is_not_checked(clone, run_check):
-    bare = make_pod().replace("              resources:", "              #")
     clone.write(
-        {"a/pod.yaml": bare, "b/limits.yaml": LIMITS, "b/old.yaml": make_pod("old", "50Mi")}
+        {"a/pod.yaml": BARE, "b/limits.yaml": LIMITS, "b/old.yaml": limited_pod("old", "50Mi")}
     )
     status, without_context = run_check("--isolated", "a/pod.yaml")
     assert "QOS103" in without_context
@@ -228,20 +202,19 @@ def test_context_applies_but_is_not_checked(clone, run_check):
 
 
 def test_declared_clusters_override_context(clone, run_check):
-    bare = make_pod().replace("              resources:", "              #")
     config = "clusters: [{name: prod, paths: [a]}]\n"
-    clone.write({"a/pod.yaml": bare, "b/limits.yaml": LIMITS, ".qoslint.yaml": config})
+    clone.write({"a/pod.yaml": BARE, "b/limits.yaml": LIMITS, ".qoslint.yaml": config})
     assert "QOS103" in run_check("--context", ".", "--", "a/pod.yaml")[1]
 
 
 def test_push_checks_pushed_branch_instead_of_checkout(clone, run_check):
-    clone.commit({"old.yaml": make_pod("old")})
+    clone.commit({"old.yaml": limited_pod("old")})
     first = clone.git("rev-parse", "HEAD")
     clone.git("checkout", "--quiet", "-b", "other")
     clone.commit({"pod.yaml": REJECTED})
     pushed = clone.git("rev-parse", "HEAD")
     clone.git("checkout", "--quiet", "main")
-    clone.write({"untracked.yaml": make_pod("untracked", "50Mi")})
+    clone.write({"untracked.yaml": limited_pod("untracked", "50Mi")})
     status, output = run_check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF=pushed)
     assert status == 1
     assert "shop/web" in output
@@ -252,10 +225,10 @@ def test_push_checks_pushed_branch_instead_of_checkout(clone, run_check):
 
 
 def test_push_ignores_staged_changes(clone, run_check):
-    clone.commit({"old.yaml": make_pod("old")})
+    clone.commit({"old.yaml": limited_pod("old")})
     first = clone.git("rev-parse", "HEAD")
     clone.commit({"pod.yaml": REJECTED})
-    clone.write({"pod.yaml": make_pod()})
+    clone.write({"pod.yaml": limited_pod()})
     clone.git("add", "--all")
     status, output = run_check("--staged", PRE_COMMIT_FROM_REF=first, PRE_COMMIT_TO_REF="HEAD")
     assert status == 1
@@ -278,8 +251,8 @@ def record_directory(directory):
     [("--staged",), ("--since", "HEAD"), ("--since", "HEAD~1", "--config-from", "HEAD")],
 )
 def test_does_not_write_to_git_directory(clone, run_check, arguments):
-    clone.commit({"other.yaml": make_pod("other")})
-    clone.commit({"folder/pod.yaml": make_pod()})
+    clone.commit({"other.yaml": limited_pod("other")})
+    clone.commit({"folder/pod.yaml": limited_pod()})
     clone.write({"folder/pod.yaml": REJECTED})
     clone.git("add", "--all")
     os.utime(clone.directory / "other.yaml", (1, 1))  # Invite an index refresh.
@@ -298,8 +271,10 @@ def test_does_not_write_to_git_directory_before_first_commit(clone, run_check):
 
 @pytest.mark.slow
 def test_ignores_intent_to_add_files(clone, run_check):
-    clone.commit({"old.yaml": make_pod("old")})
-    clone.write({"kustomization.yaml": "resources: [old.yaml, pod.yaml]\n", "pod.yaml": make_pod()})
+    clone.commit({"old.yaml": limited_pod("old")})
+    clone.write(
+        {"kustomization.yaml": "resources: [old.yaml, pod.yaml]\n", "pod.yaml": limited_pod()}
+    )
     clone.git("add", "kustomization.yaml")
     clone.git("add", "--intent-to-add", "pod.yaml")
     assert "resource pod.yaml does not exist" in run_check("--staged")[1]

@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from qoslint.core.gaps import GapCause
+from tests.cluster.builders import cpu_deployment
 
 POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: c, image: i}]}\n"
 CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}\n"
@@ -285,8 +286,8 @@ def test_every_corpus_file_is_counted_once(corpus):
     assert len(discovery.files) == count_files(corpus.root)
 
 
-def test_unsupported_tools_produce_notices(repository, deployment):
-    repository.write_documents("apps/a.yaml", deployment())
+def test_unsupported_tools_produce_notices(repository):
+    repository.write_documents("apps/a.yaml", cpu_deployment())
     repository.write_documents("apps/helmfile.yaml", "releases: [{name: '{{ .a }}', chart: ./web}]")
     repository.write_documents("tanka/environments/prod/main.jsonnet", "{}")
     repository.write_documents("tanka/environments/prod/lib.jsonnet", "{}")

@@ -5,13 +5,13 @@ import pytest
 from qoslint.cluster.admission.pod_names import PodOwner
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.measurements import MeasuredUsage, UsageResource
-from tests.cluster.conftest import deployment, limit_range, repository
+from tests.cluster.conftest import limit_range, repository
 
 GROUPS = {"Pod": "", "ReplicationController": "", "Job": "batch", "CronJob": "batch"}
 GROUPS |= {"Rollout": "argoproj.io", "DeploymentConfig": "apps.openshift.io"}
 
 
-__all__ = ["deployment", "limit_range", "repository"]
+__all__ = ["limit_range", "repository"]
 
 
 @pytest.fixture

@@ -8,14 +8,10 @@ from qoslint.cluster.nodes.profile import parse_node_profile
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.eviction.population import PopulationKind, build_population
 from qoslint.k8s.api.features import KubernetesVersion
-from tests.builders import format_container, format_memory, format_workload
+from tests.builders import deployment, format_memory
 
 REF = FieldRef(ObjectId("node.yaml", 0, ()), ())
-
-
-def make_deployment(name, memory="1Gi", replicas=1, kind="Deployment"):
-    container = format_container(format_memory(memory), "a")
-    return format_workload(name, container, kind=kind, replicas=replicas) + "---\n"
+SIZE = format_memory("1Gi")
 
 
 @pytest.fixture
@@ -36,7 +32,7 @@ def get_names(population):
 
 
 def test_defaults_to_one_pod_per_workload(make_population):
-    population = make_population(make_deployment("a", replicas=3) + make_deployment("b"))
+    population = make_population(deployment("a", SIZE, replicas=3) + deployment("b", SIZE))
     assert population.kind is PopulationKind.POSSIBLE
     assert get_names(population) == ["a", "b"]
     assert population.fits
@@ -44,7 +40,7 @@ def test_defaults_to_one_pod_per_workload(make_population):
 
 def test_single_node_runs_every_replica(make_population):
     population = make_population(
-        make_deployment("a", replicas=3) + make_deployment("d", kind="DaemonSet"), count=1
+        deployment("a", SIZE, replicas=3) + deployment("d", SIZE, kind="DaemonSet"), count=1
     )
     assert population.kind is PopulationKind.ALL
     assert sorted(get_names(population)) == ["a", "a", "a", "d"]
@@ -52,13 +48,13 @@ def test_single_node_runs_every_replica(make_population):
 
 @pytest.mark.parametrize("replicas", [8, 1000000000])
 def test_overfull_single_node_falls_back_to_one_pod_per_workload(make_population, replicas):
-    population = make_population(make_deployment("a", replicas=replicas), count=1)
+    population = make_population(deployment("a", SIZE, replicas=replicas), count=1)
     assert population.kind is PopulationKind.POSSIBLE
     assert get_names(population) == ["a"]
 
 
 def test_profile_can_list_its_pods(make_population):
-    text = make_deployment("a") + make_deployment("b")
+    text = deployment("a", SIZE) + deployment("b", SIZE)
     population = make_population(text, pods=[{"kind": "Deployment", "name": "b*"}])
     assert population.kind is PopulationKind.LISTED
     assert get_names(population) == ["b"]
@@ -69,7 +65,9 @@ def test_profile_can_list_its_pods(make_population):
 
 
 def test_requests_above_allocatable_do_not_fit(make_population):
-    population = make_population(make_deployment("a", "5Gi") + make_deployment("b", "4Gi"))
+    population = make_population(
+        deployment("a", format_memory("5Gi")) + deployment("b", format_memory("4Gi"))
+    )
     assert not population.fits
     (excess,) = population.excess
     assert excess.resource == "memory"
@@ -78,8 +76,8 @@ def test_requests_above_allocatable_do_not_fit(make_population):
 
 
 def test_workloads_without_pods_are_excluded(make_population):
-    rejected = make_deployment("c", "1Gi").replace("requests:", "limits: {memory: 1}, requests:")
-    population = make_population(make_deployment("a", replicas=0) + rejected)
+    rejected = deployment("c", format_memory("1Gi", 1))
+    population = make_population(deployment("a", SIZE, replicas=0) + rejected)
     assert get_names(population) == []
     assert [exclusion.reason for exclusion in population.excluded] == [
         "it has no replicas",

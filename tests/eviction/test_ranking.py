@@ -27,6 +27,7 @@ from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.api.workloads import decode_pod_spec
 from qoslint.k8s.eviction.ranking import exceeds_request, rank_for_eviction
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal
+from tests.builders import build_container, build_containers, build_memory_container, build_pod_spec
 
 MI = 2**20
 GI = 2**30
@@ -174,34 +175,31 @@ def is_above_request(pod, usage, signal):
     return exceeds_request(signal, usage, pod.request.nanos)
 
 
-def make_pod(*containers, **fields):
-    named = [
-        {"name": f"c{number}", "image": "i", **entry} for number, entry in enumerate(containers)
-    ]
-    return decode_pod_spec({"containers": named, **fields})
+def decode_pod(*blocks, **fields):
+    return decode_pod_spec(build_pod_spec(*build_containers(*blocks), **fields))
 
 
 def make_limits(**quantities):
-    return {"resources": {"limits": {key.replace("_", "-"): q for key, q in quantities.items()}}}
+    return {"limits": {key.replace("_", "-"): q for key, q in quantities.items()}}
 
 
 def get_usage_range(pod, signal, version="1.36", **caps):
     return compute_usage_range(pod, signal, UsageCaps(10 * GI, **caps), resolve_features(version))
 
 
-SIDECAR = {"name": "s", "image": "i", "restartPolicy": "Always", **make_limits(memory="1Gi")}
-INIT = {"name": "once", "image": "i", **make_limits(memory="8Gi")}
+SIDECAR = build_memory_container("s", limit="1Gi", restartPolicy="Always")
+INIT = build_memory_container("once", limit="8Gi")
 
 
 @pytest.mark.parametrize(
     ("pod", "maximum"),
     [
-        (make_pod(make_limits(memory="1Gi"), make_limits(memory="2Gi")), 3 * GI),
-        (make_pod(make_limits(memory="1Gi"), initContainers=[SIDECAR, INIT]), 2 * GI),
-        (make_pod(make_limits(memory="1Gi"), {}), 10 * GI),
-        (make_pod(make_limits(memory="64Gi")), 10 * GI),
-        (make_pod(make_limits(memory="1Gi"), {}, **make_limits(memory="2Gi")), 2 * GI),
-        (make_pod(make_limits(memory="1Gi"), overhead={"memory": "1Gi"}), 2 * GI),
+        (decode_pod(make_limits(memory="1Gi"), make_limits(memory="2Gi")), 3 * GI),
+        (decode_pod(make_limits(memory="1Gi"), initContainers=[SIDECAR, INIT]), 2 * GI),
+        (decode_pod(make_limits(memory="1Gi"), {}), 10 * GI),
+        (decode_pod(make_limits(memory="64Gi")), 10 * GI),
+        (decode_pod(make_limits(memory="1Gi"), {}, resources=make_limits(memory="2Gi")), 2 * GI),
+        (decode_pod(make_limits(memory="1Gi"), overhead={"memory": "1Gi"}), 2 * GI),
     ],
 )
 def test_memory_is_capped_by_running_container_limits(pod, maximum):
@@ -209,7 +207,7 @@ def test_memory_is_capped_by_running_container_limits(pod, maximum):
 
 
 def test_local_storage_is_capped_by_limits_unless_critical():
-    pod = make_pod(make_limits(ephemeral_storage="1Gi"), {})
+    pod = decode_pod(make_limits(ephemeral_storage="1Gi"), {})
     assert get_usage_range(pod, Signal.NODEFS) == UsageRange(0, GI)
     assert get_usage_range(pod._replace(priority=CRITICAL), Signal.NODEFS) == UsageRange(0, 10 * GI)
     assert get_usage_range(pod, Signal.NODEFS, local_storage_isolation=False) == UsageRange(
@@ -222,16 +220,14 @@ def test_local_storage_is_capped_by_limits_unless_critical():
 
 
 def test_processes_are_capped_by_pod_pids_limit():
-    assert get_usage_range(make_pod({}), Signal.PID, pod_pids_limit=100) == UsageRange(1, 100)
-    assert get_usage_range(make_pod({}), Signal.PID, pod_pids_limit=-1) == UsageRange(1, 10 * GI)
+    assert get_usage_range(decode_pod({}), Signal.PID, pod_pids_limit=100) == UsageRange(1, 100)
+    assert get_usage_range(decode_pod({}), Signal.PID, pod_pids_limit=-1) == UsageRange(1, 10 * GI)
 
 
 def test_guaranteed_pod_with_sidecar_can_exceed_request_until_1_33():
-    guaranteed = {
-        "resources": {entry: {"cpu": "1", "memory": "1Gi"} for entry in ("requests", "limits")}
-    }
-    sidecar = {"name": "s", "image": "i", "restartPolicy": "Always", **guaranteed}
-    pod = make_pod(guaranteed, initContainers=[sidecar])
+    guaranteed = {entry: {"cpu": "1", "memory": "1Gi"} for entry in ("requests", "limits")}
+    sidecar = build_container("s", **guaranteed, restartPolicy="Always")
+    pod = decode_pod(guaranteed, initContainers=[sidecar])
     for version, request in (("1.33", "1Gi"), ("1.34", "2Gi")):
         kubelet = resolve_features(version)
         usage = compute_usage_range(pod, Signal.MEMORY, UsageCaps(10 * GI), kubelet)

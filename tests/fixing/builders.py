@@ -3,10 +3,7 @@
 import json
 import textwrap
 
-from tests.usage.snapshot.builders import (
-    build_object,
-    deployment,
-)
+from tests.builders import build_object, deployment
 
 
 def env(value, name="JAVA_TOOL_OPTIONS"):

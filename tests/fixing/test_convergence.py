@@ -17,8 +17,9 @@ from qoslint.core.measurements import UsageResource
 from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.collection import format_snapshot
 from qoslint.usage.snapshot.usage import ContainerUsage, OomKill, UsageHistory, WorkloadUsage
+from tests.builders import deployment
 from tests.fixing.builders import autoscaler, env
-from tests.usage.snapshot.builders import days_ago, deployment, live_pod, memory
+from tests.usage.snapshot.builders import days_ago, live_pod, memory
 
 MI = 2**20
 WEEK = 7 * 86400

@@ -11,6 +11,7 @@ from qoslint.project.helm_values import build_field_sources
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.source.document import LocationQuery, load_yaml
 from qoslint.source.edit.fields import SourceFiles
+from tests.builders import build_object, deployment
 from tests.fixing.builders import PROD, REMOTES, URL, chart, overlays
 from tests.remote.download.builders import (
     application,
@@ -19,7 +20,7 @@ from tests.remote.download.builders import (
     flux_source,
     release,
 )
-from tests.usage.snapshot.builders import build_object, deployment, memory
+from tests.usage.snapshot.builders import memory
 
 pytestmark = pytest.mark.slow
 

@@ -7,16 +7,9 @@ from typing import NamedTuple
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.builders import build_object, deployment
 from tests.fixing.builders import autoscaler, env
-from tests.usage.snapshot.builders import (
-    HISTORY,
-    KILL,
-    PEAK,
-    build_object,
-    days_ago,
-    deployment,
-    memory,
-)
+from tests.usage.snapshot.builders import HISTORY, KILL, PEAK, days_ago, memory
 
 CPU = {"cpu": "100m", **HISTORY}
 CACHE = {"memory": "980Mi", "resident": "300Mi", **HISTORY}

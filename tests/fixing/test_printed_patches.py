@@ -9,9 +9,10 @@ from qoslint.core.span import get_at_path
 from qoslint.fixing.resizing import selectors
 from qoslint.project.api import Project
 from qoslint.renderers.parsing import get_resource_id
+from tests.builders import deployment
 from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, read_snippet
 from tests.remote.download.builders import application, chart_spec, flux_source, release
-from tests.usage.snapshot.builders import PEAK, deployment, memory
+from tests.usage.snapshot.builders import PEAK, memory
 
 pytestmark = pytest.mark.slow
 

@@ -7,6 +7,7 @@ import textwrap
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.builders import build_object, deployment
 from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, overlays, read_snippet
 from tests.remote.download.builders import (
     application,
@@ -15,16 +16,7 @@ from tests.remote.download.builders import (
     flux_source,
     release,
 )
-from tests.usage.snapshot.builders import (
-    HISTORY,
-    KILL,
-    PEAK,
-    build_object,
-    deployment,
-    limit_range,
-    memory,
-    snapshot,
-)
+from tests.usage.snapshot.builders import HISTORY, KILL, PEAK, limit_range, memory, snapshot
 
 
 @pytest.mark.parametrize(

@@ -17,9 +17,10 @@ import pytest
 
 import qoslint as api
 from qoslint.analysis.side_effects import ClusterSizes
+from tests.builders import deployment
 from tests.fixing.builders import autoscaler
 from tests.remote.download.builders import chart_spec, flux_source, release
-from tests.usage.snapshot.builders import HISTORY, KILL, deployment, limit_range, snapshot
+from tests.usage.snapshot.builders import HISTORY, KILL, limit_range, snapshot
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,9 @@ import re
 import pytest
 
 from qoslint.cli.streams import wrap_for_stderr
+from tests.builders import deployment
 from tests.fixing.builders import autoscaler, env
-from tests.usage.snapshot.builders import HISTORY, KILL, PEAK, deployment, memory, snapshot
+from tests.usage.snapshot.builders import HISTORY, KILL, PEAK, memory, snapshot
 
 LINKERD = "labels: {app: a}, annotations: {linkerd.io/inject: enabled}}"
 INIT = f"      initContainers: [{{name: app, image: a, resources: {memory(2000)}}}]\n"

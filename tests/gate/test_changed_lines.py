@@ -15,7 +15,7 @@ def compare(before, after):
     return ChangedFiles(before, before.get, after.get)
 
 
-def make_manifest(number, image="app"):
+def make_similar_file(number, image="app"):
     common = "".join(f"field{index}: value\n" for index in range(30))
     return f"name: app-{number}\nimage: {image}\n{common}"
 
@@ -23,8 +23,8 @@ def make_manifest(number, image="app"):
 @pytest.mark.slow
 def test_matches_thousands_of_renamed_files():
     count = 3000
-    before = {f"old/{number}.yaml": make_manifest(number) for number in range(count)}
-    after = {f"new/{number}.yaml": make_manifest(number, "edited") for number in range(count)}
+    before = {f"old/{number}.yaml": make_similar_file(number) for number in range(count)}
+    after = {f"new/{number}.yaml": make_similar_file(number, "edited") for number in range(count)}
     changes = compare(before, after)
     for file in after:
         assert not changes.has_edited_line(file, line_span(1))

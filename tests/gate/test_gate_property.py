@@ -33,6 +33,7 @@ import pytest
 from ruamel.yaml import YAML
 
 from qoslint.cli.main import run_command
+from tests.builders import build_container, build_object, build_workload
 
 pytestmark = pytest.mark.slow
 
@@ -213,62 +214,58 @@ def dump(*documents):
     return stream.getvalue()
 
 
-def manifest(api_version, kind, name, namespace=None, **fields):
-    metadata = {"name": name} | ({"namespace": namespace} if namespace else {})
-    return {"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields}
-
-
-def build_object(kind, value):
+def build_context_object(kind, value):
     data = {"SETTINGS": "team: shop"}
     match kind:
         case "PriorityClass":
-            return manifest("scheduling.k8s.io/v1", kind, value, value=1000)
+            return build_object(kind, value, None, "scheduling.k8s.io/v1", value=1000)
         case "RuntimeClass":
-            return manifest("node.k8s.io/v1", kind, value, handler="runsc")
+            return build_object(kind, value, None, "node.k8s.io/v1", handler="runsc")
         case "LimitRange":
             limits = [{"type": "Container", "max": {"memory": value}}]
-            return manifest("v1", kind, "bounds", "shop", spec={"limits": limits})
+            return build_object(kind, "bounds", spec={"limits": limits})
         case "Namespace":
-            return manifest("v1", kind, value)
+            return build_object(kind, value, None)
         case "ConfigMap":
-            return manifest("v1", kind, value, "flux-system", data=data)
+            return build_object(kind, value, "flux-system", data=data)
         case "Secret":
-            return manifest("v1", kind, value, "flux-system", stringData=data)
+            return build_object(kind, value, "flux-system", stringData=data)
         case "ExternalSecret":
             spec = {"target": {"name": value}, "dataFrom": [{"extract": {"key": "shop"}}]}
-            return manifest("external-secrets.io/v1", kind, "vault", "flux-system", spec=spec)
+            return build_object(kind, "vault", "flux-system", "external-secrets.io/v1", spec=spec)
     raise AssertionError(kind)
 
 
-def build_deployment(app, limit):
-    resources = {"requests": {"cpu": "100m", "memory": "256Mi"}, "limits": {"memory": limit}}
-    pod = {"containers": [{"name": "app", "image": app.image, "resources": resources}]}
+def build_app_workload(app, limit):
+    container = build_container(
+        "app", {"cpu": "100m", "memory": "256Mi"}, {"memory": limit}, image=app.image
+    )
+    classes = {}
     for kind, key in (("PriorityClass", "priorityClassName"), ("RuntimeClass", "runtimeClassName")):
         if kind in app.references:
-            pod[key] = app.references[kind]
-    labels = {"app": app.name}
-    template = {"metadata": {"labels": labels}, "spec": pod}
-    spec = {"selector": {"matchLabels": labels}, "template": template}
-    return manifest("apps/v1", "Deployment", app.name, "shop", spec=spec)
+            classes[key] = app.references[kind]
+    return build_workload(app.name, container, **classes)
 
 
 def build_app_files(app):
     """Return the files of an application, relative to its directory."""
     if app.packaging == "plain":
-        return {app.manifest: app.comment + dump(build_deployment(app, app.variable or app.limit))}
+        return {
+            app.manifest: app.comment + dump(build_app_workload(app, app.variable or app.limit))
+        }
     if app.packaging == "kustomize":
         overlay = {"resources": [f"../../{app.source_reference}"]}
         files = {"overlays/prod/kustomization.yaml": dump(overlay)}
         if app.source:
             resources = [app.manifest] if app.renders else [app.manifest, "missing.yaml"]
-            deployment = dump(build_deployment(app, app.variable or app.limit))
+            deployment = dump(build_app_workload(app, app.variable or app.limit))
             files[f"{app.source}/kustomization.yaml"] = dump({"resources": resources})
             files[f"{app.source}/{app.manifest}"] = app.comment + deployment
         return files
     files = {
         "Chart.yaml": dump({"apiVersion": "v2", "name": app.name, "version": "1.0.0"}),
         "values.yaml": dump({"limit": "300Mi"}),
-        f"templates/{app.manifest}": dump(build_deployment(app, "{{ .Values.limit }}")),
+        f"templates/{app.manifest}": dump(build_app_workload(app, "{{ .Values.limit }}")),
     }
     if app.source:
         files[app.source] = f"{app.comment}# The production values of {app.name}.\n"
@@ -285,13 +282,13 @@ def build_application(name, path, **source):
         "source": {"repoURL": URL, "targetRevision": "HEAD", "path": path, **source},
         "destination": {"server": "https://kubernetes.default.svc", "namespace": "shop"},
     }
-    return manifest("argoproj.io/v1alpha1", "Application", name, "argocd", spec=spec)
+    return build_object("Application", name, "argocd", "argoproj.io/v1alpha1", spec=spec)
 
 
 def build_flux_kustomization(name, path, **fields):
     spec = {"interval": "1h", "prune": True, "sourceRef": FLUX_SOURCE, "path": path, **fields}
     api_version = "kustomize.toolkit.fluxcd.io/v1"
-    return manifest(api_version, "Kustomization", name, "flux-system", spec=spec)
+    return build_object("Kustomization", name, "flux-system", api_version, spec=spec)
 
 
 def build_deployer(deployer, app):
@@ -319,7 +316,9 @@ def build_deployer(deployer, app):
     chart["ignoreMissingValuesFiles"] = app.ignores_missing
     values_from = [source | {"valuesKey": "SETTINGS"} for source in settings]
     spec = {"interval": "1h", "chart": {"spec": chart}, "valuesFrom": values_from}
-    return manifest("helm.toolkit.fluxcd.io/v2", "HelmRelease", app.name, "flux-system", spec=spec)
+    return build_object(
+        "HelmRelease", app.name, "flux-system", "helm.toolkit.fluxcd.io/v2", spec=spec
+    )
 
 
 def build_gitops_files(project):
@@ -328,7 +327,7 @@ def build_gitops_files(project):
         files = {"root.yaml": dump(build("root", directory))}
     else:
         directory, build = "clusters/prod", build_flux_kustomization
-        source = manifest("source.toolkit.fluxcd.io/v1", *FLUX_SOURCE.values(), "flux-system")
+        source = build_object(*FLUX_SOURCE.values(), "flux-system", "source.toolkit.fluxcd.io/v1")
         source["spec"] = {"url": URL, "ref": {"branch": "main"}}
         sync = dump(source, build("flux-system", directory))
         files = {f"{directory}/flux-system/gotk-sync.yaml": sync}
@@ -358,7 +357,7 @@ def build_config_files(project):
         document["clusters"] = [cluster]
     if config.context:
         document["context"] = ["exported/cluster.yaml"]
-        objects = itertools.starmap(build_object, config.context.items())
+        objects = itertools.starmap(build_context_object, config.context.items())
         files["exported/cluster.yaml"] = dump(*objects)
     if document:
         files[".qoslint.yaml"] = dump(document)
@@ -373,9 +372,9 @@ def build_files(project):
         charts = [app.directory for app in project.apps.values() if app.packaging == "helm"]
         files["Tiltfile"] = "".join(f"k8s_yaml(helm('{path}', set=['a=b']))\n" for path in charts)
     directory = project.platform_directory
-    files[f"{directory}/namespace.yaml"] = dump(build_object("Namespace", "shop"))
+    files[f"{directory}/namespace.yaml"] = dump(build_context_object("Namespace", "shop"))
     for kind, value in project.platform.items():
-        files[f"{directory}/{kind.lower()}.yaml"] = dump(build_object(kind, value))
+        files[f"{directory}/{kind.lower()}.yaml"] = dump(build_context_object(kind, value))
     for app in project.apps.values():
         if app.exists:
             for name, text in build_app_files(app).items():

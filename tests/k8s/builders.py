@@ -7,6 +7,7 @@ from qoslint.k8s.api.admission_outcome import (
 )
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.features import Features
+from qoslint.k8s.api.pod import NodeSelectorRequirement, NodeSelectorTerm, Pod
 from qoslint.k8s.api.workloads import (
     decode_workload,
 )
@@ -23,3 +24,11 @@ def validate_object(data: object, features: Features) -> tuple[AdmissionRejectio
     except DecodeError as error:
         return (AdmissionRejection(AdmissionStage.DECODE, error.message, error.path),)
     return () if workload is None else validate_workload(workload, features)
+
+
+def make_affinity_pod(*expressions, fields=()):
+    terms = NodeSelectorTerm(
+        tuple(NodeSelectorRequirement(*requirement) for requirement in expressions),
+        tuple(NodeSelectorRequirement(*requirement) for requirement in fields),
+    )
+    return Pod((), required_node_affinity=(terms,))

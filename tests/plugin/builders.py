@@ -2,8 +2,6 @@
 
 from pathlib import Path
 
-from tests.builders import format_workload
-
 PAGE = """\
 ---
 summary: A pod is there.
@@ -27,12 +25,3 @@ CHECK = """
 
 ROOT = Path(__file__).parents[2]
 GUIDE = (ROOT / "docs/guides/custom-rules.md").read_text()
-
-
-def make_deployment(
-    name="web", resources="{requests: {memory: 1Gi}}", replicas=1, spec="", labels=""
-):
-    container = f"{{name: app, image: x, args: [serve], resources: {resources}}}"
-    return format_workload(
-        name, container, namespace="shop", replicas=replicas, labels=labels, spec=spec
-    )

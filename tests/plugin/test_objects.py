@@ -5,9 +5,12 @@ import re
 import pytest
 
 import qoslint
-from tests.plugin.builders import GUIDE, PAGE, make_deployment
+from tests.builders import format_workload
+from tests.plugin.builders import GUIDE, PAGE
 
-CRITICAL = make_deployment(labels="acme.example/tier: critical")
+CRITICAL = format_workload(
+    "web", namespace="shop", requests="memory: 1Gi", labels="acme.example/tier: critical"
+)
 BUDGET = """
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -15,9 +15,10 @@ from qoslint.plugin import (
     RejectionReason,
     parse_quantity,
 )
-from tests.plugin.builders import make_deployment
+from tests.builders import deployment, format_container, format_workload
 
 GI = 2**30
+SIZE = "{requests: {memory: 1Gi}}"
 
 
 @pytest.fixture
@@ -40,7 +41,8 @@ def load(repository):
     ],
 )
 def test_eviction_group(load, resources, spec, group):
-    (workload,) = load(make_deployment(resources=resources, spec=spec)).workloads
+    manifest = format_workload("web", format_container(resources), namespace="shop", spec=spec)
+    (workload,) = load(manifest).workloads
     assert workload.pod.eviction_group is group
 
 
@@ -51,7 +53,7 @@ kind: LimitRange
 metadata: {name: defaults, namespace: shop}
 spec: {limits: [{type: Container, default: {memory: 2Gi}}]}
 """
-    namespace = load(make_deployment(), limit_range)
+    namespace = load(deployment("web", SIZE), limit_range)
     pod = namespace.workloads[0].pod
     (container,) = pod.containers
     assert (container.request(MEMORY).value(), container.limit(MEMORY).value()) == (GI, 2 * GI)
@@ -61,7 +63,8 @@ spec: {limits: [{type: Container, default: {memory: 2Gi}}]}
 
 
 def test_references_skip_injected_containers(load):
-    manifest = make_deployment(labels='sidecar.istio.io/inject: "true"')
+    container, labels = format_container(SIZE, args="[serve]"), 'sidecar.istio.io/inject: "true"'
+    manifest = format_workload("web", container, namespace="shop", labels=labels)
     (workload,) = load(manifest, config="injectors: [istio]").workloads
     injected = [item for item in workload.pod.containers if item.is_injected]
     app = workload.pod.main_container
@@ -74,7 +77,7 @@ def test_references_skip_injected_containers(load):
 
 def test_rejected_workload_has_a_reason_and_no_pod(load):
     resources = "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}"
-    (workload,) = load(make_deployment(resources=resources)).workloads
+    (workload,) = load(deployment("web", resources)).workloads
     assert workload.pod is None
     assert len(workload.find_rejections(RejectionReason.REQUEST_ABOVE_LIMIT)) == 1
 
@@ -89,14 +92,16 @@ spec:
   minReplicas: 4
   maxReplicas: 9
 """
-    rejected = make_deployment("broken", "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}")
-    namespace = load(make_deployment(replicas=3), make_deployment("scaled"), autoscaler, rejected)
+    rejected = deployment("broken", "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}")
+    namespace = load(
+        deployment("web", SIZE, replicas=3), deployment("scaled", SIZE), autoscaler, rejected
+    )
     assert str(namespace.total_request(MEMORY)) == "7Gi"
     assert namespace.total_request(CPU).value() == 0
 
 
 def test_views_are_freed_without_the_garbage_collector(load):
-    namespace = load(make_deployment())
+    namespace = load(deployment("web", SIZE))
     (workload,) = namespace.workloads
     assert all((workload.pod.evaluation, workload.pod.containers))
     references = [weakref.ref(view) for view in (workload, workload.pod)]

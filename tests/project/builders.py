@@ -5,6 +5,7 @@ import random
 import subprocess
 from pathlib import Path
 
+from tests.builders import build_container, build_object, build_workload
 from tests.remote.download.conftest import certificate, home, server  # noqa: F401
 
 URL = "https://git.example/deploy"
@@ -12,9 +13,7 @@ FLUX_SOURCE = {"kind": "GitRepository", "name": "flux-system", "namespace": "flu
 
 
 def manifest(api_version, kind, name, namespace, **fields):
-    metadata = {"name": name} | ({"namespace": namespace} if namespace else {})
-    content = {"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields}
-    return json.dumps(content, indent=1) + "\n"
+    return json.dumps(build_object(kind, name, namespace, api_version, **fields), indent=1) + "\n"
 
 
 def size(memory):
@@ -22,11 +21,12 @@ def size(memory):
 
 
 def deployment(name, memory="256Mi", namespace="shop"):
-    labels = {"app": name, "team": "shop"}
-    pod = {"containers": [{"name": "app", "image": "app:1", **size(memory)}]}
-    template = {"metadata": {"labels": labels}, "spec": pod}
-    spec = {"selector": {"matchLabels": labels}, "template": template}
-    return manifest("apps/v1", "Deployment", name, namespace, spec=spec)
+    workload = build_workload(
+        name, build_container(image="app:1", **size(memory)), namespace=namespace
+    )
+    workload["spec"]["selector"]["matchLabels"]["team"] = "shop"
+    workload["spec"]["template"]["metadata"]["labels"]["team"] = "shop"
+    return json.dumps(workload, indent=1) + "\n"
 
 
 def autoscaler(name):

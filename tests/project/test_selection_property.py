@@ -15,8 +15,10 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from tests.builders import build_pod, build_workload
 from tests.plugin.builders import CHECK, PAGE
 from tests.plugin.conftest import Installation
+from tests.project.builders import manifest
 from tests.usage.snapshot.builders import PEAK, snapshot
 
 pytestmark = pytest.mark.slow
@@ -27,23 +29,16 @@ URL = "https://git.example/deploy"
 SEEDS = range(4)
 
 
-def manifest(api_version, kind, name, namespace, **fields):
-    metadata = {"name": name} | ({"namespace": namespace} if namespace else {})
-    return json.dumps({"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields})
-
-
 NOTES = manifest("v1", "Service", "notes", "shop")
 
 
-def workload(rng, name, namespace):
+def draw_workload(rng, name, namespace):
     memory = {"memory": rng.choice(["256Mi", "1Gi", "3Gi"])}
     resources = rng.choice([{}, {"requests": memory}, {"limits": {**memory, "cpu": "1"}}])
-    pod = {"containers": [{"name": "c", "image": "i", "resources": resources}]}
-    if rng.random() < 0.4:
-        pod["priorityClassName"] = "high"
-    template = {"metadata": {"labels": {"app": name}}, "spec": pod}
-    spec = {"replicas": 2, "selector": {"matchLabels": {"app": name}}, "template": template}
-    return manifest("apps/v1", "Deployment", name, namespace, spec=spec)
+    priority = {"priorityClassName": "high"} if rng.random() < 0.4 else {}
+    return json.dumps(
+        build_workload(name, namespace=namespace, replicas=2, **resources, **priority)
+    )
 
 
 def context_object(rng, name):
@@ -103,7 +98,7 @@ def generate(rng, *, has_gitops):
         name = f"t{number}"
         directory = f"{rng.choice(['envs/dev', 'envs/prod', 'envs/prod', 'other'])}/{name}"
         namespace = rng.choice([*NAMESPACES, ""])
-        text = context_object(rng, name) if number < 4 else workload(rng, name, namespace)
+        text = context_object(rng, name) if number < 4 else draw_workload(rng, name, namespace)
         files |= target(rng, directory, text)
         directories.append(directory)
     files["envs/prod/late/kustomization.yaml"] = "resources: [late.yaml]"
@@ -194,10 +189,10 @@ def test_auxiliary_input_is_matched_against_the_whole_project(
 @pytest.mark.parametrize("seed", SEEDS[1::2])
 def test_standard_input_is_checked_like_a_file(repository, check, seed):
     rng = random.Random(seed)
-    file, text = "envs/prod/piped/a.yaml", workload(rng, "piped", "shop")
+    file, text = "envs/prod/piped/a.yaml", draw_workload(rng, "piped", "shop")
     repository.write(generate(rng, has_gitops=True)[0] | {file: text}).commit()
     expected = check(file, "--cluster=prod", "--no-cache")
-    repository.write({file: workload(rng, "stale", "bank")})
+    repository.write({file: draw_workload(rng, "stale", "bank")})
     piped = check("-", f"--stdin-filename={file}", "--cluster=prod", stdin=text)
     assert piped["pods"] == expected["pods"] != []
     assert list_findings(piped) == list_findings(expected)
@@ -229,22 +224,23 @@ def test_change_selects_every_result_that_it_alters(repository, check, seed):
     files, directories = generate(rng, has_gitops=seed % 2)
     plain = {"envs/prod/plain/a.yaml": NOTES, "apps/notes.yaml": NOTES}
     # It needs no context: in a change, what applied before it was deployed still applies.
-    containers = [{"name": "c", "image": "i"}]
-    spare = manifest("v1", "Pod", "spare", "spare", spec={"containers": containers})
+    spare = json.dumps(build_pod("spare", namespace="spare"))
     repository.write(files | plain | target(rng, "spare", spare)).commit()
     # Without a remote, the URL is guessed. A change keeps the base's guess, unlike a full run.
     subprocess.run(["git", "remote", "add", "origin", URL], check=True, cwd=repository.root)
     edited = next(file for file in files if file.startswith(directories[9]) and "a.yaml" in file)
     quota = manifest("v1", "ResourceQuota", "new", "shop", spec={"hard": {"limits.cpu": "1"}})
     changes = {
-        "edit a workload": lambda: repository.write({edited: workload(rng, "t9", "shop")}),
+        "edit a workload": lambda: repository.write({edited: draw_workload(rng, "t9", "shop")}),
         "turn a plain file into context": lambda: repository.write(
             {"envs/prod/plain/a.yaml": quota.replace("shop", "lab")}
         ),
         "turn a plain file into a deployer": lambda: repository.write(
             {"apps/notes.yaml": application("spare", "prod")}
         ),
-        "edit the workload again": lambda: repository.write({edited: workload(rng, "t9", "lab")}),
+        "edit the workload again": lambda: repository.write(
+            {edited: draw_workload(rng, "t9", "lab")}
+        ),
         "turn the deployer back": lambda: repository.write({"apps/notes.yaml": NOTES}),
         "delete context": lambda: shutil.rmtree(directories[0]),
         "match a glob": lambda: repository.write(target(rng, "envs/prod/new", quota)),
@@ -279,10 +275,10 @@ def test_unrelated_target_changes_nothing(repository, check, seed):
     repository.write(
         {
             "extra/Chart.yaml": "{apiVersion: v2, name: extra, version: 1.0.0}",
-            "extra/templates/pod.yaml": workload(rng, "extra", ""),
+            "extra/templates/pod.yaml": draw_workload(rng, "extra", ""),
             "extra/templates/class.yaml": default,
             "extra/values-other.yaml": "{}",
-            **target(rng, "more/overlays/t5", workload(rng, "extra", "elsewhere")),
+            **target(rng, "more/overlays/t5", draw_workload(rng, "extra", "elsewhere")),
         }
     )
     assert [pod for pod in check()["pods"] if pod["name"] != "extra"] == before

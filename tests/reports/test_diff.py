@@ -24,7 +24,9 @@ def make_difference(field, container=None, kind=None, before="1Gi", after="2Gi")
     }
 
 
-def make_workload(name, causes=(0,), differences=None, change_type="retained", file="a.yaml"):
+def make_changed_workload(
+    name, causes=(0,), differences=None, change_type="retained", file="a.yaml"
+):
     return {
         "cluster": "prod",
         "namespace": "shop",
@@ -74,7 +76,7 @@ def extract_rows(page):
 
 
 def test_markdown_lists_workloads_and_causes():
-    assert render_diff_markdown(make_document([make_workload("api")])) == (
+    assert render_diff_markdown(make_document([make_changed_workload("api")])) == (
         """\
 <!-- qoslint diff -->
 ### 1 workload changed (1 with a new QoS class), 3 unchanged
@@ -115,7 +117,8 @@ def test_markdown_escapes_markup_and_mentions(hostile, shown):
     differences = [make_difference(hostile), make_difference("requests.memory", hostile, "init")]
     page = render_diff_markdown(
         make_document(
-            [make_workload(hostile, differences=differences, file=f"{hostile}.yaml")], name=hostile
+            [make_changed_workload(hostile, differences=differences, file=f"{hostile}.yaml")],
+            name=hostile,
         )
     )
     assert hostile not in page.replace(shown, "")
@@ -123,7 +126,9 @@ def test_markdown_escapes_markup_and_mentions(hostile, shown):
 
 
 def test_markdown_fits_comment_and_counts_omissions():
-    workloads = [make_workload(f"{'x' * 900}-{number}", causes=[number]) for number in range(200)]
+    workloads = [
+        make_changed_workload(f"{'x' * 900}-{number}", causes=[number]) for number in range(200)
+    ]
     page = render_diff_markdown(make_document(workloads, causes=200))
     shown = len(extract_rows(page))
     assert 10 < shown < 100
@@ -133,8 +138,10 @@ def test_markdown_fits_comment_and_counts_omissions():
 
 
 def test_large_workload_does_not_hide_others():
-    large = make_workload("a", differences=[make_difference(f"field-{n}") for n in range(5000)])
-    page = render_diff_markdown(make_document([large, make_workload("b")]))
+    large = make_changed_workload(
+        "a", differences=[make_difference(f"field-{n}") for n in range(5000)]
+    )
+    page = render_diff_markdown(make_document([large, make_changed_workload("b")]))
     assert len(extract_rows(page)) == 2
     assert extract_rows(page)[1].endswith(" more | a.yaml:1 |")
 
@@ -146,7 +153,7 @@ def test_containers_are_labeled_by_type():
         make_difference("requests.memory", "app", "container"),
     ]
     lines = render_diff(
-        make_document([make_workload("api", differences=differences)]), PLAIN_STYLE
+        make_document([make_changed_workload("api", differences=differences)]), PLAIN_STYLE
     ).splitlines()
     assert lines[5:8] == [
         "    init container 'setup' requests.memory: 1Gi → 2Gi",
@@ -158,7 +165,7 @@ def test_containers_are_labeled_by_type():
 def test_workloads_with_several_causes_are_listed_once():
     names = [f"w{number:03}" for number in range(160)]
     text = render_diff(
-        make_document([make_workload(name, [0, 1]) for name in names], 2), PLAIN_STYLE
+        make_document([make_changed_workload(name, [0, 1]) for name in names], 2), PLAIN_STYLE
     )
     assert re.findall(r"shop/(\w+)", text) == names
     assert text.count("affects 160 workloads") == 2
@@ -166,13 +173,13 @@ def test_workloads_with_several_causes_are_listed_once():
 
 @pytest.mark.parametrize("render", [render_diff, render_diff_markdown])
 def test_qos_class_change_comes_first(render):
-    minor = make_workload("a", differences=[make_difference("requests.memory", "app")])
-    text = render(make_document([minor, make_workload("z", [1])], 2), PLAIN_STYLE)
+    minor = make_changed_workload("a", differences=[make_difference("requests.memory", "app")])
+    text = render(make_document([minor, make_changed_workload("z", [1])], 2), PLAIN_STYLE)
     assert re.findall(r"shop/(\w+)", text) == ["z", "a"]
 
 
 def test_oom_score_is_hidden_unless_it_is_the_only_change():
     score = make_difference("oomScoreAdj", "app")
     for differences, shown in (([score], True), ([make_difference("qosClass"), score], False)):
-        document = make_document([make_workload("a", differences=differences)])
+        document = make_document([make_changed_workload("a", differences=differences)])
         assert ("oom_score_adj" in render_diff(document, PLAIN_STYLE)) is shown

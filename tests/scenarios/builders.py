@@ -3,6 +3,8 @@
 import json
 import textwrap
 
+from tests.builders import format_pod, format_workload
+
 DIFF_CONFIG = """
     clusters:
       - name: prod
@@ -167,3 +169,13 @@ spec:
   generators: [{{plugin: {{configMapRef: {{name: a}}}}}}]
   template: {{spec: {{source: {{repoURL: "{URL}", path: chart}}}}}}
 """
+
+
+def shop_pod(name, *containers, namespace="shop", **options):
+    """Return a Pod that ends with `---`. The options are those of `format_pod`."""
+    return format_pod(name, *containers, namespace=namespace, **options) + "---\n"
+
+
+def shop_workload(name, kind="Deployment", **options):
+    """Return a workload that ends with `---`. The options are those of `format_workload`."""
+    return format_workload(name, kind=kind, namespace="shop", **options) + "---\n"

@@ -8,15 +8,8 @@ from qoslint import load
 from qoslint.renderers.parsing import KindFilter, ParsedFile, UnreadReason, parse_file_text
 from qoslint.reports.html.document import build_explorer_document
 from qoslint.usage.measurements import NO_MEASUREMENTS
-from tests.usage.snapshot.builders import (
-    PEAK,
-    autoscaler,
-    build_object,
-    deployment,
-    limit_range,
-    memory,
-    snapshot,
-)
+from tests.builders import build_object, deployment
+from tests.usage.snapshot.builders import PEAK, autoscaler, limit_range, memory, snapshot
 
 NODE = "nodes: [{name: a, capacity: {memory: 8Gi}}]\n"
 PROTECTED = NODE + "expect: [{pods: {name: db}, protected: true}]\n"
@@ -30,7 +23,7 @@ config:
 EXPORTER = "        - {name: exporter, image: i, resources: %s}\n"
 
 
-def make_workload(name="db", request="2Gi", limit="2Gi", kind="Deployment", spec=""):
+def protected_workload(name="db", request="2Gi", limit="2Gi", kind="Deployment", spec=""):
     blocks = [f"requests: {{cpu: 10m, memory: {request}}}", f"limits: {{memory: {limit}}}"]
     resources = "".join(f"\n            {block}" for block in blocks)
     return deployment(name, resources, kind=kind) + f"      {spec}\n"
@@ -54,8 +47,8 @@ def list_findings(result):
 @pytest.mark.parametrize(
     ("base", "head", "place"),
     [
-        ({}, {"db.yaml": make_workload(request="1Gi")}, "db.yaml:17"),
-        ({}, {"db.yaml": make_workload(limit="3Gi").replace("10m", "20m")}, "db.yaml:18"),
+        ({}, {"db.yaml": protected_workload(request="1Gi")}, "db.yaml:17"),
+        ({}, {"db.yaml": protected_workload(limit="3Gi").replace("10m", "20m")}, "db.yaml:18"),
         (
             {"vpa.yaml": autoscaler("db", "2Gi")},
             {"vpa.yaml": autoscaler("db", "1Gi")},
@@ -64,7 +57,7 @@ def list_findings(result):
     ],
 )
 def test_exposing_change_warns_at_the_edit(history, base, head, place):
-    history.commit({"db.yaml": make_workload(), **base})
+    history.commit({"db.yaml": protected_workload(), **base})
     history.commit(head)
     assert list_findings(history.run("check", "--since=HEAD~1", "-ojson")) == [
         ("QOS002", "warning")
@@ -74,8 +67,8 @@ def test_exposing_change_warns_at_the_edit(history, base, head, place):
 
 
 def test_falling_priority_warns(history):
-    history.commit({"db.yaml": make_workload(spec="priorityClassName: system-node-critical")})
-    history.commit({"db.yaml": make_workload()})
+    history.commit({"db.yaml": protected_workload(spec="priorityClassName: system-node-critical")})
+    history.commit({"db.yaml": protected_workload()})
     assert "falls from 2000001000 to 0" in history.run("check", "--since=HEAD~1").stdout
 
 
@@ -83,8 +76,8 @@ def test_falling_priority_warns(history):
     ("config", "cpu", "rule"), [(PROTECTED, "", "QOS401"), (NODE, ", cpu: 10m", "QOS001")]
 )
 def test_exposure_gives_way_to_another_finding(history, config, cpu, rule):
-    history.commit({".qoslint.yaml": config, "db.yaml": make_workload(limit=f"2Gi{cpu}")})
-    history.commit({"db.yaml": make_workload(request="1Gi", limit=f"2Gi{cpu}")})
+    history.commit({".qoslint.yaml": config, "db.yaml": protected_workload(limit=f"2Gi{cpu}")})
+    history.commit({"db.yaml": protected_workload(request="1Gi", limit=f"2Gi{cpu}")})
     assert list(dict(list_findings(history.run("check", "--since=HEAD~1", "-ojson")))) == [rule]
 
 
@@ -99,15 +92,18 @@ def check_change(history, base, head):
     [(PROTECTED, "", "QOS401"), (NODE, ", cpu: 10m", "QOS001"), (NODE, "", "QOS002")],
 )
 def test_a_finding_about_amounts_does_not_hide_a_falling_priority(history, config, cpu, rule):
-    before = make_workload(limit=f"2Gi{cpu}", spec="priorityClassName: high")
+    before = protected_workload(limit=f"2Gi{cpu}", spec="priorityClassName: high")
     base = {".qoslint.yaml": config, "class.yaml": make_class(9), "db.yaml": before}
-    findings = check_change(history, base, {"db.yaml": make_workload(request="1Gi")})
+    findings = check_change(history, base, {"db.yaml": protected_workload(request="1Gi")})
     assert sorted(item["rule"] for item in findings) == sorted([rule, "QOS002"])
     assert any("falls from 9 to 0" in item["message"] for item in findings)
 
 
 def test_a_changed_class_is_reported_once(history):
-    base = {"class.yaml": make_class(9), "db.yaml": make_workload(spec="priorityClassName: high")}
+    base = {
+        "class.yaml": make_class(9),
+        "db.yaml": protected_workload(spec="priorityClassName: high"),
+    }
     (finding,) = check_change(history, base, {"class.yaml": make_class(8)})
     assert finding["rule"] == "QOS003"
 
@@ -120,7 +116,7 @@ def test_an_exposing_limit_range_is_reported_once(history):
 
 
 def test_an_autoscaler_that_breaks_an_expectation_is_reported_once(history):
-    base = {".qoslint.yaml": PROTECTED, "db.yaml": make_workload()}
+    base = {".qoslint.yaml": PROTECTED, "db.yaml": protected_workload()}
     (finding,) = check_change(history, base, {"vpa.yaml": autoscaler("db", "1Gi")})
     assert finding["rule"] == "QOS401"
 
@@ -149,7 +145,7 @@ def test_only_the_minimum_of_an_autoscaler_protects(qoslint, repository, written
     repository.write(
         {
             ".qoslint.yaml": PROTECTED,
-            "db.yaml": make_workload(request=written),
+            "db.yaml": protected_workload(request=written),
             "vpa.yaml": autoscaler("db", "1Gi"),
         }
     )
@@ -166,8 +162,8 @@ def test_deployment_with_a_claim_is_stateful(qoslint, repository):
     claim = "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]"
     repository.write(
         {
-            "db.yaml": make_workload(request="1Gi", spec=claim),
-            "web.yaml": make_workload("web", "1Gi"),
+            "db.yaml": protected_workload(request="1Gi", spec=claim),
+            "web.yaml": protected_workload("web", "1Gi"),
         }
     )
     (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
@@ -188,18 +184,20 @@ def test_two_single_nodes(qoslint, repository):
         {"name": name, "count": 1, "capacity": {"memory": "8Gi"}, "labels": {"pool": name}}
         for name in "ab"
     ]
-    repository.write({".qoslint.yaml": json.dumps({"nodes": nodes}), "db.yaml": make_workload()})
+    repository.write(
+        {".qoslint.yaml": json.dumps({"nodes": nodes}), "db.yaml": protected_workload()}
+    )
     assert qoslint("rank").stdout.count("shop/db") == 2
     (ranking,) = json.loads(qoslint("rank", "--node=a", "-ojson").stdout)["rankings"]
     assert ranking["population"]["kind"] == "possible"
     assert "Eviction rank on a:" in qoslint("explain", "db").stdout
-    repository.write({"db.yaml": make_workload(spec="nodeSelector: {pool: b}")})
+    repository.write({"db.yaml": protected_workload(spec="nodeSelector: {pool: b}")})
     assert "Eviction rank on b:" in qoslint("explain", "db").stdout
 
 
 def test_simulation_selects_pods_unless_they_are_stated(qoslint, repository):
-    repository.write({f"{name}.yaml": make_workload(name) for name in "abcde"})
-    repository.write({".qoslint.yaml": NODE, "z.yaml": make_workload("z", kind="DaemonSet")})
+    repository.write({f"{name}.yaml": protected_workload(name) for name in "abcde"})
+    repository.write({".qoslint.yaml": NODE, "z.yaml": protected_workload("z", kind="DaemonSet")})
     document = json.loads(qoslint("simulate", "--ramp=e=1Gi", "-ojson").stdout)
     assert {pod["pod"][-1] for pod in document["pods"]} == set("aez")
     assert document["outcome"]["by"] is None
@@ -214,7 +212,9 @@ def test_simulation_selects_pods_unless_they_are_stated(qoslint, repository):
 )
 @pytest.mark.parametrize("patch", [TALOS, TALOS_DOCUMENT])
 def test_talos_patch_is_reported_at_its_line(qoslint, repository, config, severity, patch):
-    repository.write({".qoslint.yaml": config, "talos.yaml": patch, "db.yaml": make_workload()})
+    repository.write(
+        {".qoslint.yaml": config, "talos.yaml": patch, "db.yaml": protected_workload()}
+    )
     assert list_findings(qoslint("check", "-ojson")) == [("QOS601", severity)]
     assert "talos.yaml:4" in qoslint("check").stdout
 
@@ -222,7 +222,7 @@ def test_talos_patch_is_reported_at_its_line(qoslint, repository, config, severi
 @pytest.mark.parametrize("value", ["{$patch: delete}", "{memory.available: {$patch: delete}}"])
 def test_talos_patch_can_delete_a_setting(qoslint, repository, value):
     patch = TALOS.replace("{memory.available: 750Mi}", value)
-    repository.write({"talos.yaml": patch, "db.yaml": make_workload()})
+    repository.write({"talos.yaml": patch, "db.yaml": protected_workload()})
     assert list_findings(qoslint("check", "-ojson")) == []
 
 
@@ -241,7 +241,7 @@ def test_talos_patch_can_delete_a_setting(qoslint, repository, value):
 )
 def test_distribution_replaces_the_defaults_of_a_cloud(qoslint, repository, text, allocatable):
     config = NODE.replace("name: a", "extends: eks/m6i.large, kubeletConfig: node.yaml")
-    repository.write({".qoslint.yaml": config, "node.yaml": text, "db.yaml": make_workload()})
+    repository.write({".qoslint.yaml": config, "node.yaml": text, "db.yaml": protected_workload()})
     (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
     assert ranking["node"]["allocatable"]["memory"] == allocatable
 
@@ -254,7 +254,11 @@ def test_profile_selects_its_kubelet_config_over_openshift_defaults(qoslint, rep
     ]
     config = NODE.replace("name: a", "name: a, kubeletConfig: pools.yaml")
     repository.write(
-        {".qoslint.yaml": config, "pools.yaml": "---\n".join(configs), "db.yaml": make_workload()}
+        {
+            ".qoslint.yaml": config,
+            "pools.yaml": "---\n".join(configs),
+            "db.yaml": protected_workload(),
+        }
     )
     (ranking,) = json.loads(qoslint("rank", "-ojson").stdout)["rankings"]
     allocatable = ranking["node"]["allocatable"]
@@ -293,7 +297,7 @@ def test_assumed_usage_causes_no_eviction(qoslint, repository, setting):
 
 
 def test_qos_class_cannot_be_set(qoslint, repository):
-    repository.write({"db.yaml": make_workload(spec="qosClass: Guaranteed")})
+    repository.write({"db.yaml": protected_workload(spec="qosClass: Guaranteed")})
     assert "`qosClass` has no effect" in qoslint("check").stdout
 
 
@@ -335,7 +339,7 @@ def test_a_new_container_warns_only_if_the_pod_was_protected(history, base_reque
 @pytest.mark.parametrize(("written", "expected"), [("1Gi", [("QOS401", "error")]), ("2Gi", [])])
 def test_protected_needs_no_node_or_threshold(qoslint, repository, nodes, written, expected):
     config = PROTECTED.replace(NODE, nodes)
-    repository.write({".qoslint.yaml": config, "db.yaml": make_workload(request=written)})
+    repository.write({".qoslint.yaml": config, "db.yaml": protected_workload(request=written)})
     assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == expected
 
 
@@ -354,14 +358,14 @@ def test_protected_needs_no_node_or_threshold(qoslint, repository, nodes, writte
     ],
 )
 def test_a_finding_about_a_preset_is_a_note(qoslint, repository, node, rule, severity):
-    workload = make_workload(kind="StatefulSet", spec="terminationGracePeriodSeconds: 90")
+    workload = protected_workload(kind="StatefulSet", spec="terminationGracePeriodSeconds: 90")
     repository.write({".qoslint.yaml": f"nodes: [{node}]", "db.yaml": workload})
     assert list_findings(qoslint("check", f"--select={rule}", "-ojson")) == [(rule, severity)]
 
 
 def test_the_help_for_a_built_in_class_does_not_edit_the_pod(qoslint, repository):
     job = make_job("compact", spec={"priorityClassName": "system-cluster-critical"})
-    repository.write({"job.json": job, "db.yaml": make_workload()})
+    repository.write({"job.json": job, "db.yaml": protected_workload()})
     (finding,) = json.loads(qoslint("check", "--select=QOS308", "-ojson").stdout)["findings"]
     assert finding["help"].startswith("Create a PriorityClass of your own")
 
@@ -418,7 +422,7 @@ def test_a_hook_counts_only_if_it_is_named_or_running(qoslint, repository, key):
     repository.write(
         {
             ".qoslint.yaml": NODE + "expect: [{pods: {namespace: shop}, protected: true}]",
-            "db.yaml": make_workload(),
+            "db.yaml": protected_workload(),
             "hook.json": make_job("migrate", {key: "pre-install"}),
             "top.txt": "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\n"
             "shop migrate-x2k9l app 1m 9Mi\n",
@@ -456,8 +460,9 @@ def test_simulation_uses_the_node_of_the_ramped_pod(qoslint, repository):
     repository.write(
         {
             ".qoslint.yaml": json.dumps({"nodes": nodes}),
-            "web.yaml": make_workload("api") + make_workload("web", spec="nodeSelector: {pool: b}"),
-            "db.yaml": make_workload(kind="StatefulSet"),
+            "web.yaml": protected_workload("api")
+            + protected_workload("web", spec="nodeSelector: {pool: b}"),
+            "db.yaml": protected_workload(kind="StatefulSet"),
         }
     )
     assert qoslint("simulate").stdout.startswith("On node a. Pass --node for b.")

@@ -56,7 +56,7 @@ def get_exact_text(text, path, part=FieldPart.VALUE):
 
 
 @pytest.fixture
-def manifest():
+def document():
     return parse_last_document(MANIFEST)
 
 
@@ -80,9 +80,9 @@ def manifest():
         (("spec", "overhead"), "overhead", "overhead", "overhead:"),
     ],
 )
-def test_key_value_and_entry_are_found(manifest, path, key, value, entry):
+def test_key_value_and_entry_are_found(document, path, key, value, entry):
     located = [
-        get_text_at(manifest, path, part)
+        get_text_at(document, path, part)
         for part in (FieldPart.KEY, FieldPart.VALUE, FieldPart.ENTRY)
     ]
     assert located == [(key, True), (value, True), (entry, True)]
@@ -103,8 +103,8 @@ def test_key_value_and_entry_are_found(manifest, path, key, value, entry):
         (("status", "phase"), "apiVersion"),
     ],
 )
-def test_missing_field_maps_to_nearest_ancestor(manifest, path, expected):
-    assert {get_text_at(manifest, path, part) for part in FieldPart} == {(expected, False)}
+def test_missing_field_maps_to_nearest_ancestor(document, path, expected):
+    assert {get_text_at(document, path, part) for part in FieldPart} == {(expected, False)}
 
 
 def test_spans_use_file_line_numbers():
@@ -115,13 +115,13 @@ def test_spans_use_file_line_numbers():
     )
 
 
-def test_results_follow_query_order(manifest):
+def test_results_follow_query_order(document):
     fields = [
         ((*APP, "image"), FieldPart.KEY),
         (("nope",), FieldPart.KEY),
         (("kind",), FieldPart.VALUE),
     ]
-    assert locate_fields(manifest, fields) == [locate_field(manifest, *field) for field in fields]
+    assert locate_fields(document, fields) == [locate_field(document, *field) for field in fields]
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
-from tests.cli.builders import make_pod, make_priority_class
+from tests.cli.builders import make_priority_class, ranked_pod
 
 NODE = "{name: worker, capacity: {memory: 4Gi, cpu: 4}, daemons: {memory: 512Mi}}"
 CONFIG = 'clusters: [{{name: main, paths: ["."], complete: true, nodes: [{}]}}]\n'
@@ -17,10 +17,10 @@ PRESSURE_EXAMPLE = Path(__file__).parents[3] / "examples" / "pressure"
 CLASSES = "".join(map(make_priority_class, (0, 1000, 1_000_000)))
 FOUR_PODS = (
     CLASSES
-    + make_pod("a")
-    + make_pod("b", "512Mi", 1000)
-    + make_pod("c", "512Mi")
-    + make_pod("d", "1Gi", limit="1Gi")
+    + ranked_pod("a")
+    + ranked_pod("b", "512Mi", 1000)
+    + ranked_pod("c", "512Mi")
+    + ranked_pod("d", "1Gi", limit="1Gi")
 )
 USAGE = {"a": "300Mi", "b": "900Mi", "c": "400Mi", "d": "1Gi"}
 
@@ -86,7 +86,7 @@ def get_eviction_order(explain_rank, pods=FOUR_PODS):
 def test_priority_reorders_only_pods_above_request(explain_rank, priority, order):
     assert (
         get_eviction_order(
-            explain_rank, FOUR_PODS.replace(make_pod("a"), make_pod("a", priority=priority))
+            explain_rank, FOUR_PODS.replace(ranked_pod("a"), ranked_pod("a", priority=priority))
         )
         == order
     )
@@ -142,7 +142,7 @@ def test_what_if_recomputes_scenario_usage(explain_json):
 
 def test_what_if_keeps_measured_usage(explain_json):
     sidecar = "  initContainers: [{name: side, image: i}]\n"
-    pods = FOUR_PODS.replace(make_pod("a"), make_pod("a", extra_spec=sidecar))
+    pods = FOUR_PODS.replace(ranked_pod("a"), ranked_pod("a", extra_spec=sidecar))
     document = explain_json("a", "--what-if", "side:restartPolicy=Always", pods=pods)
     assert document["whatIf"]["rank"]["signals"][0]["row"]["usage"] == "300Mi"
 
@@ -173,7 +173,7 @@ def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, 
 
 
 def test_critical_pod_is_ranked_but_not_evictable(explain_rank, explain_text):
-    critical = FOUR_PODS + make_pod("e", "1Gi").replace("p0", "system-node-critical")
+    critical = FOUR_PODS + ranked_pod("e", "1Gi").replace("p0", "system-node-critical")
     (memory, *_) = explain_rank("e", pods=critical)["signals"]
     assert (memory["message"], memory["row"]["evictable"]) == (None, False)
     text = unwrap(explain_text("e", pods=critical))
@@ -188,7 +188,7 @@ def test_feasible_ranks_are_unknown_without_disk_size(explain_text):
 
 
 def test_reports_ties(explain_rank, explain_text):
-    twins = CLASSES + make_pod("x", "1Gi") + make_pod("w", "1Gi") + make_pod("z", "1Gi")
+    twins = CLASSES + ranked_pod("x", "1Gi") + ranked_pod("w", "1Gi") + ranked_pod("z", "1Gi")
     used = dict.fromkeys("wxz", "2Gi")
     (memory, *_) = explain_rank("x", pods=twins, used=used)["signals"]
     assert memory["tiesWith"] == {"count": 2, "pods": ["default/Pod/w", "default/Pod/z"]}
@@ -213,7 +213,7 @@ spec:
 ---
 """
     node = NODE.replace("capacity", "count: 1, capacity")
-    pods = CLASSES + deployment + make_pod("solo", "100Mi", limit="1Gi")
+    pods = CLASSES + deployment + ranked_pod("solo", "100Mi", limit="1Gi")
     (memory, *_) = explain_rank("many", pods=pods, node=node, used={})["signals"]
     assert (memory["row"]["pod"], memory["replicaPositions"]) == ("default/Deployment/many #1", [1])
     assert memory["next"]["row"]["pod"] == "default/Pod/solo"
@@ -221,7 +221,8 @@ spec:
 
 def test_reports_pod_excluded_from_node(explain_rank, explain_text):
     other_zone = FOUR_PODS.replace(
-        make_pod("d", "1Gi", limit="1Gi"), make_pod("d", extra_spec="  nodeSelector: {zone: b}\n")
+        ranked_pod("d", "1Gi", limit="1Gi"),
+        ranked_pod("d", extra_spec="  nodeSelector: {zone: b}\n"),
     )
     document = explain_rank("d", pods=other_zone, used={})
     assert document["signals"] == []
@@ -298,7 +299,7 @@ def test_node_must_belong_to_workload_cluster(qoslint, repository):
 
 def test_rejects_leak_of_pod_on_other_node(write_project, qoslint):
     other_zone = FOUR_PODS.replace(
-        make_pod("a"), make_pod("a", extra_spec="  nodeSelector: {zone: b}\n")
+        ranked_pod("a"), ranked_pod("a", extra_spec="  nodeSelector: {zone: b}\n")
     )
     write_project(pods=other_zone, used={})
     result = qoslint("explain", "d", "--node", "worker", "--scenario", "leak:a")
@@ -320,7 +321,7 @@ SINGLE_NODE = NODE.replace("name: worker", "name: worker, count: 1")
 @pytest.mark.parametrize(("usage", "fits"), [("573Mi", True), ("575Mi", False)])
 def test_a_suggested_request_must_fit_with_the_other_pods(explain_text, usage, fits):
     # 660Mi are free for b, and the suggestion is 15% above its usage.
-    crowd = FOUR_PODS + make_pod("e", "1800Mi")
+    crowd = FOUR_PODS + ranked_pod("e", "1800Mi")
     text = explain_text("b", pods=crowd, node=SINGLE_NODE, used={**USAGE, "b": usage})
     assert ("But it would not fit with the other pods of node worker." not in text) == fits
 

@@ -6,32 +6,11 @@ import re
 import pytest
 
 from qoslint.core.schema import validate_json
-
-
-def make_container(name="app", request=None, limit=None, **fields):
-    amounts = {"requests": request, "limits": limit}
-    resources = {key: {"memory": amount} for key, amount in amounts.items() if amount}
-    return {"name": name, "image": "i", "resources": resources, **fields}
-
-
-def make_object(kind, name, api_version="v1", **fields):
-    metadata = {"name": name, "namespace": "shop"}
-    return {"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields}
-
-
-def make_deployment(name, *containers, replicas=1, **spec):
-    labels = {"app": name}
-    template = {"metadata": {"labels": labels}, "spec": {"containers": containers, **spec}}
-    fields = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
-    return make_object("Deployment", name, "apps/v1", spec=fields)
+from tests.builders import build_memory_container, build_object, build_workload
 
 
 def make_class(name, value):
-    api_version = "scheduling.k8s.io/v1"
-    return {
-        **make_object("PriorityClass", name, api_version, value=value),
-        "metadata": {"name": name},
-    }
+    return build_object("PriorityClass", name, None, "scheduling.k8s.io/v1", value=value)
 
 
 @pytest.fixture
@@ -66,10 +45,10 @@ def list_assignments(resize):
     return assignments
 
 
-BURSTING = make_container(request="1Gi", limit="2Gi")
-CAPPED = make_container(request="1Gi", limit="1Gi")
-SIDECAR = make_container("proxy", "64Mi", "128Mi", restartPolicy="Always")
-DEFAULTS = make_object(
+BURSTING = build_memory_container(request="1Gi", limit="2Gi")
+CAPPED = build_memory_container(request="1Gi", limit="1Gi")
+SIDECAR = build_memory_container("proxy", "64Mi", "128Mi", restartPolicy="Always")
+DEFAULTS = build_object(
     "LimitRange",
     "defaults",
     spec={
@@ -82,34 +61,38 @@ DEFAULTS = make_object(
         ]
     },
 )
-QUOTA = make_object("ResourceQuota", "quota", spec={"hard": {"requests.memory": "5Gi"}})
+QUOTA = build_object("ResourceQuota", "quota", spec={"hard": {"requests.memory": "5Gi"}})
 POD_LEVEL = {"requests": {"memory": "1Gi"}, "limits": {"memory": "3Gi"}}
 
 
 @pytest.mark.parametrize(
     ("objects", "expected"),
     [
-        ([make_deployment("db", BURSTING)], "app:requests.memory=2Gi"),
-        ([make_deployment("db", BURSTING, replicas=0)], "app:requests.memory=2Gi"),
+        ([build_workload("db", BURSTING)], "app:requests.memory=2Gi"),
+        ([build_workload("db", BURSTING, replicas=0)], "app:requests.memory=2Gi"),
         (
-            [make_deployment("db", make_container(request="1Gi"))],
+            [build_workload("db", build_memory_container(request="1Gi"))],
             "app:requests.memory=3Gi app:limits.memory=3Gi",
         ),
         (
-            [make_deployment("db", make_container(request="1Gi", limit="1.2Gi"))],
+            [build_workload("db", build_memory_container(request="1Gi", limit="1.2Gi"))],
             "app:requests.memory=1.2Gi",
         ),
         (
-            [make_deployment("db", make_container())],
+            [build_workload("db")],
             "app:requests.memory=3Gi app:limits.memory=3Gi",
         ),
-        ([make_deployment("db", make_container()), DEFAULTS], "app:requests.memory=1Gi"),
+        ([build_workload("db"), DEFAULTS], "app:requests.memory=1Gi"),
         (
-            [make_deployment("db", CAPPED, initContainers=[make_container("setup"), SIDECAR])],
+            [
+                build_workload(
+                    "db", CAPPED, initContainers=[build_memory_container("setup"), SIDECAR]
+                )
+            ],
             "proxy:requests.memory=128Mi",
         ),
         (
-            [make_deployment("db", make_container(), resources=POD_LEVEL)],
+            [build_workload("db", resources=POD_LEVEL)],
             "resources.requests.memory=3Gi",
         ),
     ],
@@ -130,26 +113,26 @@ def test_the_text_gives_the_group_the_edit_and_its_line(explain):
         "To protect it, set:\n"
         "  - app: requests.memory=2Gi (all.yaml:1)\n"
         "  This reserves another 1024Mi of memory per pod.\n"
-    ) in explain([make_deployment("db", BURSTING)])
+    ) in explain([build_workload("db", BURSTING)])
 
 
 @pytest.mark.parametrize(
     ("context", "node", "obstacle"), [([], "2Gi", "not fit"), ([QUOTA], "8Gi", "quota")]
 )
 def test_an_obstacle_is_named_instead_of_a_lower_limit(explain_json, context, node, obstacle):
-    objects = [make_deployment("db", BURSTING, replicas=3), *context]
+    objects = [build_workload("db", BURSTING, replicas=3), *context]
     resize = explain_json(objects, f"--node=memory={node}")["eviction"]["resize"]
     assert list_assignments(resize) == ["app:requests.memory=2Gi"]
     assert obstacle in resize["obstacle"]
 
 
 def test_an_old_kubelet_cannot_protect_a_pod_with_a_sidecar(explain):
-    objects = [make_deployment("db", CAPPED, initContainers=[SIDECAR])]
+    objects = [build_workload("db", CAPPED, initContainers=[SIDECAR])]
     assert "But a kubelet before 1.34 does not count" in explain(objects, "--kube-version", "1.33")
 
 
 def test_an_injected_container_is_left_to_its_injector(explain, repository):
-    deployment = make_deployment("db", CAPPED)
+    deployment = build_workload("db", CAPPED)
     deployment["spec"]["template"]["metadata"]["labels"]["sidecar.istio.io/inject"] = "true"
     assert "This assumes that the unknown input changes neither" in explain([deployment])
     repository.write({".qoslint.yaml": "injectors: [istio]"})
@@ -163,7 +146,7 @@ def test_with_usage_the_request_only_has_to_cover_the_peak(
     explain_json, repository, peak, request_
 ):
     repository.write({"usage.txt": f"usage: {{shop/Deployment/db: {{memory: {peak}}}}}"})
-    pod = explain_json([make_deployment("db", BURSTING)], "--usage", "usage.txt")
+    pod = explain_json([build_workload("db", BURSTING)], "--usage", "usage.txt")
     assert list_assignments(pod["eviction"]["peakResize"]) == [f"app:requests.memory={request_}"]
     assert list_assignments(pod["eviction"]["resize"]) == ["app:requests.memory=2Gi"]
 
@@ -174,14 +157,14 @@ CLASSES = [make_class("low", 10), make_class("high", 1000), make_class("top", 50
 @pytest.mark.parametrize(("rival", "priority"), [("", 0), ("high", 1000)])
 @pytest.mark.parametrize("container", [CAPPED, BURSTING])
 def test_the_needed_priority_is_stated_without_a_class(explain, container, rival, priority):
-    web = make_deployment("web", CAPPED, priorityClassName=rival)
-    text = explain([make_deployment("db", container), web, *CLASSES], "-v")
+    web = build_workload("web", CAPPED, priorityClassName=rival)
+    text = explain([build_workload("db", container), web, *CLASSES], "-v")
     assert f"it needs a priority above {priority}:\n  - priorityClassName=<name>" in text
 
 
 @pytest.mark.parametrize("container", [CAPPED, BURSTING])
 def test_no_class_is_suggested_for_the_last_pod(explain_json, container):
-    objects = [make_deployment("db", container), make_deployment("web", BURSTING), *CLASSES]
+    objects = [build_workload("db", container), build_workload("web", BURSTING), *CLASSES]
     assert explain_json(objects)["eviction"]["priority"] is None
 
 

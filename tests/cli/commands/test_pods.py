@@ -9,26 +9,21 @@ from qoslint.core.schema import validate_json
 from qoslint.core.style import Style
 from qoslint.reports.pods.text import render_pods
 from qoslint.source.document import load_yaml
-from tests.builders import format_container, format_workload
-
-
-def deployment(namespace, name, *resources, **spec):
-    containers = [format_container(json.dumps(item), f"c{i}") for i, item in enumerate(resources)]
-    lines = "".join(f"{key}: {json.dumps(value)}\n" for key, value in spec.items())
-    return format_workload(name, *containers, namespace=namespace, spec=lines)
-
+from tests.builders import build_containers, build_workload
 
 GUARANTEED = {"limits": {"cpu": 1, "memory": "1Gi"}}
 
 
 @pytest.fixture(autouse=True)
 def manifests(repository):
+    two = build_containers(GUARANTEED, {"limits": {"memory": "2Gi"}})
+    bad = build_workload("bad", namespace="lab", requests={"cpu": 2}, **GUARANTEED)
     repository.write(
         {
-            "a/db.json": deployment("shop", "db", GUARANTEED),
-            "a/web.json": deployment("shop", "web", GUARANTEED, {"limits": {"memory": "2Gi"}}),
-            "b/web.json": deployment("lab", "web", {}),
-            "b/bad.json": deployment("lab", "bad", {**GUARANTEED, "requests": {"cpu": 2}}),
+            "a/db.json": json.dumps(build_workload("db", **GUARANTEED)),
+            "a/web.json": json.dumps(build_workload("web", *two)),
+            "b/web.json": json.dumps(build_workload("web", namespace="lab")),
+            "b/bad.json": json.dumps(bad),
             ".qoslint.yaml": "clusters: [{name: prod, paths: [a]}, {name: test, paths: [b]}]",
         }
     )
@@ -89,7 +84,7 @@ def test_formats_agree(qoslint):
     ],
 )
 def test_reason_and_score(qoslint, repository, resources, spec, reason, score):
-    repository.write({"a/db.json": deployment("shop", "db", resources, **spec)})
+    repository.write({"a/db.json": json.dumps(build_workload("db", **resources, **spec))})
     pod = json.loads(qoslint("pods", "-ojson", "--node", "memory=4Gi").stdout)["pods"][0]
     assert (pod["reason"], pod["maxOomScoreAdj"]) == (reason, score)
 
@@ -109,7 +104,8 @@ def test_wide_table_fits_the_terminal(qoslint, width, has_file):
 def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository):
     prefix = "kube-prometheus-stack-with-a-very-long-release-name-of-the-team"
     for name in ("operator", "grafana"):
-        repository.write({f"a/{name}.json": deployment("shop", f"{prefix}-{name}", GUARANTEED)})
+        workload = build_workload(f"{prefix}-{name}", **GUARANTEED)
+        repository.write({f"a/{name}.json": json.dumps(workload)})
     document = json.loads(qoslint("pods", "-ojson").stdout)
     lines = render_pods(document, Style(width=80, is_terminal=True)).splitlines()
     assert max(map(len, lines)) <= 80
@@ -135,7 +131,7 @@ def test_context_supplies_limit_ranges(qoslint, repository, command):
 
 
 def test_csv_has_no_formulas(qoslint, repository):
-    repository.write({"a/db.json": deployment("shop", "=1+1", {})})
+    repository.write({"a/db.json": json.dumps(build_workload("=1+1"))})
     assert ",'=1+1," in qoslint("pods", "-o", "csv").stdout
 
 

@@ -12,11 +12,11 @@ from tests.cli.builders import (
     FOUR_PODS,
     RANKING_CONFIG,
     USAGE,
-    make_pod,
     make_priority_class,
     parse_pod_names,
     parse_ranking,
     parse_rows,
+    ranked_pod,
 )
 
 
@@ -29,7 +29,7 @@ def test_the_order_is_by_request_then_priority_then_overage(run_rank):
 
 def test_priority_reorders_only_pods_above_request(run_rank):
     text = make_priority_class(1000000) + FOUR_PODS.replace(
-        make_pod("a"), make_pod("a", priority=1000000)
+        ranked_pod("a"), ranked_pod("a", priority=1000000)
     )
     result = run_rank("--scenario", "usage", "--usage", "usage.txt", "--format", "json", text=text)
     assert parse_pod_names(result) == ["b", "a", "d", "c"]
@@ -103,9 +103,9 @@ def test_witness_rule_reproduces_its_rank(run_rank, daemons):
     text = (
         FOUR_PODS
         + make_priority_class(2000000000)
-        + make_pod("e", "256Mi", 2000000000, limit="2Gi")
-        + make_pod("f", "512Mi", limit="600Mi")
-        + "".join(make_pod(f"g{number}", "1Gi", limit="2Gi") for number in range(3))
+        + ranked_pod("e", "256Mi", 2000000000, limit="2Gi")
+        + ranked_pod("f", "512Mi", limit="600Mi")
+        + "".join(ranked_pod(f"g{number}", "1Gi", limit="2Gi") for number in range(3))
     )
     config = RANKING_CONFIG.replace("{memory: 512Mi}", f"{{memory: {daemons}}}")
     result = run_rank("--format", "json", text=text, config=config)
@@ -130,7 +130,7 @@ def test_witness_rule_reproduces_its_rank(run_rank, daemons):
 
 
 def test_witness_of_many_pods_is_shown_as_rule(run_rank):
-    many = "".join(make_pod(f"g{number}", "1025Mi", limit="2Gi") for number in range(30))
+    many = "".join(ranked_pod(f"g{number}", "1025Mi", limit="2Gi") for number in range(30))
     text = " ".join(run_rank("--pod", "d", text=FOUR_PODS + many).stdout.split())
     assert (
         "Latest rank 34: this pod at 1 byte, other pods at their minimum; raise the closest 33 "
@@ -193,7 +193,7 @@ def test_reports_usage_too_low_to_meet_threshold(run_rank):
     assert "pods use 2048Mi, eviction starts at 3484Mi" in text
 
 
-SMALL = make_pod("a", "1Gi", limit="1Gi")
+SMALL = ranked_pod("a", "1Gi", limit="1Gi")
 
 
 @pytest.mark.parametrize(
@@ -282,7 +282,7 @@ def test_reports_usage_above_node_capacity(run_rank):
 def test_prints_fractional_amounts(run_rank):
     # Usage is half a byte above the request; CPU requests exceed the node by 100m.
     config = RANKING_CONFIG.replace("memory: 4Gi}", "memory: 4Gi, cpu: 100m}")
-    both = (make_pod(name, "1500m").replace("1500m", '1500m, cpu: "100m"') for name in "ab")
+    both = (ranked_pod(name, "1500m").replace("1500m", '1500m, cpu: "100m"') for name in "ab")
     text = make_priority_class(0) + "".join(both)
     usage = "usage:\n  default/Pod/a: {memory: 2}\n  default/Pod/b: {memory: 2}\n"
     arguments = ("--scenario", "usage", "--usage", "usage.txt", "--format", "json")
@@ -304,6 +304,6 @@ def test_kind_is_shown_only_for_ambiguous_names(run_rank):
 
 
 def test_unranked_workloads_are_counted_and_named_if_verbose(run_rank):
-    pods = FOUR_PODS + make_pod("big", "9Gi")
+    pods = FOUR_PODS + ranked_pod("big", "9Gi")
     assert "Not ranked: 1 pod that no node runs." in run_rank(text=pods).stdout
     assert "Not ranked: default/Pod/big (it requests memory 9Gi" in run_rank("-v", text=pods).stdout

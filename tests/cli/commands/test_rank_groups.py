@@ -8,13 +8,13 @@ import pytest
 from tests.cli.builders import (
     FOUR_PODS,
     RANKING_CONFIG,
-    make_pod,
     make_priority_class,
     parse_ranking,
     parse_rows,
+    ranked_pod,
 )
 
-CRITICAL = make_pod("dns").replace("p0", "system-cluster-critical")
+CRITICAL = ranked_pod("dns").replace("p0", "system-cluster-critical")
 NO_NODES = "kubernetes: '1.36'\n"
 DATABASE = """\
 apiVersion: apps/v1
@@ -41,7 +41,7 @@ def list_rows(text):
 def make_release(count):
     prefix = "kube-prometheus-stack-of-the-platform-team"
     names = (f"{prefix}-{number}-metrics-exporter-with-a-sidecar" for number in range(count))
-    return "".join(map(make_pod, names))
+    return "".join(map(ranked_pod, names))
 
 
 def test_pods_are_grouped_in_the_order_of_the_kubelet(run_rank):
@@ -72,7 +72,7 @@ def test_an_unmeasured_pod_is_not_reported_as_safe(run_rank):
 
 
 def test_a_pod_with_an_unknown_sidecar_is_not_reported_as_safe(run_rank):
-    pods = make_pod("e", "1Gi", limit="1Gi") + make_pod("f")
+    pods = ranked_pod("e", "1Gi", limit="1Gi") + ranked_pod("f")
     label = ', labels: {sidecar.istio.io/inject: "true"}}\nspec'
     text = run_rank(text=FOUR_PODS + pods.replace("}\nspec", label)).stdout
     assert re.search(r"depending on unknown input: 1 pod\n\S+ +default/e ", text)
@@ -122,7 +122,7 @@ def test_a_variant_is_not_called_a_cluster(qoslint, repository):
 
 @pytest.mark.parametrize(("request_", "memory"), [("1Gi", "32Gi"), ("48Gi", "128Gi")])
 def test_the_generic_node_fits_every_pod(run_rank, request_, memory):
-    text = FOUR_PODS + make_pod("big", request_, extra_spec="  nodeSelector: {pool: gpu}\n")
+    text = FOUR_PODS + ranked_pod("big", request_, extra_spec="  nodeSelector: {pool: gpu}\n")
     ranking = parse_ranking(run_rank("-ojson", text=text, config=NO_NODES))
     assert (ranking["node"]["generic"], len(ranking["rows"])) == (True, 5)
     assert f"on a generic {memory} node" in run_rank(text=text, config=NO_NODES).stdout
@@ -149,7 +149,7 @@ POOL_AFFINITY = (
 @pytest.mark.parametrize("node", ["m6i.2xlarge", "cpu=8,memory=32Gi"])
 @pytest.mark.parametrize("spec", ["  nodeSelector: {pool: apps}\n", POOL_AFFINITY])
 def test_a_node_named_by_its_size_belongs_to_every_pool(run_rank, node, spec):
-    text = make_priority_class(0) + make_pod("web", extra_spec=spec)
+    text = make_priority_class(0) + ranked_pod("web", extra_spec=spec)
     assert list(get_groups(run_rank("--node", node, "-ojson", text=text))) == ["web"]
 
 
@@ -162,7 +162,7 @@ def test_a_node_named_by_its_size_belongs_to_every_pool(run_rank, node, spec):
     ],
 )
 def test_says_what_excludes_the_pods(run_rank, arguments, selector, reason):
-    pods = (make_pod(name, extra_spec=f"  nodeSelector: {{{selector}}}\n") for name in "abc")
+    pods = (ranked_pod(name, extra_spec=f"  nodeSelector: {{{selector}}}\n") for name in "abc")
     text = run_rank(*arguments, text=make_priority_class(0) + "".join(pods)).stdout
     assert re.fullmatch(r"No pod runs on .*: its nodeSelector .*\n", text)
     assert reason in text

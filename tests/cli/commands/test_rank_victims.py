@@ -9,9 +9,9 @@ import pytest
 from tests.cli.builders import (
     FOUR_PODS,
     RANKING_CONFIG,
-    make_pod,
     make_priority_class,
     parse_ranking,
+    ranked_pod,
 )
 
 DECIDING_KEYS = [("a", "priority"), ("b", "aboveRequest"), ("d", "overage"), ("c", None)]
@@ -40,9 +40,9 @@ def test_tied_pods_share_deciding_key(run_rank):
     text = (
         make_priority_class(0)
         + make_priority_class(1000)
-        + make_pod("a")
-        + make_pod("b")
-        + make_pod("c", priority=1000)
+        + ranked_pod("a")
+        + ranked_pod("b")
+        + ranked_pod("c", priority=1000)
     )
     ranking = parse_ranking(run_rank("--format", "json", text=text))["rows"]
     assert [row["decidedBy"] for row in ranking] == ["priority", "priority", None]
@@ -90,7 +90,7 @@ class TestBystanders:
         assert "Assumes that one pod of each eligible workload shares the node" in text
 
     def test_growing_critical_pod_evicts_bystanders(self, run_rank):
-        critical = make_pod("e", "256Mi").replace("p0", "system-node-critical")
+        critical = ranked_pod("e", "256Mi").replace("p0", "system-node-critical")
         result = run_rank("--format", "json", text=FOUR_PODS + critical)
         (row,) = (row for row in parse_ranking(result)["rows"] if row["pod"] == "default/Pod/e")
         assert row["evictedBefore"]["pods"] == [f"default/Pod/{name}" for name in "acdb"]
@@ -125,12 +125,12 @@ class TestPreemption:
         ) in run_rank().stdout
 
     def test_equal_priorities_do_not_preempt(self, run_rank):
-        text = make_priority_class(0) + make_pod("a") + make_pod("b", "1Gi")
+        text = make_priority_class(0) + ranked_pod("a") + ranked_pod("b", "1Gi")
         assert "No pod can preempt another: all have priority 0." in run_rank(text=text).stdout
 
     def test_critical_pod_preempts_by_qos_class(self, run_rank):
-        critical = make_pod("a").replace("p0", "system-node-critical")
-        out = run_rank(text=make_priority_class(0) + critical + make_pod("b")).stdout
+        critical = ranked_pod("a").replace("p0", "system-node-critical")
+        out = run_rank(text=make_priority_class(0) + critical + ranked_pod("b")).stdout
         assert "To admit a critical pod (default/Pod/a)" in out
         assert "BestEffort, then Burstable, then Guaranteed" in out
 
@@ -139,7 +139,10 @@ class TestPreemption:
             "---\n", "preemptionPolicy: Never\n---\n"
         )
         text = (
-            make_priority_class(0) + non_preempting + make_pod("a", priority=1000) + make_pod("b")
+            make_priority_class(0)
+            + non_preempting
+            + ranked_pod("a", priority=1000)
+            + ranked_pod("b")
         )
         result = run_rank(text=text)
         assert "Cannot preempt (preemptionPolicy: Never): default/Pod/a." in result.stdout

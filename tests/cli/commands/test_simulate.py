@@ -5,34 +5,29 @@ import json
 import pytest
 
 from qoslint.core.schema import validate_json
-from tests.builders import format_pod
+from tests.builders import (
+    build_memory_container,
+    build_object,
+    build_pod,
+    build_workload,
+)
 
 NODE = "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}}"
 CONFIG = 'clusters: [{{name: main, paths: ["."], nodes: [{}]}}]\n'
 
 
-def make_container(name="app", request=None, limit=None):
-    resources = [f"{key}: {{memory: {value}}}" for key, value in
-             (("requests", request), ("limits", limit)) if value]  # fmt: skip
-    return f"{{name: {name}, image: i, resources: {{{', '.join(resources)}}}}}"
-
-
-def make_pod(name, *containers, extra=""):
-    spec = extra.removesuffix(", ")
-    return format_pod(name, *(containers or [make_container()]), spec=spec) + "---\n"
-
-
-SINGLE_POD = make_pod("a")
+A, B = build_pod("a"), build_pod("b")
+APP, SIDE = build_memory_container("app", "100Mi"), build_memory_container("side", "300Mi")
 
 
 @pytest.fixture
 def run_simulate(qoslint, tmp_path):
     """Return a function that writes pods, a node and usage, then runs `simulate`."""
 
-    def run(*arguments, pods=SINGLE_POD, node=NODE, usage=None, config=None):
+    def run(*arguments, pods=(A,), node=NODE, usage=None, config=None):
         text = CONFIG.format(node) if config is None else config
         (tmp_path / ".qoslint.yaml").write_text(text, "utf-8")
-        (tmp_path / "all.yaml").write_text(pods, "utf-8")
+        (tmp_path / "all.yaml").write_text("\n---\n".join(map(json.dumps, pods)), "utf-8")
         if usage is not None:
             lines = (f"  default/{key}: {{memory: {used}}}\n" for key, used in usage.items())
             (tmp_path / "usage.txt").write_text("usage:\n" + "".join(lines), "utf-8")
@@ -104,8 +99,8 @@ def test_the_first_of_several_nodes_is_the_default(run_simulate, simulate_json):
 
 
 def test_rejects_ramp_of_pod_excluded_from_node(run_simulate):
-    other_zone = make_pod("b", extra="nodeSelector: {zone: b}, ")
-    result = run_simulate("--ramp", "b=1Gi", pods=make_pod("a") + other_zone)
+    other_zone = build_pod("b", nodeSelector={"zone": "b"})
+    result = run_simulate("--ramp", "b=1Gi", pods=[A, other_zone])
     assert result.returncode == 2
     assert "'b' has no pod on the node: its nodeSelector requires zone: b" in result.stderr
 
@@ -122,34 +117,34 @@ def test_usage_of_unknown_pod_is_only_a_notice(run_simulate):
 
 
 def test_ramp_grows_only_first_container(simulate_json):
-    pods = make_pod("a", make_container("app", "100Mi"), make_container("side", "300Mi"))
+    pods = [build_pod("a", APP, SIDE)]
     document = simulate_json("--ramp", "a=400Mi..1Gi@1Mi/s", pods=pods)
     assert get_memory_ramps(document) == {"app": ("100Mi", "724Mi"), "side": ("300Mi", "300Mi")}
 
 
 def test_ramp_can_select_container(simulate_json):
-    pods = make_pod("a", make_container("app", "100Mi"), make_container("side", "300Mi"))
+    pods = [build_pod("a", APP, SIDE)]
     document = simulate_json("--ramp", "a:side=300Mi..1Gi@1Mi/s", pods=pods)
     assert get_memory_ramps(document) == {"app": ("100Mi", "100Mi"), "side": ("300Mi", "1Gi")}
 
 
 def test_pod_usage_is_distributed_within_container_limits(simulate_json):
-    pods = make_pod("a", make_container("app", "100Mi", "150Mi"), make_container("side", "300Mi"))
+    pods = [build_pod("a", build_memory_container("app", "100Mi", "150Mi"), SIDE)]
     document = simulate_json(pods=pods, usage={"Pod/a": "1Gi"})
     assert get_memory_ramps(document) == {"app": ("150Mi", "150Mi"), "side": ("874Mi", "874Mi")}
     assert any("split among containers" in entry for entry in document["assumptions"])
 
 
 def test_ramp_grows_the_main_container_rather_than_a_sidecar(simulate_json):
-    sidecar = make_container("proxy", "100Mi").replace("{name", "{restartPolicy: Always, name", 1)
-    pods = make_pod("a", make_container("app", "100Mi"), extra=f"initContainers: [{sidecar}], ")
+    sidecar = build_memory_container("proxy", "100Mi", restartPolicy="Always")
+    pods = [build_pod("a", APP, initContainers=[sidecar])]
     document = simulate_json("--ramp", "a=+100Mi", pods=pods)
     assert get_memory_ramps(document) == {"proxy": ("100Mi", "100Mi"), "app": ("100Mi", "200Mi")}
 
 
 @pytest.mark.parametrize(("ramp", "second"), [("1Gi..3Gi@10Mi/s", 103), ("3Gi", 0)])
 def test_container_is_killed_at_its_limit(run_simulate, simulate_json, ramp, second):
-    pods = make_pod("a", make_container("app", "1Gi", "2Gi"))
+    pods = [build_pod("a", build_memory_container("app", "1Gi", "2Gi"))]
     first_line = run_simulate("--ramp", f"a={ramp}", pods=pods).stdout.splitlines()[0]
     assert first_line == f"default/a OOM-killed at {second} s (over its limit of 2Gi; restarts)"
     document = simulate_json("--ramp", f"a={ramp}", pods=pods)
@@ -191,9 +186,7 @@ def test_without_a_threshold_for_memory_only_the_kernel_acts(simulate_json, run_
 
 
 def test_reports_oom_badness_tie(run_simulate):
-    text = run_simulate(
-        usage={"Pod/a": "8Gi", "Pod/b": "8Gi"}, pods=make_pod("a") + make_pod("b")
-    ).stdout
+    text = run_simulate(usage={"Pod/a": "8Gi", "Pod/b": "8Gi"}, pods=[A, B]).stdout
     assert "default/a OOM-killed at 0 s (oom_score_adj 1000, tied)" in " ".join(text.split())
 
 
@@ -218,11 +211,7 @@ def test_minimum_reclaim_evicts_another_pod(simulate_json, run_simulate, minimum
         "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}, kubelet: "
         f"{{evictionMinimumReclaim: {{memory.available: '{minimum}'}}}}}}"
     )
-    pods = (
-        make_pod("a")
-        + make_pod("b", make_container("app", "100Mi"))
-        + make_pod("c", make_container("app", "3Gi"))
-    )
+    pods = [A, build_pod("b", APP), build_pod("c", requests={"memory": "3Gi"})]
     kwargs = {"pods": pods, "node": node}
     kwargs["usage"] = {"Pod/a": "300Mi", "Pod/b": "150Mi", "Pod/c": "3050Mi"}
     assert [name for name, _ in list_evictions(simulate_json(**kwargs))] == victims
@@ -238,7 +227,7 @@ def test_kubepods_limit_triggers_before_node_is_full(simulate_json):
         "{name: node, count: 1, capacity: {memory: 4Gi}, daemons: {memory: 100Mi}, kubelet: "
         "{systemReserved: {memory: 1Gi}}}"
     )
-    pods = make_pod("a", make_container("app", "2Gi")) + make_pod("b")
+    pods = [build_pod("a", requests={"memory": "2Gi"}), B]
 
     def first(*arguments):
         document = simulate_json(*arguments, pods=pods, node=reserving)
@@ -257,16 +246,12 @@ def test_kubepods_limit_triggers_before_node_is_full(simulate_json):
 @pytest.mark.parametrize(("version", "victim"), [("1.33", "mesh"), ("1.34", "other")])
 def test_eviction_ignores_sidecar_request_before_1_34(simulate_json, version, victim):
     node = NODE.replace("count: 1", f"count: 1, version: '{version}'")
-    sidecar = make_container("proxy", "1Gi").replace("{name", "{restartPolicy: Always, name", 1)
-    high = (
-        "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\n"
-        "metadata: {name: high}\nvalue: 10\n---\n"
-    )
-    pods = (
-        high
-        + make_pod("mesh", make_container("app", "1Gi"), extra=f"initContainers: [{sidecar}], ")
-        + make_pod("other", make_container("app", "1Gi"), extra="priorityClassName: high, ")
-    )
+    sidecar = build_memory_container("proxy", "1Gi", restartPolicy="Always")
+    pods = [
+        build_object("PriorityClass", "high", None, "scheduling.k8s.io/v1", value=10),
+        build_pod("mesh", requests={"memory": "1Gi"}, initContainers=[sidecar]),
+        build_pod("other", requests={"memory": "1Gi"}, priorityClassName="high"),
+    ]
     document = simulate_json(
         pods=pods, node=node, usage={"Pod/mesh": "2000Mi", "Pod/other": "1500Mi"}
     )
@@ -274,7 +259,7 @@ def test_eviction_ignores_sidecar_request_before_1_34(simulate_json, version, vi
 
 
 def test_reports_tied_pods(simulate_json, run_simulate):
-    pods = make_pod("a") + make_pod("b")
+    pods = [A, B]
     kwargs = {"pods": pods, "usage": {"Pod/a": "1750Mi", "Pod/b": "1750Mi"}}
     document = simulate_json(**kwargs)
     first = document["steps"][0]
@@ -286,7 +271,7 @@ def test_reports_tied_pods(simulate_json, run_simulate):
 
 
 def test_pod_evicted_within_request_is_a_bystander(run_simulate):
-    pods = make_pod("a", make_container("app", "2Gi")) + make_pod("b", make_container("app", "1Gi"))
+    pods = [build_pod("a", requests={"memory": "2Gi"}), build_pod("b", requests={"memory": "1Gi"})]
     result = run_simulate(
         "-v", "--daemons", "512Mi..1Gi", pods=pods, usage={"Pod/a": "2Gi", "Pod/b": "990Mi"}
     )
@@ -296,18 +281,14 @@ def test_pod_evicted_within_request_is_a_bystander(run_simulate):
 
 
 def test_critical_pods_are_ranked_but_not_evicted(run_simulate):
-    critical = make_pod("c", extra="priorityClassName: system-node-critical, ")
-    result = run_simulate("-v", pods=critical, usage={"Pod/c": "3500Mi"})
+    critical = build_pod("c", priorityClassName="system-node-critical")
+    result = run_simulate("-v", pods=[critical], usage={"Pod/c": "3500Mi"})
     assert "Skipped as critical: default/c. No evictable pod remains." in result.stdout
 
 
 def test_each_replica_on_the_node_grows(simulate_json):
-    replicas = (
-        "apiVersion: apps/v1\nkind: ReplicaSet\nmetadata: {name: a}\nspec:\n  replicas: 2\n"
-        "  selector: {matchLabels: {a: a}}\n  template:\n    metadata: {labels: {a: a}}\n"
-        f"    spec: {{containers: [{make_container()}]}}\n"
-    )
-    document = simulate_json("--ramp", "a=1Gi..2Gi@1Mi/s", pods=replicas)
+    replicas = build_workload("a", kind="ReplicaSet", namespace=None, replicas=2)
+    document = simulate_json("--ramp", "a=1Gi..2Gi@1Mi/s", pods=[replicas])
     assert [entry["pod"][-2:] for entry in document["pods"]] == ["#1", "#2"]
     assert get_memory_ramps(document, 0) == get_memory_ramps(document, 1) == {"app": ("1Gi", "2Gi")}
 

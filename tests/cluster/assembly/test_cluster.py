@@ -5,6 +5,7 @@ import pytest
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.workloads import KUSTOMIZED
 from qoslint.k8s.api.admission_outcome import AdmissionCause
+from tests.cluster.builders import cpu_deployment
 
 QUOTA = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {pods: '1'}}\n"
 RUNTIME_CLASS = "apiVersion: node.k8s.io/v1\nkind: RuntimeClass\nmetadata: {name: r}\nhandler: r\n"
@@ -36,9 +37,9 @@ def assemble_one(repository):
     return run
 
 
-def test_cluster_contains_objects_under_its_paths(repository, assemble_one, deployment):
+def test_cluster_contains_objects_under_its_paths(repository, assemble_one):
     for path in ("prod/a.yaml", "prod/deep/b.yaml", "prod-old/c.yaml", "d.yaml"):
-        repository.write_documents(path, deployment(path[-6]))
+        repository.write_documents(path, cpu_deployment(path[-6]))
     assert list_workloads(assemble_one(make_prod_spec("prod"))[0]) == [
         "default/a in prod/a.yaml",
         "default/b in prod/deep/b.yaml",
@@ -48,24 +49,22 @@ def test_cluster_contains_objects_under_its_paths(repository, assemble_one, depl
     assert len(list_workloads(assemble_one(make_prod_spec("."))[0])) == 4
 
 
-def test_overlapping_paths_yield_each_object_once(repository, assemble_one, deployment):
-    repository.write_documents("prod/a.yaml", deployment())
+def test_overlapping_paths_yield_each_object_once(repository, assemble_one):
+    repository.write_documents("prod/a.yaml", cpu_deployment())
     assert len(list_workloads(assemble_one(make_prod_spec("prod", "prod/a.yaml", "."))[0])) == 1
 
 
-def test_workload_can_be_in_several_clusters(repository, deployment):
-    repository.write_documents("base/a.yaml", deployment())
+def test_workload_can_be_in_several_clusters(repository):
+    repository.write_documents("base/a.yaml", cpu_deployment())
     clusters, _ = repository.assemble(
         ClusterSpec(name="x", paths=("base",)), ClusterSpec(name="y", paths=("base",))
     )
     assert clusters["x"].workloads[0].object is clusters["y"].workloads[0].object
 
 
-def test_objects_without_namespace_use_cluster_default(
-    repository, assemble_one, deployment, limit_range
-):
-    repository.write_documents("a.yaml", deployment(), limit_range())
-    repository.write_documents("b.yaml", deployment("b", namespace="default"))
+def test_objects_without_namespace_use_cluster_default(repository, assemble_one, limit_range):
+    repository.write_documents("a.yaml", cpu_deployment(), limit_range())
+    repository.write_documents("b.yaml", cpu_deployment("b", namespace="default"))
     cluster, _ = assemble_one(make_prod_spec(namespace="shop"))
     assert list_workloads(cluster) == ["shop/api in a.yaml", "default/b in b.yaml"]
     assert list_default_limits(cluster, "shop") == ["1"]
@@ -183,18 +182,18 @@ def test_finds_invalid_objects_in_all_namespaces(repository, assemble_one, limit
     assert sorted(entry.object.namespace or "" for entry in invalid) == ["a", "b"]
 
 
-def test_context_applies_but_is_not_checked(repository, assemble_one, deployment, limit_range):
-    repository.write_documents("prod/a.yaml", deployment())
-    repository.write_documents("exported/b.yaml", limit_range(), deployment("other"))
+def test_context_applies_but_is_not_checked(repository, assemble_one, limit_range):
+    repository.write_documents("prod/a.yaml", cpu_deployment())
+    repository.write_documents("exported/b.yaml", limit_range(), cpu_deployment("other"))
     cluster, _ = assemble_one(make_prod_spec("prod", context=("exported",)))
     assert list_workloads(cluster) == ["default/api in prod/a.yaml"]
     assert list_default_limits(cluster, "default") == ["1"]
     assert [obj.kind for obj in cluster.objects] == ["Deployment"]
 
 
-def test_context_inside_paths_is_not_checked(repository, assemble_one, deployment):
-    repository.write_documents("prod/a.yaml", deployment())
-    repository.write_documents("prod/exported/b.yaml", deployment("b"))
+def test_context_inside_paths_is_not_checked(repository, assemble_one):
+    repository.write_documents("prod/a.yaml", cpu_deployment())
+    repository.write_documents("prod/exported/b.yaml", cpu_deployment("b"))
     assert list_workloads(assemble_one(make_prod_spec("prod", context=("prod/exported",)))[0]) == [
         "default/api in prod/a.yaml"
     ]
@@ -223,18 +222,18 @@ def test_context_list_is_flattened(repository, assemble_one):
     assert [item.value for item in scope.scope.priority_classes] == [1, 2]
 
 
-def test_identical_definitions_are_deduplicated(repository, assemble_one, deployment, limit_range):
-    repository.write_documents("b.yaml", deployment(), limit_range())
-    repository.write_documents("a.yaml", "# the same\n" + deployment(), limit_range())
+def test_identical_definitions_are_deduplicated(repository, assemble_one, limit_range):
+    repository.write_documents("b.yaml", cpu_deployment(), limit_range())
+    repository.write_documents("a.yaml", "# the same\n" + cpu_deployment(), limit_range())
     cluster, messages = assemble_one(make_prod_spec())
     assert list_workloads(cluster) == ["default/api in a.yaml"]
     assert [obj.file for obj in cluster.get_scope("default").limit_ranges] == ["a.yaml"]
     assert messages == []
 
 
-def test_conflicting_workloads_are_all_evaluated(repository, assemble_one, deployment):
-    repository.write_documents("a.yaml", deployment(cpu="1"))
-    repository.write_documents("b.yaml", deployment(cpu="2"))
+def test_conflicting_workloads_are_all_evaluated(repository, assemble_one):
+    repository.write_documents("a.yaml", cpu_deployment(cpu="1"))
+    repository.write_documents("b.yaml", cpu_deployment(cpu="2"))
     cluster, messages = assemble_one(make_prod_spec())
     assert list_workloads(cluster) == ["default/api in a.yaml", "default/api in b.yaml"]
     assert messages == [
@@ -253,7 +252,7 @@ def test_last_conflicting_limit_range_wins(repository, assemble_one, limit_range
     assert "the last one applies" in message
 
 
-def test_generated_names_never_collide(repository, assemble_one, deployment):
+def test_generated_names_never_collide(repository, assemble_one):
     job = "{apiVersion: batch/v1, kind: Job, metadata: {generateName: a-}, spec: {parallelism: %s}}"
     repository.write_documents("a.yaml", job % 1 + "\n", job % 1 + "\n", job % 2)
     cluster, messages = assemble_one(make_prod_spec())
@@ -269,19 +268,19 @@ def test_namespaces_keep_their_labels(repository, assemble_one):
 
 
 @pytest.mark.usefixtures("unrendered")
-def test_kustomized_workload_is_tagged(repository, assemble_one, deployment):
+def test_kustomized_workload_is_tagged(repository, assemble_one):
     repository.write_documents("kustomization.yaml", "resources: [a.yaml]")
-    repository.write_documents("a.yaml", deployment())
-    repository.write_documents("b/b.yaml", deployment("b"))
+    repository.write_documents("a.yaml", cpu_deployment())
+    repository.write_documents("b/b.yaml", cpu_deployment("b"))
     assert [workload.tags for workload in assemble_one(make_prod_spec())[0].workloads] == [
         (KUSTOMIZED,),
         (),
     ]
 
 
-def test_objects_are_in_file_order(repository, assemble_one, deployment, limit_range):
+def test_objects_are_in_file_order(repository, assemble_one, limit_range):
     repository.write_documents("a.yaml", limit_range())
-    repository.write_documents("b.yaml", deployment())
+    repository.write_documents("b.yaml", cpu_deployment())
     repository.write_documents("c.yaml", limit_range("c"))
     objects = assemble_one(make_prod_spec())[0].objects
     assert [(obj.kind, obj.file) for obj in objects] == [
@@ -296,8 +295,8 @@ def test_cluster_without_files_is_empty(repository, assemble_one):
     assert (cluster.workloads, messages) == ((), [])
 
 
-def test_inventory_lists_non_workloads(repository, deployment, limit_range):
+def test_inventory_lists_non_workloads(repository, limit_range):
     default = "{apiVersion: kubeflow.org/v1alpha1, kind: PodDefault, spec: {sidecars: []}}"
-    repository.write_documents("a.yaml", deployment(), limit_range(), default)
+    repository.write_documents("a.yaml", cpu_deployment(), limit_range(), default)
     inventory = repository.build_inventory()
     assert [obj.kind for obj in inventory.non_workloads] == ["LimitRange", "PodDefault"]

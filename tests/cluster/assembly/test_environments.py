@@ -6,6 +6,7 @@ from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.core.findings import OBJECT
 from qoslint.renderers.options import ChartEnvironment
 from qoslint.renderers.records import HelmParameter
+from tests.cluster.builders import cpu_deployment
 
 DEPLOYMENT = """\
 apiVersion: apps/v1
@@ -44,13 +45,13 @@ def write_chart(repository):
 
 
 @pytest.fixture
-def write_overlays(repository, deployment):
+def write_overlays(repository):
     """Return a function that writes a base with a CPU request per overlay."""
 
     def write(directory, **cpus):
         name = directory.rpartition("/")[2]
         repository.write_documents(f"{directory}/base/kustomization.yaml", "resources: [d.yaml]\n")
-        repository.write_documents(f"{directory}/base/d.yaml", deployment(name, cpu="9"))
+        repository.write_documents(f"{directory}/base/d.yaml", cpu_deployment(name, cpu="9"))
         for environment, cpu in cpus.items():
             patch = (
                 f"resources: [../../base]\npatches:\n- target: {{kind: Deployment}}\n  patch: |\n"
@@ -105,12 +106,10 @@ def test_two_apps_with_two_environments_make_two_clusters(
 
 
 @pytest.mark.slow
-def test_limit_range_applies_to_environment_in_its_path(
-    repository, write_chart, deployment, limit_range
-):
+def test_limit_range_applies_to_environment_in_its_path(repository, write_chart, limit_range):
     write_chart("charts/web", staging=1, prod=2)
     repository.write_documents("platform/prod/limits.yaml", limit_range(namespace="default"))
-    repository.write_documents("platform/everywhere.yaml", deployment("agent"))
+    repository.write_documents("platform/everywhere.yaml", cpu_deployment("agent"))
     clusters, _ = repository.assemble()
     ranges = {
         name: len(cluster.get_scope("default").limit_ranges) for name, cluster in clusters.items()
@@ -209,10 +208,10 @@ def test_declared_cluster_uses_environment_with_its_name(repository, write_chart
 
 
 @pytest.mark.slow
-def test_chart_outside_paths_contributes_only_its_environment(repository, write_chart, deployment):
+def test_chart_outside_paths_contributes_only_its_environment(repository, write_chart):
     write_chart("charts/web", staging=1, prod=2)
-    repository.write_documents("charts/web/more/plain.yaml", deployment("plain"))
-    repository.write_documents("clusters/prod/api.yaml", deployment("api", cpu="3"))
+    repository.write_documents("charts/web/more/plain.yaml", cpu_deployment("plain"))
+    repository.write_documents("clusters/prod/api.yaml", cpu_deployment("api", cpu="3"))
     clusters, _ = repository.assemble(make_prod_spec("clusters/prod", charts=("charts/web",)))
     assert get_requests_by_cluster(clusters) == {"prod": {"api": "3", "web": "2"}}
 
@@ -265,19 +264,19 @@ def test_excludes_disruption_budgets_of_other_environments(repository, write_cha
 # Standard input.
 
 
-def test_stdin_replaces_object_with_same_name(repository, deployment):
-    repository.write_documents("a.yaml", deployment(cpu="1"), deployment("other", cpu="1"))
-    repository.stdin = deployment(cpu="2").encode()
+def test_stdin_replaces_object_with_same_name(repository):
+    repository.write_documents("a.yaml", cpu_deployment(cpu="1"), cpu_deployment("other", cpu="1"))
+    repository.stdin = cpu_deployment(cpu="2").encode()
     for spec in (ClusterSpec(complete=False, declared=False), make_prod_spec("a.yaml")):
         clusters, notices = repository.assemble(spec, paths=["<stdin>", "."])
         assert get_requests_by_cluster(clusters) == {spec.name: {"api": "2", "other": "1"}}
         assert notices == ()
 
 
-def test_stdin_belongs_to_every_declared_cluster(repository, deployment):
-    repository.write_documents("a/a.yaml", deployment("a"))
-    repository.write_documents("b/b.yaml", deployment("b"))
-    repository.stdin = deployment("c").encode()
+def test_stdin_belongs_to_every_declared_cluster(repository):
+    repository.write_documents("a/a.yaml", cpu_deployment("a"))
+    repository.write_documents("b/b.yaml", cpu_deployment("b"))
+    repository.stdin = cpu_deployment("c").encode()
     specs = [ClusterSpec(name=name, paths=(name,)) for name in ("a", "b")]
     clusters, _ = repository.assemble(*specs, paths=["<stdin>", "."])
     assert {
@@ -289,28 +288,28 @@ def test_stdin_belongs_to_every_declared_cluster(repository, deployment):
     }
 
 
-def test_limit_range_without_namespace_applies_to_stdin(repository, deployment, limit_range):
+def test_limit_range_without_namespace_applies_to_stdin(repository, limit_range):
     repository.write_documents("platform/limits.yaml", limit_range())
-    repository.stdin = deployment().encode()
+    repository.stdin = cpu_deployment().encode()
     clusters, _ = repository.assemble(paths=["<stdin>", "platform"])
     (workload,) = clusters["default"].workloads
     assert len(clusters["default"].get_object_scope(workload.object).limit_ranges) == 1
 
 
 @pytest.mark.parametrize("named", ["<stdin>", "kustomization.yaml"])
-def test_file_cannot_impersonate_stdin(repository, deployment, named):
+def test_file_cannot_impersonate_stdin(repository, named):
     if named == "<stdin>":
-        repository.write_documents(named, deployment("file"))
+        repository.write_documents(named, cpu_deployment("file"))
     else:
         repository.write_documents(named, "resources: ['<stdin>']")
-    repository.stdin = deployment("piped").encode()
+    repository.stdin = cpu_deployment("piped").encode()
     discovery = repository.discover("<stdin>", ".")
     assert [item.data["metadata"]["name"] for item in discovery.documents][:1] == ["piped"]
     assert discovery.read[0] == "<stdin>"
 
 
-def test_stdin_is_not_rendered_in_chart_repository(repository, write_chart, deployment):
+def test_stdin_is_not_rendered_in_chart_repository(repository, write_chart):
     write_chart(".", prod=1)
-    repository.stdin = deployment("piped").encode()
+    repository.stdin = cpu_deployment("piped").encode()
     discovery = repository.discover("<stdin>")
     assert (len(discovery.plan.targets), discovery.read) == (0, ("<stdin>",))

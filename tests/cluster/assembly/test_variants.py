@@ -7,7 +7,8 @@ import pytest
 from qoslint.cluster.assembly.cluster import _ObjectFinder
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.source.document import Route
-from tests.usage.snapshot.builders import deployment
+from tests.builders import deployment
+from tests.cluster.builders import cpu_deployment
 
 
 @pytest.mark.parametrize(
@@ -71,41 +72,37 @@ def find_reach(repository):
         ("team/l.yaml", None, "other/w.yaml", "maybe"),
     ],
 )
-def test_reach(
-    repository, deployment, limit_range, find_reach, limits, namespace, workload, expected
-):
+def test_reach(repository, limit_range, find_reach, limits, namespace, workload, expected):
     repository.write_documents(limits, limit_range(namespace=namespace))
-    repository.write_documents(workload, deployment(namespace=namespace))
+    repository.write_documents(workload, cpu_deployment(namespace=namespace))
     assert find_reach(workload) == expected
 
 
 @pytest.mark.parametrize(("cpu", "elsewhere"), [("2", "maybe"), ("1", "north/a.yaml")])
-def test_rivals_apply_in_their_targets(
-    repository, deployment, limit_range, find_reach, cpu, elsewhere
-):
-    repository.write_documents("north/a.yaml", limit_range(namespace="x"), deployment("n", "x"))
+def test_rivals_apply_in_their_targets(repository, limit_range, find_reach, cpu, elsewhere):
+    repository.write_documents("north/a.yaml", limit_range(namespace="x"), cpu_deployment("n", "x"))
     repository.write_documents(
-        "south/a.yaml", limit_range(namespace="x", cpu=cpu), deployment("s", "x")
+        "south/a.yaml", limit_range(namespace="x", cpu=cpu), cpu_deployment("s", "x")
     )
-    repository.write_documents("apps/w.yaml", deployment("w", "x"))
+    repository.write_documents("apps/w.yaml", cpu_deployment("w", "x"))
     assert find_reach("north/a.yaml") == "north/a.yaml"
     assert find_reach("south/a.yaml") == "south/a.yaml"
     assert find_reach("apps/w.yaml") == elsewhere
 
 
 @pytest.mark.parametrize("file", ["south/a.yaml", "prod/a.yaml"])
-def test_target_with_the_same_workload_is_an_alternative(
-    repository, deployment, limit_range, find_reach, file
-):
-    repository.write_documents("north/a.yaml", limit_range(namespace="x"), deployment("web", "x"))
-    repository.write_documents(file, deployment("web", "x"))
+def test_target_with_the_same_workload_is_an_alternative(repository, limit_range, find_reach, file):
+    repository.write_documents(
+        "north/a.yaml", limit_range(namespace="x"), cpu_deployment("web", "x")
+    )
+    repository.write_documents(file, cpu_deployment("web", "x"))
     assert find_reach(file) == "maybe"
 
 
-def test_variant_overrides_the_shared_definition(repository, deployment, limit_range, find_reach):
+def test_variant_overrides_the_shared_definition(repository, limit_range, find_reach):
     repository.write_documents("platform/l.yaml", limit_range(namespace="x"))
     repository.write_documents("platform/prod/l.yaml", limit_range(namespace="x", cpu="2"))
-    repository.write_documents("apps/prod/w.yaml", deployment("web", "x"))
+    repository.write_documents("apps/prod/w.yaml", cpu_deployment("web", "x"))
     assert find_reach("apps/prod/w.yaml") == "platform/prod/l.yaml"
 
 
@@ -119,13 +116,13 @@ def test_variant_overrides_the_shared_definition(repository, deployment, limit_r
     ],
 )
 def test_only_a_literal_namespace_leaves_a_chart(
-    repository, deployment, limit_range, find_reach, written, namespace, expected
+    repository, limit_range, find_reach, written, namespace, expected
 ):
     repository.write_documents("c/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}")
     repository.write_documents(
-        "c/templates/a.yaml", limit_range(namespace=written), deployment("own", written)
+        "c/templates/a.yaml", limit_range(namespace=written), cpu_deployment("own", written)
     )
-    repository.write_documents("apps/w.yaml", deployment("web", namespace))
+    repository.write_documents("apps/w.yaml", cpu_deployment("web", namespace))
     assert find_reach("c/Chart.yaml") == "c/Chart.yaml"
     assert find_reach("apps/w.yaml") == expected
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from qoslint.cluster.admission.pipeline import admit_workloads
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.k8s.api.pod import ContainerType
+from tests.cluster.builders import cpu_deployment
 from tests.cluster.mutation.conftest import (
     INJECTORS,
     enable_injector,
@@ -86,11 +87,8 @@ class TestAdmission:
         write_pod(**enable_injector("istio", "kubernetes.io/config.source: file"))
         assert not evaluate("istio").effective.injected_containers
 
-    def test_pod_template_is_injected(self, repository, deployment, evaluate):
-        text = deployment(namespace="shop").replace(
-            "metadata: {labels: {app: api}}",
-            "metadata: {labels: {app: api, sidecar.istio.io/inject: 'true'}}",
-        )
+    def test_pod_template_is_injected(self, repository, evaluate):
+        text = cpu_deployment(namespace="shop", labels="sidecar.istio.io/inject: 'true'")
         repository.write_documents("deployment.yaml", text)
         evaluated = evaluate("istio")
         assert ContainerType.INIT in {c.type for c in evaluated.effective.pod.init_containers}

@@ -6,7 +6,8 @@ from qoslint.cluster.nodes.placement import HOSTNAME_LABEL, explain_node_mismatc
 from qoslint.cluster.nodes.profile import parse_node_profile
 from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion
-from qoslint.k8s.api.pod import NodeSelectorRequirement, NodeSelectorTerm, Pod, Toleration
+from qoslint.k8s.api.pod import Pod, Toleration
+from tests.k8s.builders import make_affinity_pod
 
 REF = FieldRef(ObjectId("node.yaml", 0, ()), ())
 
@@ -14,14 +15,6 @@ REF = FieldRef(ObjectId("node.yaml", 0, ()), ())
 def make_profile(**data):
     data = {"name": "node-1", "capacity": {"memory": "16Gi"}, **data}
     return parse_node_profile(data, KubernetesVersion.parse("1.36"), REF)
-
-
-def make_affinity_pod(*expressions, fields=()):
-    terms = NodeSelectorTerm(
-        tuple(NodeSelectorRequirement(*requirement) for requirement in expressions),
-        tuple(NodeSelectorRequirement(*requirement) for requirement in fields),
-    )
-    return Pod((), required_node_affinity=(terms,))
 
 
 def test_unconstrained_pod_matches_any_node():

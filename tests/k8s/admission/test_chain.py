@@ -24,15 +24,11 @@ from qoslint.k8s.api.admission_outcome import (
 from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.workloads import decode_pod_spec
+from tests.builders import build_pod_spec
 
 CPU_AND_MEMORY = {"cpu": "1", "memory": "1Gi"}
 HIGH = {"metadata": {"name": "high"}, "value": 1000, "globalDefault": True}
 KATA = {"metadata": {"name": "kata"}, "handler": "h", "overhead": {"podFixed": {"cpu": "250m"}}}
-
-
-def make_pod_spec(container_resources=None, /, **fields):
-    container = {"name": "c", "image": "i", "resources": container_resources or {}}
-    return {"containers": [container], **fields}
 
 
 def admit_spec(spec, *, version="1.36", complete=True, metadata=(), **objects):
@@ -49,7 +45,7 @@ def admit_single(spec, **options):
 def test_changes_are_recorded_in_order_with_causes():
     item = {"type": "Container", "max": {"memory": "2Gi"}}
     outcome = admit_single(
-        make_pod_spec({"limits": {"cpu": "0.1m"}}, runtimeClassName="kata"),
+        build_pod_spec(limits={"cpu": "0.1m"}, runtimeClassName="kata"),
         limit_ranges=[{"metadata": {"name": "l"}, "spec": {"limits": [item]}}],
         priority_classes=[HIGH],
         runtime_classes=[KATA],
@@ -96,14 +92,14 @@ def test_changes_are_recorded_in_order_with_causes():
 def test_validation_rejects_request_above_defaulted_limit():
     item = {"type": "Container", "default": {"cpu": "1"}}
     outcome = admit_single(
-        make_pod_spec({"requests": {"cpu": "2"}}),
+        build_pod_spec(requests={"cpu": "2"}),
         limit_ranges=[{"metadata": {"name": "l"}, "spec": {"limits": [item]}}],
     )
     assert [rejection.stage for rejection in outcome.rejections] == [AdmissionStage.VALIDATION]
 
 
 def test_missing_class_is_rejected_in_complete_scope():
-    outcome = admit_single(make_pod_spec(priorityClassName="x"))
+    outcome = admit_single(build_pod_spec(priorityClassName="x"))
     assert outcome.rejections == (
         AdmissionRejection(
             AdmissionStage.PRIORITY,
@@ -120,9 +116,7 @@ def test_missing_class_is_rejected_in_complete_scope():
     [("priorityClassName", "PriorityClass"), ("runtimeClassName", "RuntimeClass")],
 )
 def test_missing_class_is_unknown_in_incomplete_scope(field, kind):
-    outcome = admit_single(
-        make_pod_spec({"limits": CPU_AND_MEMORY}, **{field: "x"}), complete=False
-    )
+    outcome = admit_single(build_pod_spec(limits=CPU_AND_MEMORY, **{field: "x"}), complete=False)
     assert outcome.unknowns == (UnknownDependency(kind, "x", (field,)),)
     assert outcome.admitted is None
     assert outcome.qos is QOSClass.GUARANTEED
@@ -130,31 +124,32 @@ def test_missing_class_is_unknown_in_incomplete_scope(field, kind):
 
 def test_pod_with_unknown_class_can_still_be_rejected():
     outcome = admit_single(
-        make_pod_spec({"limits": {"cpu": "-1"}}, priorityClassName="x"), complete=False
+        build_pod_spec(limits={"cpu": "-1"}, priorityClassName="x"), complete=False
     )
     assert outcome.admitted is False
 
 
 def test_overhead_with_unknown_runtime_class_is_not_rejected():
-    spec = make_pod_spec(runtimeClassName="x", overhead={"cpu": "1"})
+    spec = build_pod_spec(runtimeClassName="x", overhead={"cpu": "1"})
     assert admit_single(spec, complete=False).admitted is None
 
 
 def test_system_classes_exist_in_every_scope():
-    outcome = admit_single(make_pod_spec(priorityClassName="system-node-critical"))
+    outcome = admit_single(build_pod_spec(priorityClassName="system-node-critical"))
     assert outcome.pod.priority == 2000001000
 
 
 def test_lowest_global_default_wins():
     low = {"metadata": {"name": "low"}, "value": 1, "globalDefault": True}
     assert (
-        admit_single(make_pod_spec(), priority_classes=[HIGH, low]).pod.priority_class_name == "low"
+        admit_single(build_pod_spec(), priority_classes=[HIGH, low]).pod.priority_class_name
+        == "low"
     )
 
 
 def test_tied_global_defaults_give_separate_outcomes():
     twin = {**HIGH, "metadata": {"name": "twin"}, "preemptionPolicy": "Never"}
-    outcomes = admit_spec(make_pod_spec(), priority_classes=[HIGH, twin])
+    outcomes = admit_spec(build_pod_spec(), priority_classes=[HIGH, twin])
     assert [(o.pod.priority_class_name, o.global_default) for o in outcomes] == [
         ("high", 0),
         ("twin", 1),
@@ -164,7 +159,7 @@ def test_tied_global_defaults_give_separate_outcomes():
 def test_a_runtime_class_merges_its_node_selector_and_tolerations():
     toleration = {"key": "kata", "operator": "Exists"}
     scheduling = {"nodeSelector": {"kata": "yes"}, "tolerations": [toleration]}
-    spec = make_pod_spec(
+    spec = build_pod_spec(
         runtimeClassName="kata", nodeSelector={"disk": "ssd"}, tolerations=[toleration]
     )
     pod = admit_single(spec, runtime_classes=[KATA | {"scheduling": scheduling}]).pod
@@ -173,7 +168,7 @@ def test_a_runtime_class_merges_its_node_selector_and_tolerations():
 
 
 def test_rejects_node_selector_conflicting_with_runtime_class():
-    spec = make_pod_spec(runtimeClassName="kata", nodeSelector={"kata": "no"})
+    spec = build_pod_spec(runtimeClassName="kata", nodeSelector={"kata": "no"})
     scheduling = {"nodeSelector": {"kata": "yes"}}
     (rejection,) = admit_single(
         spec, runtime_classes=[KATA | {"scheduling": scheduling}]
@@ -193,8 +188,8 @@ def test_metadata_errors_apply_only_if_validation_is_reached():
             AdmissionStage.VALIDATION, "metadata.name: Required value", ("metadata", "name")
         ),
     )
-    assert admit_single(make_pod_spec(), metadata=bad).rejections == bad
-    outcome = admit_single(make_pod_spec(priorityClassName="x"), metadata=bad)
+    assert admit_single(build_pod_spec(), metadata=bad).rejections == bad
+    outcome = admit_single(build_pod_spec(priorityClassName="x"), metadata=bad)
     assert [rejection.stage for rejection in outcome.rejections] == [AdmissionStage.PRIORITY]
 
 
@@ -222,7 +217,7 @@ def format_pod_level_resources(outcome):
 )
 def test_pod_limits_default_to_container_totals_since_1_37(version, limits, qos):
     outcome = admit_single(
-        make_pod_spec({"limits": CPU_AND_MEMORY}, resources={"requests": CPU_AND_MEMORY}),
+        build_pod_spec(limits=CPU_AND_MEMORY, resources={"requests": CPU_AND_MEMORY}),
         version=version,
     )
     assert format_pod_level_resources(outcome) == {"requests": CPU_AND_MEMORY, "limits": limits}
@@ -233,7 +228,7 @@ def test_pod_limits_default_to_container_totals_since_1_37(version, limits, qos)
 def test_pod_level_defaults_include_limit_range_defaults_since_1_37(version, request_):
     item = {"type": "Container", "default": {"cpu": "1"}}
     outcome = admit_single(
-        make_pod_spec(resources={"limits": {"cpu": "2"}}),
+        build_pod_spec(resources={"limits": {"cpu": "2"}}),
         version=version,
         limit_ranges=[{"metadata": {"name": "l"}, "spec": {"limits": [item]}}],
     )
@@ -241,9 +236,8 @@ def test_pod_level_defaults_include_limit_range_defaults_since_1_37(version, req
 
 
 def test_pod_request_above_total_limits_raises_the_default_limit_in_1_37():
-    spec = make_pod_spec(
-        {"limits": {"cpu": "1", "memory": "2Gi"}},
-        resources={"requests": {"cpu": "2", "memory": "2Gi"}},
+    spec = build_pod_spec(
+        limits={"cpu": "1", "memory": "2Gi"}, resources={"requests": {"cpu": "2", "memory": "2Gi"}}
     )
     outcome = admit_single(spec, version="1.37")
     assert format_pod_level_resources(outcome)["limits"] == {"cpu": "2", "memory": "2Gi"}
@@ -257,7 +251,7 @@ def test_pod_request_above_total_limits_raises_the_default_limit_in_1_37():
 def test_a_pod_request_of_huge_pages_gets_a_limit_in_1_33_only(version, limits):
     pages = {"memory": "1Gi", "hugepages-2Mi": "4Mi"}
     scope = AdmissionScope(resolve_features(version, {"PodLevelResources": True}))
-    spec = make_pod_spec({"limits": pages}, resources={"requests": pages})
+    spec = build_pod_spec(limits=pages, resources={"requests": pages})
     (outcome,) = admit_pod(decode_pod_spec(spec), scope)
     assert format_pod_level_resources(outcome)["limits"] == limits
 
@@ -273,13 +267,13 @@ def test_a_pod_request_of_huge_pages_gets_a_limit_in_1_33_only(version, limits):
     ],
 )
 def test_container_restart_policy_depends_on_version(version, policy, rejected):
-    spec = make_pod_spec()
+    spec = build_pod_spec()
     spec["containers"][0]["restartPolicy"] = policy
     assert bool(admit_single(spec, version=version).rejections) is rejected
 
 
 def test_warns_about_fractional_bytes():
-    outcome = admit_single(make_pod_spec({"limits": {"memory": "400m"}}))
+    outcome = admit_single(build_pod_spec(limits={"memory": "400m"}))
     assert outcome.admitted
     texts = {warning.path[-2:]: warning.message for warning in get_admission_warnings(outcome)}
     assert texts["limits", "memory"] == (
@@ -300,7 +294,7 @@ def test_merged_limit_ranges_admit_the_same_pods():
         return decode_limit_range({"spec": {"limits": [item]}})
 
     for _ in range(1000):
-        pod = decode_pod_spec(make_pod_spec({"requests": draw(), "limits": draw()}))
+        pod = decode_pod_spec(build_pod_spec(requests=draw(), limits=draw()))
         ranges = draw_limit_range(), draw_limit_range()
         merged = merge_constraints(ranges)
         is_rejected = any(enforce_limit_ranges(pod, ranges, features))

@@ -14,7 +14,7 @@ BURSTABLE = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "2", "
 GUARANTEED = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "1", "memory": "1Gi"}}
 
 
-def make_pod(resources, init=None, **fields):
+def decode_resizable_pod(resources, init=None, **fields):
     policy = fields.pop("resizePolicy", [])
     spec = {
         "containers": [
@@ -36,7 +36,10 @@ def with_amounts(resources, **amounts):
 
 def test_accepts_increase_within_qos_class():
     assert (
-        get_resize_errors(make_pod(GUARANTEED), make_pod(with_amounts(GUARANTEED, memory="2Gi")))
+        get_resize_errors(
+            decode_resizable_pod(GUARANTEED),
+            decode_resizable_pod(with_amounts(GUARANTEED, memory="2Gi")),
+        )
         == []
     )
 
@@ -44,13 +47,20 @@ def test_accepts_increase_within_qos_class():
 def test_rejects_qos_class_change():
     more = {**GUARANTEED, "limits": {"cpu": "2", "memory": "1Gi"}}
     expected = ["Pod QOS Class may not change as a result of resizing"]
-    assert get_resize_errors(make_pod(GUARANTEED), make_pod(more)) == expected
-    assert get_resize_errors(make_pod({}), make_pod({"requests": {"memory": "1Gi"}})) == expected
+    assert (
+        get_resize_errors(decode_resizable_pod(GUARANTEED), decode_resizable_pod(more)) == expected
+    )
+    assert (
+        get_resize_errors(
+            decode_resizable_pod({}), decode_resizable_pod({"requests": {"memory": "1Gi"}})
+        )
+        == expected
+    )
 
 
 def test_rejects_removed_limit():
     bare = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "2"}}
-    assert get_resize_errors(make_pod(BURSTABLE), make_pod(bare)) == [
+    assert get_resize_errors(decode_resizable_pod(BURSTABLE), decode_resizable_pod(bare)) == [
         "resource limits cannot be removed"
     ]
 
@@ -58,8 +68,15 @@ def test_rejects_removed_limit():
 def test_only_cpu_and_memory_can_be_resized():
     disk = with_amounts(BURSTABLE, **{"ephemeral-storage": "1Gi"})
     expected = ["only cpu and memory resources are mutable"]
-    assert get_resize_errors(make_pod(BURSTABLE), make_pod(disk)) == expected
-    assert get_resize_errors(make_pod(BURSTABLE), make_pod(BURSTABLE, nodeName="n")) == expected
+    assert (
+        get_resize_errors(decode_resizable_pod(BURSTABLE), decode_resizable_pod(disk)) == expected
+    )
+    assert (
+        get_resize_errors(
+            decode_resizable_pod(BURSTABLE), decode_resizable_pod(BURSTABLE, nodeName="n")
+        )
+        == expected
+    )
 
 
 @pytest.mark.parametrize(
@@ -72,16 +89,21 @@ def test_only_cpu_and_memory_can_be_resized():
 )
 def test_a_lower_memory_limit_is_accepted_since_1_34(version, expected):
     lower = {**BURSTABLE, "limits": {"cpu": "2", "memory": "1536Mi"}}
-    assert get_resize_errors(make_pod(BURSTABLE), make_pod(lower), version) == expected
+    assert (
+        get_resize_errors(decode_resizable_pod(BURSTABLE), decode_resizable_pod(lower), version)
+        == expected
+    )
     assert [
         container.name
-        for container in find_lowered_memory_limits(make_pod(BURSTABLE), make_pod(lower))
+        for container in find_lowered_memory_limits(
+            decode_resizable_pod(BURSTABLE), decode_resizable_pod(lower)
+        )
     ] == ["app"]
 
 
 def test_init_containers_are_resized_since_1_36():
     more = with_amounts(GUARANTEED, cpu="2")
-    old, new = make_pod(GUARANTEED, GUARANTEED), make_pod(GUARANTEED, more)
+    old, new = decode_resizable_pod(GUARANTEED, GUARANTEED), decode_resizable_pod(GUARANTEED, more)
     assert get_resize_errors(old, new, "1.35") == [
         "Kubernetes 1.35 does not resize init containers"
     ]
@@ -89,36 +111,40 @@ def test_init_containers_are_resized_since_1_36():
 
 
 def test_windows_pods_and_static_pods_are_never_resized():
-    windows = make_pod(GUARANTEED, os={"name": "windows"})
+    windows = decode_resizable_pod(GUARANTEED, os={"name": "windows"})
     assert get_resize_errors(windows, windows) == ["windows pods cannot be resized"]
-    static = make_pod(GUARANTEED)._replace(static=True)
+    static = decode_resizable_pod(GUARANTEED)._replace(static=True)
     assert get_resize_errors(static, static) == ["static pods cannot be resized"]
 
 
 def test_restart_follows_resize_policy_of_changed_resource():
     policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
-    old = make_pod(GUARANTEED, resizePolicy=policy)
-    more_memory = make_pod(with_amounts(GUARANTEED, memory="2Gi"), resizePolicy=policy)
-    more_cpu = make_pod(with_amounts(GUARANTEED, cpu="2"), resizePolicy=policy)
+    old = decode_resizable_pod(GUARANTEED, resizePolicy=policy)
+    more_memory = decode_resizable_pod(with_amounts(GUARANTEED, memory="2Gi"), resizePolicy=policy)
+    more_cpu = decode_resizable_pod(with_amounts(GUARANTEED, cpu="2"), resizePolicy=policy)
     assert [container.name for container in find_restarted_containers(old, more_memory)] == ["app"]
     assert [*find_restarted_containers(old, more_cpu)] == []
 
 
 def test_adding_a_memory_limit_needs_a_restart_policy_in_1_33():
     requests = {"requests": BURSTABLE["requests"]}
-    assert get_resize_errors(make_pod(requests), make_pod(BURSTABLE), "1.33") == [
-        "memory limits cannot be added unless resizePolicy is RestartContainer"
-    ]
-    assert get_resize_errors(make_pod(requests), make_pod(BURSTABLE), "1.34") == []
+    assert get_resize_errors(
+        decode_resizable_pod(requests), decode_resizable_pod(BURSTABLE), "1.33"
+    ) == ["memory limits cannot be added unless resizePolicy is RestartContainer"]
+    assert (
+        get_resize_errors(decode_resizable_pod(requests), decode_resizable_pod(BURSTABLE), "1.34")
+        == []
+    )
     policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
-    old, new = (make_pod(block, resizePolicy=policy) for block in (requests, BURSTABLE))
+    old, new = (decode_resizable_pod(block, resizePolicy=policy) for block in (requests, BURSTABLE))
     assert get_resize_errors(old, new, "1.33") == []
 
 
 def test_pod_level_resources_block_container_resize_without_the_feature_gate():
-    budget = make_pod(BURSTABLE).containers[0].resources
+    budget = decode_resizable_pod(BURSTABLE).containers[0].resources
     old, new = (
-        make_pod({"requests": {"cpu": cpu}})._replace(resources=budget) for cpu in ("1m", "2m")
+        decode_resizable_pod({"requests": {"cpu": cpu}})._replace(resources=budget)
+        for cpu in ("1m", "2m")
     )
     assert get_resize_errors(old, new, "1.34") == [
         "pods with pod-level resources cannot be resized"
@@ -129,7 +155,7 @@ def test_pod_level_resources_block_container_resize_without_the_feature_gate():
 def test_equal_quantities_in_another_notation_are_unchanged():
     policy = [{"resourceName": "memory", "restartPolicy": "RestartContainer"}]
     old, new = (
-        make_pod(block, block, resizePolicy=policy)
+        decode_resizable_pod(block, block, resizePolicy=policy)
         for size in ("1Gi", "1073741824")
         for block in [{"requests": {"memory": size, "ephemeral-storage": size}}]
     )

@@ -9,19 +9,13 @@ from qoslint.k8s.admission.scope import load_scope
 from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionStage
 from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.workloads import decode_pod_spec
+from tests.builders import build_containers, build_pod_spec
 
 CPU_AND_MEMORY = {"cpu": "1", "memory": "1Gi"}
 
 
 def make_quota(hard, **spec):
     return {"metadata": {"name": "q"}, "spec": {"hard": hard, **spec}}
-
-
-def make_pod_spec(*blocks, **fields):
-    containers = [
-        {"name": f"c{n}", "image": "i", "resources": block} for n, block in enumerate(blocks)
-    ]
-    return {"containers": containers, **fields}
 
 
 def get_rejections(spec, *quotas, version="1.36", **objects):
@@ -37,7 +31,9 @@ def get_messages(spec, *quotas, **options):
 
 
 def test_every_container_must_declare_tracked_resources():
-    spec = make_pod_spec({"requests": {"cpu": "1"}}, {}, {"limits": {"memory": "1Gi"}})
+    spec = build_pod_spec(
+        *build_containers({"requests": {"cpu": "1"}}, {}, {"limits": {"memory": "1Gi"}})
+    )
     assert get_messages(spec, make_quota({"cpu": "9", "limits.memory": "9Gi", "pods": "9"})) == [
         "failed quota: q: must specify cpu for: c1,c2; limits.memory for: c0,c1"
     ]
@@ -45,7 +41,7 @@ def test_every_container_must_declare_tracked_resources():
 
 def test_init_containers_count_as_well():
     init = [{"name": "i0", "image": "i"}]
-    spec = make_pod_spec({"requests": {"cpu": "1"}}, initContainers=init)
+    spec = build_pod_spec(*build_containers({"requests": {"cpu": "1"}}), initContainers=init)
     (rejection,) = get_rejections(spec, make_quota({"requests.cpu": "9"}))
     assert rejection.message == "failed quota: q: must specify requests.cpu for: i0"
     assert rejection.path == ("initContainers", 0, "resources", "requests", "cpu")
@@ -57,28 +53,28 @@ def test_init_containers_count_as_well():
     ["ephemeral-storage", "requests.example.com/gpu", "hugepages-2Mi", "pods", "count/pods"],
 )
 def test_only_cpu_and_memory_are_required(key):
-    assert get_messages(make_pod_spec({}), make_quota({key: "1"})) == []
+    assert get_messages(build_pod_spec(), make_quota({key: "1"})) == []
 
 
 def test_an_explicit_zero_satisfies_a_quota():
-    assert get_messages(make_pod_spec({"requests": {"cpu": "0"}}), make_quota({"cpu": "1"})) == []
+    assert get_messages(build_pod_spec(requests={"cpu": "0"}), make_quota({"cpu": "1"})) == []
 
 
 def test_limit_range_defaults_satisfy_quota():
     item = {"type": "Container", "default": CPU_AND_MEMORY}
     limits = [{"metadata": {"name": "l"}, "spec": {"limits": [item]}}]
     quota = make_quota({"cpu": "2", "limits.memory": "2Gi"})
-    assert get_messages(make_pod_spec({}), quota, limit_ranges=limits) == []
+    assert get_messages(build_pod_spec(), quota, limit_ranges=limits) == []
 
 
 @pytest.mark.parametrize(("version", "rejected"), [("1.33", True), ("1.34", False)])
 def test_pod_level_resources_exempt_containers(version, rejected):
-    spec = make_pod_spec({}, resources={"requests": CPU_AND_MEMORY, "limits": CPU_AND_MEMORY})
+    spec = build_pod_spec(resources={"requests": CPU_AND_MEMORY, "limits": CPU_AND_MEMORY})
     assert bool(get_messages(spec, make_quota({"cpu": "2"}), version=version)) is rejected
 
 
 def test_rejects_pod_that_alone_exceeds_quota():
-    spec = make_pod_spec({"requests": {"cpu": "3"}}, {"requests": {"cpu": "2"}})
+    spec = build_pod_spec(*build_containers({"requests": {"cpu": "3"}}, {"requests": {"cpu": "2"}}))
     (rejection,) = get_rejections(spec, make_quota({"requests.cpu": "4", "pods": "9"}))
     assert rejection.message == (
         "exceeded quota: q, requested: requests.cpu=5, used: requests.cpu=0, "
@@ -89,14 +85,14 @@ def test_rejects_pod_that_alone_exceeds_quota():
 
 def test_overhead_counts_towards_a_quota():
     kata = {"metadata": {"name": "kata"}, "handler": "h", "overhead": {"podFixed": {"cpu": "1"}}}
-    spec = make_pod_spec({"requests": {"cpu": "1"}}, runtimeClassName="kata")
+    spec = build_pod_spec(requests={"cpu": "1"}, runtimeClassName="kata")
     assert get_messages(spec, make_quota({"cpu": "1"}), runtime_classes=[kata]) == [
         "exceeded quota: q, requested: cpu=2, used: cpu=0, limited: cpu=1"
     ]
 
 
 def test_zero_pod_quota_rejects_every_pod():
-    assert get_messages(make_pod_spec({}), make_quota({"pods": "0"})) == [
+    assert get_messages(build_pod_spec(), make_quota({"pods": "0"})) == [
         "exceeded quota: q, requested: pods=1, used: pods=0, limited: pods=0"
     ]
 
@@ -137,7 +133,7 @@ def make_scope_selector(**requirement):
     ],
 )
 def test_quota_applies_only_to_pods_in_scope(scope, fields, matches):
-    spec = make_pod_spec({}, **fields)
+    spec = build_pod_spec(**fields)
     rejected = get_messages(spec, make_quota({"pods": "0"}, **scope), priority_classes=HIGH)
     assert bool(rejected) is matches
 
@@ -185,5 +181,5 @@ def test_volume_scope_applies_only_to_claims_since_1_33(version, key, expected):
 
 def test_only_the_exceeded_quota_of_several_rejects():
     quotas = [make_quota({"cpu": "9"}), make_quota({"cpu": "500m"}), make_quota({"cpu": "2"})]
-    (rejection,) = get_rejections(make_pod_spec({"requests": {"cpu": "1"}}), *quotas)
+    (rejection,) = get_rejections(build_pod_spec(requests={"cpu": "1"}), *quotas)
     assert rejection.message.endswith("limited: cpu=500m")

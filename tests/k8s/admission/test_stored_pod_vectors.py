@@ -38,7 +38,7 @@ def test_upstream_test_pods_match_kubernetes(vectors):
             for container, kind in zip(named, types, strict=False)
         ]
         stored = {**spec, "containers": containers, "podResources": spec.get("resources")}
-        return {"ok": True, **evaluate_pod(row, build_pod(stored, {}), vectors.features)}
+        return {"ok": True, **evaluate_pod(row, parse_stored_pod(stored, {}), vectors.features)}
 
     vectors.check(evaluate)
 
@@ -61,7 +61,7 @@ def make_stored_pod_evaluator(features: Features):
         if not out.get("accepted"):
             return None
         metadata = row["in"].get("pod", {}).get("metadata", {})
-        actual = evaluate_pod(row, build_pod(out, metadata.get("annotations", {})), features)
+        actual = evaluate_pod(row, parse_stored_pod(out, metadata.get("annotations", {})), features)
         for container, stored in zip(actual["containers"], out["containers"], strict=True):
             if "resizePolicy" in stored:  # copied; affects no result
                 container["resizePolicy"] = stored["resizePolicy"]
@@ -74,7 +74,7 @@ def get_init_type(container):
     return "sidecar" if container.get("restartPolicy") == "Always" else "init"
 
 
-def build_pod(stored: dict[str, Any], annotations: dict[str, str]) -> Pod:
+def parse_stored_pod(stored: dict[str, Any], annotations: dict[str, str]) -> Pod:
     containers = [
         Container(c["name"], ContainerType(c["kind"]), parse_resources(c))
         for c in stored["containers"]

@@ -7,10 +7,7 @@ import pytest
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.pod import NO_RESOURCES, ContainerType, Pod, Resources
 from qoslint.k8s.api.workloads import decode_pod_spec
-
-
-def make_pod_spec(**container):
-    return {"containers": [{"name": "c", "image": "i", **container}]}
+from tests.builders import build_container, build_pod_spec
 
 
 @pytest.mark.parametrize(
@@ -20,27 +17,27 @@ def make_pod_spec(**container):
         ({"containers": {}}, ("containers",), "'containers' must be a list, not a mapping."),
         ({"containers": ["c"]}, ("containers", 0), "Item 0 of 'containers' must be a mapping, "),
         (
-            make_pod_spec(name=1),
+            build_pod_spec(build_container(name=1)),
             ("containers", 0, "name"),
             "'name' must be a string, not a number.",
         ),
         (
-            make_pod_spec(resources=[]),
+            build_pod_spec(build_container(resources=[])),
             ("containers", 0, "resources"),
             "'resources' must be a mapping, not ",
         ),
         (
-            make_pod_spec(resources={"limits": {"cpu": "1 core"}}),
+            build_pod_spec(build_container(resources={"limits": {"cpu": "1 core"}})),
             ("containers", 0, "resources", "limits", "cpu"),
             "quantities must match the regular expression",
         ),
         (
-            make_pod_spec(resources={"limits": {"cpu": {}}}),
+            build_pod_spec(build_container(resources={"limits": {"cpu": {}}})),
             ("containers", 0, "resources", "limits", "cpu"),
             "quantities must match the regular expression",
         ),
         (
-            make_pod_spec(resources={"requests": {"memory": True}}),
+            build_pod_spec(build_container(resources={"requests": {"memory": True}})),
             ("containers", 0, "resources", "requests", "memory"),
             "quantities must match the regular expression",
         ),
@@ -76,7 +73,7 @@ def test_null_is_the_same_as_absent():
 
 
 def test_a_null_quantity_is_zero():
-    pod = decode_pod_spec(make_pod_spec(resources={"limits": {"cpu": None}}))
+    pod = decode_pod_spec(build_pod_spec(build_container(resources={"limits": {"cpu": None}})))
     assert pod.containers[0].resources.limits["cpu"].nanos == 0
 
 
@@ -111,8 +108,8 @@ def test_unmodeled_fields_are_ignored():
 
 
 def test_unmodeled_fields_do_not_affect_equality():
-    assert decode_pod_spec(make_pod_spec(command=["a"])) == decode_pod_spec(
-        make_pod_spec(command=["b"])
+    assert decode_pod_spec(build_pod_spec(build_container(command=["a"]))) == decode_pod_spec(
+        build_pod_spec(build_container(command=["b"]))
     )
 
 

@@ -2,16 +2,11 @@
 
 import pytest
 
-from qoslint.k8s.api.pod import NodeSelectorRequirement, NodeSelectorTerm, Pod
+from qoslint.k8s.api.pod import Pod
 from qoslint.k8s.api.scheduling import find_unmatched_node_selector, matches_required_affinity
+from tests.k8s.builders import make_affinity_pod
 
 LABELS = {"zone": "a", "disk": "ssd", "cores": "8", "odd": "8x"}
-
-
-def make_pod(*expressions, fields=()):
-    requirements = tuple(NodeSelectorRequirement(*requirement) for requirement in expressions)
-    field_requirements = tuple(NodeSelectorRequirement(*requirement) for requirement in fields)
-    return Pod((), required_node_affinity=(NodeSelectorTerm(requirements, field_requirements),))
 
 
 def matches_node(pod):
@@ -52,24 +47,25 @@ def test_node_selector_requires_every_label():
     ],
 )
 def test_requirement_operators_match_scheduler(requirement, expected):
-    assert matches_node(make_pod(requirement)) is expected
+    assert matches_node(make_affinity_pod(requirement)) is expected
 
 
 def test_all_requirements_of_any_term_must_match():
     same_zone, other_zone = ("zone", "In", ("a",)), ("zone", "In", ("b",))
-    assert not matches_node(make_pod(same_zone, other_zone))
+    assert not matches_node(make_affinity_pod(same_zone, other_zone))
     either = (
-        make_pod(other_zone).required_node_affinity + make_pod(same_zone).required_node_affinity
+        make_affinity_pod(other_zone).required_node_affinity
+        + make_affinity_pod(same_zone).required_node_affinity
     )
     assert matches_node(Pod((), required_node_affinity=either))
 
 
 def test_match_fields_selects_node_name():
-    assert matches_node(make_pod(fields=[("metadata.name", "In", ("n1",))]))
-    assert not matches_node(make_pod(fields=[("metadata.name", "In", ("n2",))]))
+    assert matches_node(make_affinity_pod(fields=[("metadata.name", "In", ("n1",))]))
+    assert not matches_node(make_affinity_pod(fields=[("metadata.name", "In", ("n2",))]))
 
 
 def test_empty_affinity_matches_no_node():
     assert matches_node(Pod(()))
     assert not matches_node(Pod((), required_node_affinity=()))
-    assert not matches_node(make_pod())
+    assert not matches_node(make_affinity_pod())

@@ -22,7 +22,7 @@ def make_memory_list(text):
     return ResourceList({} if text is None else {"memory": parse_quantity(text)})
 
 
-def make_pod(containers, inits, overhead, pod_level):
+def parse_memory_requests(containers, inits, overhead, pod_level):
     """Build a pod; in `inits`, `4` is a regular init container and `S4` a sidecar."""
     return Pod(
         tuple(
@@ -56,7 +56,7 @@ def make_init_container(text):
 def test_requests_count_sidecars_overhead_and_the_pod_level_block_by_version(
     containers, inits, overhead, pod_level, scheduler, since_34, until_33
 ):
-    pod = make_pod(containers, inits, overhead, pod_level)
+    pod = parse_memory_requests(containers, inits, overhead, pod_level)
     assert pod_requests(pod, resolve_features("1.36"))["memory"].value() == scheduler
     assert compute_eviction_requests(pod, resolve_features("1.34"))["memory"].value() == since_34
     assert compute_eviction_requests(pod, resolve_features("1.33"))["memory"].value() == until_33
@@ -94,7 +94,7 @@ def test_a_pod_without_requests_still_reserves_its_overhead():
     ],
 )
 def test_peak_containers_sum_to_aggregate_request(containers, inits, running):
-    pod = make_pod(containers, inits, None, None)
+    pod = parse_memory_requests(containers, inits, None, None)
     peak_containers = find_peak_containers(pod, "memory", attrgetter("requests"))
     assert [item.resources.requests["memory"].value() for item in peak_containers] == [
         int(amount) for amount in running.split()

@@ -40,7 +40,7 @@ def make_resource_list(**texts):
     )
 
 
-def make_pod(memory=0, request="0", priority=0, *, adj=500):
+def simulated_pod(memory=0, request="0", priority=0, *, adj=500):
     """Build a one-container pod; usage is bytes or a ramp."""
     container = Container("c", resources=Resources(make_resource_list(memory=request)))
     return SimulatedPod(
@@ -90,14 +90,18 @@ HARD = make_threshold(Signal.MEMORY, "100Mi")
 
 @pytest.mark.parametrize(("reclaim", "expected"), [(None, [(0, 0)]), ("150Mi", [(0, 0), (1, 1)])])
 def test_minimum_reclaim_evicts_another_pod(reclaim, expected):
-    pods = [make_pod(100 * MI), make_pod(100 * MI, "10Mi"), make_pod(750 * MI, "750Mi")]
+    pods = [
+        simulated_pod(100 * MI),
+        simulated_pod(100 * MI, "10Mi"),
+        simulated_pod(750 * MI, "750Mi"),
+    ]
     hard = make_threshold(Signal.MEMORY, "100Mi", reclaim=reclaim)
     assert list_evictions(simulate(SimulatedNode(GI), pods, make_config(hard), 40)) == expected
 
 
 def test_soft_threshold_sets_condition_then_evicts_after_grace_period():
     soft = make_threshold(Signal.MEMORY, "200Mi", grace=30)
-    steps = list(simulate(SimulatedNode(GI), [make_pod(900 * MI)], make_config(soft), 40))
+    steps = list(simulate(SimulatedNode(GI), [simulated_pod(900 * MI)], make_config(soft), 40))
     assert {step.result.conditions for step in steps} == {(NodeCondition.MEMORY_PRESSURE,)}
     assert list_evictions(steps) == [(30, 0)]
 
@@ -106,19 +110,21 @@ def test_soft_grace_period_restarts_after_recovery():
     dips = UsageRamp(900 * MI, 500 * MI, 400 * MI, start_second=10)
     rises = UsageRamp(0, 400 * MI, 400 * MI, start_second=25)
     soft = make_threshold(Signal.MEMORY, "200Mi", grace=30)
-    steps = simulate(SimulatedNode(GI), [make_pod(dips), make_pod(rises)], make_config(soft), 60)
+    steps = simulate(
+        SimulatedNode(GI), [simulated_pod(dips), simulated_pod(rises)], make_config(soft), 60
+    )
     assert [second for second, _ in list_evictions(steps)] == [60]
 
 
 def test_the_condition_stays_for_the_transition_period():
     short = make_config(HARD, pressure_transition_period=15 * SECOND)
-    steps = simulate(SimulatedNode(GI), [make_pod(950 * MI)], short, 30)
+    steps = simulate(SimulatedNode(GI), [simulated_pod(950 * MI)], short, 30)
     assert [len(step.result.conditions) for step in steps] == [1, 1, 1, 0]
 
 
 def test_oom_kill_can_occur_during_grace_period():
     soft = make_threshold(Signal.MEMORY, "200Mi", grace=10)
-    growing = make_pod(UsageRamp(900 * MI, 2 * GI, 6 * MI), adj=900)
+    growing = simulated_pod(UsageRamp(900 * MI, 2 * GI, 6 * MI), adj=900)
     config = make_config(soft, max_pod_grace_period_seconds=120)
     steps = list(
         simulate(SimulatedNode(GI), [growing], config, 100, Timing(uses_grace_period=True))
@@ -130,10 +136,10 @@ def test_oom_kill_can_occur_during_grace_period():
 def test_pods_can_fill_their_cgroup_while_the_node_has_memory_left():
     node = SimulatedNode(2 * GI, kubepods_limit=GI, daemons=make_daemons(MI))
     allocatable = make_threshold(Signal.ALLOCATABLE_MEMORY, "100Mi")
-    (step,) = simulate(node, [make_pod(950 * MI)], make_config(allocatable, HARD), 0)
+    (step,) = simulate(node, [simulated_pod(950 * MI)], make_config(allocatable, HARD), 0)
     assert [item.threshold for item in step.result.reclaims] == [allocatable]
     full = SimulatedNode(2 * GI, kubepods_limit=GI, daemons=make_daemons(1100 * MI))
-    (step,) = simulate(full, [make_pod(900 * MI)], make_config(allocatable, HARD), 0)
+    (step,) = simulate(full, [simulated_pod(900 * MI)], make_config(allocatable, HARD), 0)
     assert [item.threshold for item in step.result.reclaims] == [HARD]
 
 
@@ -144,7 +150,10 @@ def test_kubepods_oom_kill_excludes_daemons():
         daemons=(SimulatedDaemon("daemons", constant_usage(2 * GI), 1000),),
     )
     (kill,) = simulate(
-        node, [make_pod(600 * MI, adj=900), make_pod(500 * MI, adj=999)], make_config(HARD), 0
+        node,
+        [simulated_pod(600 * MI, adj=900), simulated_pod(500 * MI, adj=999)],
+        make_config(HARD),
+        0,
     )
     assert (kill.scope, kill.used, kill.limit) == (OOMScope.KUBEPODS, 1100 * MI, GI)
     assert [suspect.pod for suspect in kill.candidates] == [1, 0]
@@ -154,7 +163,10 @@ def test_missing_memory_threshold_leads_to_oom_kill():
     """As on k3s, which sets `imagefs.available` and `nodefs.available` alone."""
     k3s = make_config(make_threshold(Signal.NODEFS, "50Mi"), make_threshold(Signal.IMAGEFS, "50Mi"))
     node = SimulatedNode(GI, daemons=make_daemons(100 * MI))
-    pods = [make_pod(UsageRamp(100 * MI, GI, 10 * MI), adj=3), make_pod(100 * MI, adj=1000)]
+    pods = [
+        simulated_pod(UsageRamp(100 * MI, GI, 10 * MI), adj=3),
+        simulated_pod(100 * MI, adj=1000),
+    ]
     steps = list(simulate(node, pods, k3s, 100))
     assert not any(step.result.conditions for step in steps[:-1])
     assert list_evictions(steps) == [(73, "kernel", "c", 1)]
@@ -162,9 +174,9 @@ def test_missing_memory_threshold_leads_to_oom_kill():
 
 def test_critical_pods_are_never_evicted():
     pods = [
-        make_pod(100 * MI),
-        make_pod(900 * MI, priority=CRITICAL),
-        make_pod(20 * MI, "20Mi", CRITICAL),
+        simulated_pod(100 * MI),
+        simulated_pod(900 * MI, priority=CRITICAL),
+        simulated_pod(20 * MI, "20Mi", CRITICAL),
     ]
     first, second = simulate(
         SimulatedNode(GI), pods, make_config(make_threshold(Signal.MEMORY, "150Mi")), 1
@@ -189,7 +201,7 @@ def test_sidecar_request_is_not_summed_until_1_33(version, victim):
             SimulatedContainer("s", 500, constant_usage(350 * MI)),
         ),
     )
-    other = make_pod(200 * MI, "100Mi", priority=10)
+    other = simulated_pod(200 * MI, "100Mi", priority=10)
     (step,) = simulate(
         SimulatedNode(GI), [with_sidecar, other], make_config(HARD, version=version), 0
     )
@@ -202,12 +214,12 @@ API, INGRESS, BATCH, METRICS, REDIS, SHIPPER = range(6)
 def simulate_example_node(target, per_second=MI, api_priority=0, begins=1):
     """Simulate a 6756 MiB node: 6 GiB allocatable, 512 MiB of daemons, a 100Mi threshold."""
     pods = [
-        make_pod(900 * MI, "1Gi", api_priority, adj=-997),
-        make_pod(780 * MI, "256Mi", 1000, adj=963),
-        make_pod(1600 * MI, "2Gi", -100, adj=697),
-        make_pod(400 * MI, "512Mi", 500, adj=925),
-        make_pod(1342 * MI, "2Gi", 1000, adj=-997),
-        make_pod(300 * MI, adj=1000),
+        simulated_pod(900 * MI, "1Gi", api_priority, adj=-997),
+        simulated_pod(780 * MI, "256Mi", 1000, adj=963),
+        simulated_pod(1600 * MI, "2Gi", -100, adj=697),
+        simulated_pod(400 * MI, "512Mi", 500, adj=925),
+        simulated_pod(1342 * MI, "2Gi", 1000, adj=-997),
+        simulated_pod(300 * MI, adj=1000),
     ]
     system = UsageRamp(512 * MI, target * MI, per_second, begins)
     return simulate(
@@ -259,7 +271,7 @@ def race_eviction_and_oom(initial_free, per_second, threshold):
     used = GI // 4
     daemons = SimulatedDaemon("daemons", UsageRamp(GI - used - initial_free, 2 * GI, per_second))
     node = SimulatedNode(GI, daemons=(daemons,))
-    steps = iter(simulate(node, [make_pod(used)], make_config(threshold), 1000))
+    steps = iter(simulate(node, [simulated_pod(used)], make_config(threshold), 1000))
     for step in steps:
         if isinstance(step, OOMKill):
             return step
@@ -300,7 +312,11 @@ def test_a_soft_eviction_may_give_more_grace_than_a_hard_one(max_grace, grace):
 
 
 def test_the_kernel_kills_until_the_rest_fits():
-    pods = [make_pod(300 * MI, adj=1000), make_pod(200 * MI, adj=900), make_pod(100 * MI, adj=800)]
+    pods = [
+        simulated_pod(300 * MI, adj=1000),
+        simulated_pod(200 * MI, adj=900),
+        simulated_pod(100 * MI, adj=800),
+    ]
     daemons = SimulatedDaemon("daemons", UsageRamp(400 * MI, 924 * MI, 524 * MI), -999)
     *_, kill = simulate(SimulatedNode(GI, daemons=(daemons,)), pods, make_config(), 1)
     assert isinstance(kill, OOMKill)
@@ -325,7 +341,7 @@ def test_container_over_its_limit_restarts_with_growing_delay():
 @pytest.mark.parametrize(("restart_policy", "evicted"), [("Always", [0, 1]), ("Never", [1])])
 def test_pod_in_back_off_is_evicted_first_but_a_failed_one_is_gone(restart_policy, evicted):
     node = SimulatedNode(GI, daemons=make_daemons(UsageRamp(0, 700 * MI, 700 * MI, 25)))
-    pods = [make_limited_pod(restart_policy), make_pod(250 * MI)]
+    pods = [make_limited_pod(restart_policy), simulated_pod(250 * MI)]
     run = simulate_node(node, pods, make_config(HARD), 60)
     assert [step.evicted[0].pod for step in run.evictions] == evicted
 
@@ -341,7 +357,7 @@ def test_pod_level_limit_kills_the_largest_container():
 
 
 def test_node_fills_up_before_a_limit_that_it_cannot_provide():
-    pod = make_pod(UsageRamp(0, 8 * GI, 8 * GI))
+    pod = simulated_pod(UsageRamp(0, 8 * GI, 8 * GI))
     pod = pod._replace(containers=(pod.containers[0]._replace(limit=2 * GI),))
     (kill,) = simulate_node(SimulatedNode(GI), [pod], make_config(HARD), 5).kills
     assert kill.scope is OOMScope.NODE
@@ -349,7 +365,7 @@ def test_node_fills_up_before_a_limit_that_it_cannot_provide():
 
 @pytest.mark.parametrize(("stop_seconds", "times"), [(1, [0, 1, 2]), (10, [0, 10, 20])])
 def test_next_pass_follows_as_soon_as_the_victim_is_gone(stop_seconds, times):
-    pods = [make_pod(size * MI) for size in (30, 20, 10, 5)]
+    pods = [simulated_pod(size * MI) for size in (30, 20, 10, 5)]
     node = SimulatedNode(GI, daemons=make_daemons(915 * MI))
     run = simulate_node(node, pods, make_config(HARD), 60, Timing(stop_seconds=stop_seconds))
     assert [step.second for step in run.evictions] == times

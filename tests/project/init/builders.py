@@ -4,25 +4,15 @@ from qoslint.config.file import parse_config_text
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import ProjectInputs
 from qoslint.project.plugin_loader import load_builtin_plugins
+from tests.builders import format_container, format_memory, format_workload
 
 BUILTIN_PLUGINS = load_builtin_plugins()
 
 
-def deployment(name, namespace="shop", memory="64Mi", labels=""):
-    return f"""\
-apiVersion: apps/v1
-kind: Deployment
-metadata: {{name: "{name}"{namespace and f", namespace: {namespace}"}}}
-spec:
-  selector: {{matchLabels: {{app: "{name}"}}}}
-  template:
-    metadata: {{labels: {{app: "{name}"{labels}}}}}
-    spec:
-      containers:
-        - name: app
-          image: "registry.example/{name}:1"
-          resources: {{requests: {{memory: {memory}}}, limits: {{memory: 256Mi}}}}
-"""
+def limited_deployment(name, namespace="shop", memory="64Mi", labels=""):
+    """Return a Deployment that requests `memory`, and has a limit of 256Mi."""
+    container = format_container(format_memory(memory, "256Mi"))
+    return format_workload(f'"{name}"', container, namespace=namespace, labels=labels)
 
 
 def limit_range(namespace="namespace: shop"):
@@ -72,7 +62,7 @@ patches:
 
 
 def chart(directory, **values):
-    template = deployment("{{ .Chart.Name }}", "", "{{ .Values.memory }}")
+    template = limited_deployment("{{ .Chart.Name }}", "", "{{ .Values.memory }}")
     return {
         f"{directory}/Chart.yaml": f"apiVersion: v2\nname: {directory}\nversion: 1.0.0\n",
         f"{directory}/templates/web.yaml": template,
@@ -83,7 +73,7 @@ def chart(directory, **values):
 
 def overlays(**namespace):
     return {
-        "web/base/web.yaml": deployment("web", **namespace),
+        "web/base/web.yaml": limited_deployment("web", **namespace),
         "web/base/kustomization.yaml": kustomization("web.yaml"),
         "web/overlays/staging/kustomization.yaml": kustomization("../../base"),
         "web/overlays/prod/kustomization.yaml": kustomization("../../base", memory="128Mi"),

@@ -18,10 +18,10 @@ from qoslint.source.document import load_yaml
 from tests.project.init.builders import (
     application,
     chart,
-    deployment,
     flux_kustomization,
     kustomization,
     limit_range,
+    limited_deployment,
     make_config,
     overlays,
 )
@@ -66,29 +66,29 @@ REPOSITORIES = {
         "clusters/eu/apps/web.yaml": application("web", "apps/web/eu"),
         "clusters/us/root.yaml": application("root", "clusters/us/apps"),
         "clusters/us/apps/web.yaml": application("web", "apps/web/us"),
-        "apps/web/eu/web.yaml": deployment("web"),
-        "apps/web/us/web.yaml": deployment("web", memory="128Mi"),
+        "apps/web/eu/web.yaml": limited_deployment("web"),
+        "apps/web/us/web.yaml": limited_deployment("web", memory="128Mi"),
     },
     "destinations": {
         "argo/eu/web.yaml": application("web-eu", "apps/web/eu", "name: eu"),
         "argo/us.yaml": application("web-us", "apps/web/us", 'server: "https://us.example:6443"'),
-        "apps/web/eu/web.yaml": deployment("web"),
-        "apps/web/us/web.yaml": deployment("web", memory="128Mi"),
-        "tools/debug.yaml": deployment("debug"),
+        "apps/web/eu/web.yaml": limited_deployment("web"),
+        "apps/web/us/web.yaml": limited_deployment("web", memory="128Mi"),
+        "tools/debug.yaml": limited_deployment("debug"),
     },
     "destinations-of-one-root": {
         "argo/root.yaml": application("root", "argo/apps"),
         "argo/apps/web-eu.yaml": application("web-eu", "apps/web/eu", "name: eu"),
         "argo/apps/web-us.yaml": application("web-us", "apps/web/us", "name: us"),
-        "apps/web/eu/web.yaml": deployment("web"),
-        "apps/web/us/web.yaml": deployment("web", memory="128Mi"),
+        "apps/web/eu/web.yaml": limited_deployment("web"),
+        "apps/web/us/web.yaml": limited_deployment("web", memory="128Mi"),
     },
     "flux": {
         "clusters/prod/flux-system/sync.yaml": flux_bootstrap("clusters/prod"),
         "clusters/prod/web.yaml": flux_kustomization("web", "apps/prod"),
         "clusters/dev/flux-system/sync.yaml": flux_bootstrap("clusters/dev"),
         "clusters/dev/web.yaml": flux_kustomization("web", "apps/dev"),
-        "apps/base/web.yaml": deployment("web"),
+        "apps/base/web.yaml": limited_deployment("web"),
         "apps/base/kustomization.yaml": kustomization("web.yaml"),
         "apps/prod/kustomization.yaml": kustomization("../base", memory="128Mi"),
         "apps/dev/kustomization.yaml": kustomization("../base"),
@@ -96,26 +96,26 @@ REPOSITORIES = {
     # Hints that match one cluster by name, apply to all, or cannot be assigned.
     "flux-and-machines": {
         "clusters/prod/flux-system/sync.yaml": flux_bootstrap("clusters/prod"),
-        "clusters/prod/api.yaml": deployment("api"),
+        "clusters/prod/api.yaml": limited_deployment("api"),
         "clusters/dev/flux-system/sync.yaml": flux_bootstrap("clusters/dev"),
-        "clusters/dev/api.yaml": deployment("api", memory="32Mi"),
+        "clusters/dev/api.yaml": limited_deployment("api", memory="32Mi"),
         "exported/prod.yaml": exported_limit_range("shop"),
         "exported/limits.yaml": exported_limit_range("batch"),
         "infra/prod.yaml": CLUSTER,
         "infra/dev/talconfig.yaml": "kubernetesVersion: v1.35.2\n",
         "infra/shared.yaml": "name: shared\ncapacity: {memory: 4Gi}\n",
     },
-    "overlays": {**overlays(), "monitoring/agent.yaml": deployment("agent", "monitoring")},
+    "overlays": {**overlays(), "monitoring/agent.yaml": limited_deployment("agent", "monitoring")},
     "plain": {
-        "k8s/api.yaml": deployment("api"),
+        "k8s/api.yaml": limited_deployment("api"),
         "k8s/limits.yaml": limit_range(),
-        "k8s/web.yaml": deployment("web"),
+        "k8s/web.yaml": limited_deployment("web"),
     },
     # The LimitRange applies in one directory but not in the other.
     "plain-without-namespaces": {
-        "api/api.yaml": deployment("api", ""),
+        "api/api.yaml": limited_deployment("api", ""),
         "web/limits.yaml": limit_range("labels: {}"),
-        "web/web.yaml": deployment("web", ""),
+        "web/web.yaml": limited_deployment("web", ""),
     },
     "chart": chart(
         "web", **{"values-prod.yaml": "memory: 128Mi\n", "values-staging.yaml": "memory: 96Mi\n"}
@@ -132,12 +132,12 @@ REPOSITORIES = {
         **chart("web", **{"values-prod.yaml": "memory: 128Mi\n", "values-small.yaml": "a: 1\n"}),
         # These values fail to render.
         **chart("old", **{"values-prod.yaml": "memory: [\n", "values-staging.yaml": "a: 1\n"}),
-        "platform/agent.yaml": deployment("agent", "monitoring"),
+        "platform/agent.yaml": limited_deployment("agent", "monitoring"),
     },
     "machines": {
         "infra/cluster.yaml": CLUSTER,
         "exported/limits.yaml": exported_limit_range("shop"),
-        "k8s/web.yaml": deployment("web", labels=', sidecar.istio.io/inject: "true"'),
+        "k8s/web.yaml": limited_deployment("web", labels='sidecar.istio.io/inject: "true"'),
     },
     "old": {
         "talos/controlplane.yaml": """\
@@ -146,7 +146,7 @@ REPOSITORIES = {
                 image: ghcr.io/siderolabs/kubelet:v1.29.4
                 extraConfig: {maxPods: 200}
             """,
-        "k8s/web.yaml": deployment("web"),
+        "k8s/web.yaml": limited_deployment("web"),
     },
     "empty": {"README.md": "Nothing.\n"},
 }

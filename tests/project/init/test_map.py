@@ -9,10 +9,10 @@ from qoslint.source.document import load_yaml
 from tests.project.init.builders import (
     application,
     chart,
-    deployment,
     flux_kustomization,
     kustomization,
     limit_range,
+    limited_deployment,
     make_config,
     overlays,
 )
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 STRICT = limit_range().replace("default: {memory: 1Gi}", "max: {memory: 128Mi}")
 """Rejects every pod of `deployment` in its cluster."""
 TERRAFORM = 'resource "helm_release" "web" {\n  chart = "./web"\n  set {\n    name = "x"\n  }\n}\n'
-UNSIZED = deployment("job", "").replace(", limits: {memory: 256Mi}", "")
+UNSIZED = limited_deployment("job", "").replace(", limits: {memory: 256Mi}", "")
 LAYOUTS = {
     "shared context": {**overlays(), "platform/limits.yaml": STRICT},
     "context without a namespace": {
@@ -34,7 +34,7 @@ LAYOUTS = {
         **overlays(),
         "clusters/prod/all.yaml": flux_kustomization("platform", "platform"),
         "platform/limits.yaml": STRICT,
-        "platform/agent.yaml": deployment("agent", "monitoring"),
+        "platform/agent.yaml": limited_deployment("agent", "monitoring"),
     },
     "hub and environments": {
         "argo/platform.yaml": application("platform", "platform"),
@@ -47,7 +47,11 @@ LAYOUTS = {
         **chart("web", **{"values-prod.yaml": "memory: 1Gi\n"}),
         "main.tf": TERRAFORM,
     },
-    "examples": {**overlays(), "examples/pod.yaml": deployment("demo"), "a.yaml": deployment("a")},
+    "examples": {
+        **overlays(),
+        "examples/pod.yaml": limited_deployment("demo"),
+        "a.yaml": limited_deployment("a"),
+    },
     "broken overlay": {**overlays(), "old/kustomization.yaml": "patches: [{patch: '[]'}]"},
 }
 
@@ -100,7 +104,11 @@ def test_doubtful_entry_is_commented_out_with_its_reason(repository, layout, lin
 
 
 def test_warning_about_another_variant_comments_out_only_the_two_entries(repository):
-    files = {**overlays(), "platform/prod/limits.yaml": STRICT, "api/api.yaml": deployment("api")}
+    files = {
+        **overlays(),
+        "platform/prod/limits.yaml": STRICT,
+        "api/api.yaml": limited_deployment("api"),
+    }
     clusters = load_yaml(write_config(repository, files))["clusters"]
     assert [item["name"] for item in clusters if "paths" in item] == ["staging"]
     assert "QOS216" in {finding.rule for finding in repository.check().findings}
@@ -118,12 +126,15 @@ def test_moving_a_path_corrects_the_guess(repository):
 
 
 def test_new_applications_are_found(repository):
-    files = {"deploy/prod/web/web.yaml": deployment("web"), "deploy/dev/a.yaml": deployment("a")}
+    files = {
+        "deploy/prod/web/web.yaml": limited_deployment("web"),
+        "deploy/dev/a.yaml": limited_deployment("a"),
+    }
     write_config(repository, files)
     repository.write(
         {
-            "deploy/prod/api/api.yaml": deployment("api"),
-            "db/overlays/prod/db.yaml": deployment("db"),
+            "deploy/prod/api/api.yaml": limited_deployment("api"),
+            "db/overlays/prod/db.yaml": limited_deployment("db"),
             "db/overlays/prod/kustomization.yaml": kustomization("db.yaml"),
         }
     )
@@ -141,16 +152,16 @@ def test_new_component_joins_its_cluster(repository, run_clusters):
         repository,
         component("flux-system", "")
         | component("policy", STRICT)
-        | {"k8s/manual/job.yaml": deployment("job", "lab")},
+        | {"k8s/manual/job.yaml": limited_deployment("job", "lab")},
     )
     assert run_clusters(repository)["flux-system"] is False
-    repository.write(component("web", deployment("web")))
+    repository.write(component("web", limited_deployment("web")))
     assert list_pods(repository)["flux-system", "web"] == "rejected"
     assert run_clusters(repository)["flux-system"] is True
 
 
 def test_path_of_a_leftover_has_nothing_that_is_deployed(repository):
-    files = {f"apps/{name}/a.yaml": deployment(name) for name in ("web", "a", "b")}
+    files = {f"apps/{name}/a.yaml": limited_deployment(name) for name in ("web", "a", "b")}
     text = write_config(repository, {"argo/web.yaml": application("web", "apps/web"), **files})
     assert "#   - apps/a\n    #   - apps/b\n" in text
 
@@ -159,9 +170,9 @@ def test_path_of_a_leftover_has_nothing_that_is_deployed(repository):
     ("file", "text", "rule"),
     [
         ("platform/shop.yaml", STRICT, "QOS203"),
-        ("api/api.yaml", deployment("api", "lab"), "QOS203"),
-        ("api/production/api.yaml", deployment("api", "lab"), "QOS203"),
-        ("api/qa/api.yaml", deployment("api", "lab"), "QOS203"),
+        ("api/api.yaml", limited_deployment("api", "lab"), "QOS203"),
+        ("api/production/api.yaml", limited_deployment("api", "lab"), "QOS203"),
+        ("api/qa/api.yaml", limited_deployment("api", "lab"), "QOS203"),
         ("policy/shop.yaml", STRICT, "QOS216"),
         ("policy/qa/shop.yaml", STRICT, None),
     ],
@@ -175,7 +186,7 @@ def test_map_hides_no_later_rejection(repository, file, text, rule):
 
 def test_workload_outside_all_paths_is_still_checked(repository):
     write_config(repository, overlays())
-    repository.write({"api/api.yaml": deployment("api", memory="1Gi")})
+    repository.write({"api/api.yaml": limited_deployment("api", memory="1Gi")})
     assert list_pods(repository)["standalone", "api"] == "rejected"
 
 
@@ -205,8 +216,8 @@ def test_moved_leftover_joins_what_gitops_deploys(repository, cluster, others):
         },
         "in-cluster": {"argo/platform.yaml": application("platform", "platform")},
     }
-    files = {"platform/limits.yaml": STRICT, "platform/web.yaml": deployment("web")}
-    repository.write({**deployers[cluster], **files, "manual/job.yaml": deployment("job")})
+    files = {"platform/limits.yaml": STRICT, "platform/web.yaml": limited_deployment("web")}
+    repository.write({**deployers[cluster], **files, "manual/job.yaml": limited_deployment("job")})
     config = f"clusters: [{{name: {cluster}, paths: [manual]}}{others}]"
     repository.write({".qoslint.yaml": config})
     assert list_pods(repository) == {(cluster, "web"): "rejected", (cluster, "job"): "rejected"}
@@ -214,8 +225,10 @@ def test_moved_leftover_joins_what_gitops_deploys(repository, cluster, others):
 
 @pytest.mark.parametrize("directory", ["manual", "manual/qa"])
 def test_leftover_keeps_its_external_priority_class(repository, directory):
-    job = deployment("job").replace("containers:", "priorityClassName: ext\n      containers:")
-    files = {"argo/web.yaml": application("web", "web"), "web/web.yaml": deployment("web")}
+    job = limited_deployment("job").replace(
+        "containers:", "priorityClassName: ext\n      containers:"
+    )
+    files = {"argo/web.yaml": application("web", "web"), "web/web.yaml": limited_deployment("web")}
     before = describe(repository.write({**files, f"{directory}/job.yaml": job}))
     write_config(repository, {})
     assert describe(repository) == before
@@ -228,7 +241,7 @@ def test_version_goes_to_the_cluster_that_deploys_its_source(repository):
         "argo/b.yaml": application("b", "web", "name: prod"),
         "argo/system.yaml": application("system", "system", "name: prod"),
         "system/eks.yaml": eksctl + "metadata: {name: main, version: '1.33'}\n",
-        "web/web.yaml": deployment("web"),
+        "web/web.yaml": limited_deployment("web"),
     }
     clusters = load_yaml(write_config(repository, files))["clusters"]
     versions = {item["name"]: item.get("kubernetes") for item in clusters}

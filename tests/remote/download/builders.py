@@ -2,17 +2,11 @@
 
 import subprocess
 
+from tests.builders import pod
 from tests.remote.download.servers import pack
 
 GUARANTEED = "{limits: {cpu: 1, memory: 1Gi}}"
 BURSTABLE = "{limits: {memory: 1Gi}}"
-
-
-def pod(name, resources="{}"):
-    return (
-        f"apiVersion: v1\nkind: Pod\nmetadata:\n  name: {name}\nspec:\n  containers:\n"
-        f"    - name: app\n      image: app:1\n      resources: {resources}\n"
-    )
 
 
 def chart_files(version="1.0.0", resources="{}", name="web"):

@@ -49,7 +49,7 @@ def pack(files):
     return gzip.compress(buffer.getvalue(), mtime=0)
 
 
-def build_manifest(content, types):
+def build_oci_manifest(content, types):
     config, layer = (
         {"mediaType": media_type, "digest": digest(blob), "size": len(blob)}
         for media_type, blob in zip(types, (b"{}", content), strict=True)
@@ -201,7 +201,7 @@ class Registry:
 
     def push(self, name, tag, content, types=CHART_TYPES):
         """Upload an artifact, and return the digest of its manifest."""
-        base, manifest = f"https://{self.host}/v2/{name}", build_manifest(content, types)
+        base, manifest = f"https://{self.host}/v2/{name}", build_oci_manifest(content, types)
         with requests.Session() as session:
             session.auth, session.verify = (USER, PASSWORD), self._certificate
             session.trust_env = False

@@ -10,7 +10,8 @@ import pytest
 
 from qoslint.remote.download import policy
 from qoslint.remote.download.http import find_proxies
-from tests.remote.download.builders import GUARANTEED, application, chart, deploy, pod, run_hook
+from tests.builders import pod
+from tests.remote.download.builders import GUARANTEED, application, chart, deploy, run_hook
 from tests.remote.download.servers import PASSWORD, USER, Registry, WebServer, digest
 
 pytestmark = pytest.mark.slow

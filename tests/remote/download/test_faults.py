@@ -10,7 +10,8 @@ import pytest
 
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download import git, http, policy
-from tests.remote.download.builders import application, chart, pod
+from tests.builders import pod
+from tests.remote.download.builders import application, chart
 from tests.remote.download.servers import (
     FLUX_TYPES,
     LOGIN,

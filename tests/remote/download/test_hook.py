@@ -4,7 +4,8 @@ import time
 
 import pytest
 
-from tests.remote.download.builders import BURSTABLE, chart, chart_files, deploy, pod, run_hook
+from tests.builders import pod
+from tests.remote.download.builders import BURSTABLE, chart, chart_files, deploy, run_hook
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow

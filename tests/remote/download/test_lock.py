@@ -7,8 +7,9 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from tests.builders import pod
 from tests.project.builders import manifest
-from tests.remote.download.builders import GUARANTEED, application, chart, pod
+from tests.remote.download.builders import GUARANTEED, application, chart
 from tests.remote.download.servers import FLUX_TYPES, digest, pack
 
 

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from tests.remote.download.builders import BURSTABLE, GUARANTEED, chart, pod
+from tests.builders import pod
+from tests.remote.download.builders import BURSTABLE, GUARANTEED, chart
 
 pytestmark = pytest.mark.slow
 MISPLACED = f"resources: {GUARANTEED}\n"

@@ -15,12 +15,12 @@ from tests.remote.download.servers import (
     CHART_TYPES,
     FLUX_TYPES,
     LOGIN,
-    build_manifest,
+    build_oci_manifest,
     digest,
     pack,
 )
 
-MANIFEST = build_manifest(chart(), CHART_TYPES)
+MANIFEST = build_oci_manifest(chart(), CHART_TYPES)
 BLOB = f"/v2/web/blobs/{digest(chart())}"
 
 

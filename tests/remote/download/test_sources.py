@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from tests.builders import deployment, pod
 from tests.remote.download.builders import (
     BURSTABLE,
     GUARANTEED,
@@ -15,11 +16,10 @@ from tests.remote.download.builders import (
     chart_spec,
     flux_kustomization,
     flux_source,
-    pod,
     release,
 )
 from tests.remote.download.servers import FLUX_TYPES, pack
-from tests.usage.snapshot.builders import PEAK, deployment, snapshot
+from tests.usage.snapshot.builders import PEAK, snapshot
 
 RULES = "best-effort-pod,QOS901,QOS902"
 CHART_REF = "chartRef: {kind: OCIRepository, name: src}"

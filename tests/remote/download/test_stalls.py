@@ -18,7 +18,8 @@ from qoslint.remote.download.transfers import Supervisor, Transfer, get_progress
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.store import FetchFailure
 from qoslint.remote.waiting import WaitingBudget
-from tests.remote.download.builders import application, chart, deploy, pod, run_hook
+from tests.builders import pod
+from tests.remote.download.builders import application, chart, deploy, run_hook
 
 pytestmark = pytest.mark.slow
 TIMEOUT = 0.5

@@ -8,7 +8,8 @@ import pytest
 
 from qoslint.renderers.helm.renderers import build_helm_request
 from qoslint.renderers.helm.sourcemap import trials
-from tests.remote.download.builders import application, chart_files, pod
+from tests.builders import pod
+from tests.remote.download.builders import application, chart_files
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow

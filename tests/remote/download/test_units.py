@@ -13,7 +13,8 @@ from qoslint.remote.options import FetchOptions
 from qoslint.remote.references import build_argocd_source, parse_kustomize_url
 from qoslint.remote.store import SourceStore
 from qoslint.source.remote import RemoteSource, split_mount
-from tests.remote.download.builders import application, pod
+from tests.builders import pod
+from tests.remote.download.builders import application
 from tests.remote.download.servers import pack
 
 

@@ -5,6 +5,7 @@ import os
 
 import pytest
 
+from tests.builders import pod
 from tests.programs import require_program
 from tests.remote.download.builders import (
     BURSTABLE,
@@ -13,7 +14,6 @@ from tests.remote.download.builders import (
     argo_object,
     chart,
     chart_files,
-    pod,
 )
 from tests.remote.download.servers import LOGIN, PASSWORD
 

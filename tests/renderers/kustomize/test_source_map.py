@@ -26,7 +26,7 @@ from qoslint.renderers.kustomize.sourcemap.locations import (
 from qoslint.renderers.records import DocumentOrigin, Overlay
 from qoslint.source.document import LocationQuery, Source, parse_documents, parse_valid_documents
 from qoslint.source.locations import locate_queries
-from tests.usage.snapshot.builders import deployment
+from tests.builders import deployment
 
 pytestmark = pytest.mark.slow
 

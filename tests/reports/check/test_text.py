@@ -13,7 +13,7 @@ def render_lines(report, texts, style=PLAIN_STYLE):
     return render_report("text", report, texts, style).splitlines()
 
 
-def make_pod(name, **scores):
+def make_pod_summary(name, **scores):
     return PodSummary(
         "prod",
         "shop",
@@ -82,8 +82,8 @@ def test_conclusion_counts_severities(report, texts):
 
 
 def test_verbose_output_lists_every_pod(report, texts):
-    pods = [make_pod(f"p{n}", n1=[("x", n), ("y", -1)]) for n in range(30)]
-    pods.append(replace(make_pod("a"), status="rejected", reason="over quota"))
+    pods = [make_pod_summary(f"p{n}", n1=[("x", n), ("y", -1)]) for n in range(30)]
+    pods.append(replace(make_pod_summary("a"), status="rejected", reason="over quota"))
     report = replace(report, pods=tuple(pods))
     rows = [" ".join(line.split()) for line in render_lines(report, texts, Style(verbosity=1))]
     assert "prod shop/Deployment/p29 Burstable 0 oom_score_adj 29 on n1" in rows
@@ -137,7 +137,7 @@ def test_huge_names_are_truncated(report, texts, format_name):
     report = replace(
         report,
         findings=(finding,),
-        pods=(make_pod(huge_name, **{huge_name: [(huge_name, 3)]}),),
+        pods=(make_pod_summary(huge_name, **{huge_name: [(huge_name, 3)]}),),
         notices=(replace(report.notices[0], message=huge_name),),
         failed_checks=(huge_name,),
     )

@@ -21,6 +21,7 @@ from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.reports.explain.guaranteed import propose_guaranteed_edits
 from qoslint.usage.measurements import NO_MEASUREMENTS
+from tests.builders import build_object
 
 NAMESPACES = 12
 PODS = 240
@@ -149,12 +150,7 @@ def generate_pod(rng, number):
     if rng.random() < 0.25:
         spec["resources"] = generate_resources(rng, ("cpu", "memory"))
     namespace = f"n{rng.randrange(NAMESPACES)}"
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": f"p{number}", "namespace": namespace},
-        "spec": spec,
-    }
+    return build_object("Pod", f"p{number}", namespace, spec=spec)
 
 
 def generate_container(rng, name):
@@ -189,14 +185,11 @@ def generate_scope(rng, namespace):
             item["max"] = {"cpu": "2", "memory": "2Gi"}
         if rng.random() < 0.2:
             item["maxLimitRequestRatio"] = {"cpu": "4"}
-        yield make_object("LimitRange", namespace, f"l{number}", {"limits": [item]})
+        yield build_object("LimitRange", f"l{number}", namespace, spec={"limits": [item]})
     if rng.random() < 0.2:
         bounds = {"type": "Pod", "max": {"memory": "2Gi"}}
-        yield make_object("LimitRange", namespace, "pods", {"limits": [bounds]})
+        yield build_object("LimitRange", "pods", namespace, spec={"limits": [bounds]})
     if rng.random() < 0.2:
-        yield make_object("ResourceQuota", namespace, "quota", {"hard": {"requests.cpu": "2"}})
-
-
-def make_object(kind, namespace, name, spec):
-    metadata = {"name": name, "namespace": namespace}
-    return {"apiVersion": "v1", "kind": kind, "metadata": metadata, "spec": spec}
+        yield build_object(
+            "ResourceQuota", "quota", namespace, spec={"hard": {"requests.cpu": "2"}}
+        )

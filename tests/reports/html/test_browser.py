@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 import qoslint
+from tests.builders import deployment, pod
 from tests.programs import require_variable
-from tests.remote.download.builders import pod
-from tests.usage.snapshot.builders import autoscaler, deployment, memory
+from tests.usage.snapshot.builders import autoscaler, memory
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,8 @@ import re
 
 import pytest
 
-from tests.usage.snapshot.builders import build_object, deployment, limit_range, memory, snapshot
+from tests.builders import build_object, deployment
+from tests.usage.snapshot.builders import limit_range, memory, snapshot
 
 TARGET = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
 PODS = [f"web-7d9c6b5f48-4xk2{letter}" for letter in "bcdf"]

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
+from tests.builders import build_object, deployment
 from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
 from tests.remote.download.builders import application, chart_spec, flux_source, release
-from tests.usage.snapshot.builders import build_object, deployment
 
 KINDS = {
     "HorizontalPodAutoscaler": ("autoscaling/v2", "scaleTargetRef"),
@@ -25,9 +25,8 @@ def scaler(name="web", kind="HorizontalPodAutoscaler", namespace="shop", target=
     return f"---\n{json.dumps(obj)}\n"
 
 
-def workload(name="web", kind="Deployment", namespace="shop"):
-    text = deployment(name, SIZE, namespace, kind=kind)
-    return text.replace("apps/v1", "argoproj.io/v1alpha1") if kind == "Rollout" else text
+def scale_target(name="web", **options):
+    return deployment(name, SIZE, **options)
 
 
 def custom(kind, name="web", version="example.com/v1"):
@@ -46,7 +45,7 @@ def find(repository, *paths):
     ("kind", "other"), [*zip(KINDS, ["StatefulSet", "DaemonSet", "Rollout"], strict=True)]
 )
 def test_workload_of_another_kind(repository, kind, other):
-    repository.write({"a.yaml": workload(kind=other)})
+    repository.write({"a.yaml": scale_target(kind=other)})
     repository.write({"b/b.yaml": scaler(kind=kind)}).commit()
 
     [finding] = find(repository)
@@ -59,10 +58,10 @@ def test_workload_of_another_kind(repository, kind, other):
 @pytest.mark.parametrize(
     "text",
     [
-        workload() + workload(kind="StatefulSet"),
-        workload("api"),
-        workload(kind="StatefulSet", namespace="other"),
-        workload(kind="Job").replace("apps/v1", "batch/v1"),
+        scale_target() + scale_target(kind="StatefulSet"),
+        scale_target("api"),
+        scale_target(kind="StatefulSet", namespace="other"),
+        scale_target(kind="Job"),
         custom("RabbitmqCluster", version="rabbitmq.com/v1beta1"),
     ],
     ids=["both kinds", "no release", "other namespace", "job", "operator"],
@@ -79,22 +78,26 @@ REMOTE = flux_source("HelmRepository", "https://charts.example")
 @pytest.mark.parametrize(
     ("text", "others", "advice"),
     [
-        (workload("db") + workload("web-server") + MONITOR, {}, "set `name: web-server`"),
+        (scale_target("db") + scale_target("web-server") + MONITOR, {}, "set `name: web-server`"),
         (
-            workload("webs", kind="StatefulSet") + workload("web-frontend") + MONITOR,
+            scale_target("webs", kind="StatefulSet") + scale_target("web-frontend") + MONITOR,
             {},
             "set `name: web-frontend`",
         ),
-        (workload(namespace="other"), {}, "Move the autoscaler"),
-        (workload().replace("  namespace: shop\n", ""), {}, None),
-        (workload("api", namespace="other"), {}, None),
-        (workload("${NAME}"), {}, None),
-        (workload("api") + custom("Database", "db"), {}, None),
-        (workload("api") + REMOTE + release(*chart_spec("1.0.0")), {}, None),
-        (workload("api"), overlay(workload(), "other"), None),
-        (workload("api"), {"r.yaml": REMOTE + release(*chart_spec("1.0.0"), name="web")}, None),
+        (scale_target(namespace="other"), {}, "Move the autoscaler"),
+        (scale_target().replace("  namespace: shop\n", ""), {}, None),
+        (scale_target("api", namespace="other"), {}, None),
+        (scale_target("${NAME}"), {}, None),
+        (scale_target("api") + custom("Database", "db"), {}, None),
+        (scale_target("api") + REMOTE + release(*chart_spec("1.0.0")), {}, None),
+        (scale_target("api"), overlay(scale_target(), "other"), None),
+        (scale_target("api"), {"r.yaml": REMOTE + release(*chart_spec("1.0.0"), name="web")}, None),
         (MONITOR, {}, None),
-        (workload("api"), overlay(workload("db", namespace="data") + "---\n[", "web"), None),
+        (
+            scale_target("api"),
+            overlay(scale_target("db", namespace="data") + "---\n[", "web"),
+            None,
+        ),
     ],
     ids=range(12),
 )
@@ -106,7 +109,7 @@ def test_release_without_the_workload(repository, text, others, advice):
 
 @pytest.mark.slow
 def test_advice_for_a_renamed_workload_suits_every_overlay(repository):
-    files = overlay(workload() + scaler(kind="ScaledObject"), "base")
+    files = overlay(scale_target() + scaler(kind="ScaledObject"), "base")
     files["overlays/prod/kustomization.yaml"] = "{resources: [../../base], namePrefix: prod-}"
     files["overlays/dev/kustomization.yaml"] = "{resources: [../../base]}"
     [finding] = find(repository.write(files))
@@ -128,7 +131,7 @@ def test_advice_for_a_renamed_workload_suits_every_overlay(repository):
     ],
 )
 def test_assumed_release_name_is_no_evidence(repository, name, target, count):
-    template = (workload(name) + scaler(target)).replace("RELEASE", "{{ .Release.Name }}")
+    template = (scale_target(name) + scaler(target)).replace("RELEASE", "{{ .Release.Name }}")
     chart = "{apiVersion: v2, name: web, version: 1.0.0}"
     repository.write({"web/Chart.yaml": chart, "web/templates/a.yaml": template})
     assert len(find(repository)) == count
@@ -138,10 +141,10 @@ GITOPS = {
     ".qoslint.yaml": f"remotes: {{'{URL}': .}}",
     "apps.yaml": application(URL, "HEAD", "path: app")
     + application(URL, "HEAD", "path: b", name="b"),
-    **overlay(workload()),
+    **overlay(scale_target()),
     **overlay(scaler(kind="ScaledObject"), "b"),
 }
-PLAIN = {"app/a.yaml": workload(), "b/a.yaml": scaler(kind="ScaledObject")}
+PLAIN = {"app/a.yaml": scale_target(), "b/a.yaml": scaler(kind="ScaledObject")}
 
 
 @pytest.mark.slow
@@ -149,12 +152,12 @@ PLAIN = {"app/a.yaml": workload(), "b/a.yaml": scaler(kind="ScaledObject")}
 @pytest.mark.parametrize(
     ("change", "rules"),
     [
-        ({"app/a.yaml": workload("api")}, ["QOS010"]),
-        ({"app/a.yaml": workload(kind="Rollout")}, ["QOS010"]),
+        ({"app/a.yaml": scale_target("api")}, ["QOS010"]),
+        ({"app/a.yaml": scale_target(kind="Rollout")}, ["QOS010"]),
         ({"app/a.yaml": MONITOR}, ["QOS010"]),
         ({"b/a.yaml": scaler("wbe", "ScaledObject")}, ["QOS010"]),
-        ({"app/a.yaml": workload("api"), "b/a.yaml": scaler("api")}, []),
-        ({"app/a.yaml": workload("api"), "b/a.yaml": MONITOR}, []),
+        ({"app/a.yaml": scale_target("api"), "b/a.yaml": scaler("api")}, []),
+        ({"app/a.yaml": scale_target("api"), "b/a.yaml": MONITOR}, []),
         ({"app/a.yaml": REMOTE + release(*chart_spec("1.0.0"))}, []),
         ({"app/a.yaml": custom("WebApp")}, []),
         ({"b/a.yaml": scaler() + scaler("elsewhere", "VerticalPodAutoscaler")}, []),
@@ -175,17 +178,17 @@ def test_change_that_removes_the_workload(repository, qoslint, base, change, rul
 )
 def test_workload_of_another_group(repository, version, count):
     text = scaler(target="Rollout").replace('"Rollout"', f'"Rollout", "apiVersion": "{version}"')
-    findings = find(repository.write({"a.yaml": workload(kind="Rollout") + text}))
+    findings = find(repository.write({"a.yaml": scale_target(kind="Rollout") + text}))
     assert ["API group argoproj.io" in item.message for item in findings] == [True] * count
 
 
 def test_path_of_a_removed_workload_selects_its_autoscaler(repository, qoslint):  # noqa: F811
-    repository.write(PLAIN).commit().write({"app/a.yaml": workload("api")})
+    repository.write(PLAIN).commit().write({"app/a.yaml": scale_target("api")})
     assert "QOS010" in qoslint("check", "--since=HEAD", "app").stdout
 
 
 def test_change_of_kind_is_not_told_to_restore_the_workload(repository, qoslint):  # noqa: F811
-    repository.write(PLAIN).commit().write({"app/a.yaml": workload(kind="Rollout")})
+    repository.write(PLAIN).commit().write({"app/a.yaml": scale_target(kind="Rollout")})
     result = qoslint("check", "--since=HEAD", "--select=QOS010,QOS814", "-o", "json")
     [finding] = json.loads(result.stdout)["findings"]
     assert finding["help"].startswith("Set `kind: Rollout` and `apiVersion: argoproj.io/v1alpha1`")
@@ -194,7 +197,9 @@ def test_change_of_kind_is_not_told_to_restore_the_workload(repository, qoslint)
 @pytest.mark.slow
 def test_advice_prefers_the_workload_with_the_name_of_the_autoscaler(repository):
     text = (
-        workload("web-api") + workload("web-worker") + scaler().replace('"scaler"', '"web-worker"')
+        scale_target("web-api")
+        + scale_target("web-worker")
+        + scaler().replace('"scaler"', '"web-worker"')
     )
     [finding] = find(repository.write(overlay(text)))
     assert "Deployment web-worker" in finding.help

@@ -2,8 +2,7 @@
 
 import pytest
 
-from tests.builders import format_container, format_pod, format_resources
-from tests.scenarios.builders import format_with_help
+from tests.scenarios.builders import format_with_help, shop_pod, shop_workload
 
 CONFIG = """
 clusters:
@@ -13,22 +12,6 @@ clusters:
 rules: {select: [QOS503, QOS609, QOS801, QOS803]}
 """
 N4 = "[{name: n4, capacity: {cpu: '4', memory: 4Gi}}]"
-
-
-def make_pod(name, spec="", **resources):
-    container = format_container(format_resources(**resources), "a")
-    return format_pod(name, container, namespace="shop", spec=spec)
-
-
-def make_workload(name, kind="Deployment", fields="", spec="", metadata="", **resources):
-    lists = ", ".join(f"{key}: {{{value}}}" for key, value in resources.items())
-    return (
-        f"apiVersion: apps/v1\nkind: {kind}\n"
-        f"metadata: {{name: {name}, namespace: shop{metadata}}}\n"
-        f"spec:\n  selector: {{matchLabels: {{app: {name}}}}}\n{fields}"
-        f"  template:\n    metadata: {{labels: {{app: {name}}}}}\n    spec:\n"
-        f"      containers: [{{name: a, image: x, resources: {{{lists}}}}}]\n{spec}"
-    )
 
 
 @pytest.fixture
@@ -73,7 +56,7 @@ class TestNodes:
         [("6900Mi", []), ("7Gi", ["warning"]), ("7518Mi", ["warning"]), ("7519Mi", ["error"])],
     )
     def test_preset_gives_error_only_above_nominal_memory(self, get_severities, memory, expected):
-        pod = make_pod("a", requests=f"memory: {memory}")
+        pod = shop_pod("a", requests=f"memory: {memory}")
         assert get_severities("[eks/m5.large]", pod) == expected
 
     @pytest.mark.parametrize(
@@ -87,54 +70,54 @@ class TestNodes:
         ],
     )
     def test_extended_resources(self, get_severities, nodes, limit, expected):
-        assert get_severities(nodes, make_pod("a", limits=f"cpu: 1, {limit}")) == expected
+        assert get_severities(nodes, shop_pod("a", limits=f"cpu: 1, {limit}")) == expected
 
     @pytest.mark.parametrize(
-        ("kind", "fields", "expected"),
+        ("kind", "replicas", "expected"),
         [
-            ("Deployment", "", ["warning"]),
-            ("Deployment", "  replicas: 0\n", []),
-            ("DaemonSet", "", []),
+            ("Deployment", None, ["warning"]),
+            ("Deployment", 0, []),
+            ("DaemonSet", None, []),
         ],
     )
-    def test_workload_that_no_profile_accepts(self, get_severities, kind, fields, expected):
-        selective = make_workload("a", kind, fields, "      nodeSelector: {pool: a}\n")
+    def test_workload_that_no_profile_accepts(self, get_severities, kind, replicas, expected):
+        selective = shop_workload("a", kind, replicas=replicas, nodeSelector="{pool: a}")
         tainted = "[{extends: kind/2cpu-4gi, taints: [{key: a, effect: NoSchedule}]}]"
         assert get_severities(N4, selective) == expected
-        assert get_severities(tainted, make_workload("a", kind, fields)) == expected
+        assert get_severities(tainted, shop_workload("a", kind, replicas=replicas)) == expected
 
     def test_daemon_set_must_fit_on_every_selected_node(self, run_check):
         nodes = "[eks/m7g.large, eks/m5.2xlarge]"
-        ((_, message),) = run_check(nodes, make_workload("a", "DaemonSet", requests="cpu: 3"))
+        ((_, message),) = run_check(nodes, shop_workload("a", "DaemonSet", requests="cpu: 3"))
         assert "does not fit on every node that it selects: node eks/m7g.large has 1930m" in message
-        spec = "      nodeSelector: {kubernetes.io/arch: amd64}\n"
-        assert run_check(nodes, make_workload("a", "DaemonSet", spec=spec, requests="cpu: 3")) == []
+        spec = "nodeSelector: {kubernetes.io/arch: amd64}"
+        assert run_check(nodes, shop_workload("a", "DaemonSet", spec=spec, requests="cpu: 3")) == []
 
     def test_reports_daemon_set_of_lowest_priority(self, run_check):
-        critical = "      priorityClassName: system-node-critical\n"
+        critical = "priorityClassName: system-node-critical"
         ((_, message),) = run_check(
             N4,
-            make_workload("a", "DaemonSet", requests="cpu: 2"),
-            make_workload("b", "DaemonSet", spec=critical, requests="cpu: 3"),
-            make_pod("c", requests="cpu: 1"),
+            shop_workload("a", "DaemonSet", requests="cpu: 2"),
+            shop_workload("b", "DaemonSet", spec=critical, requests="cpu: 3"),
+            shop_pod("c", requests="cpu: 1"),
         )
         assert message.startswith("DaemonSet shop/a requests 2 of CPU and fits on no node")
 
     def test_oversized_daemon_set_does_not_hide_the_others(self, get_severities):
-        daemons = [make_workload(f"d{cpu}", "DaemonSet", requests=f"cpu: {cpu}") for cpu in (1, 9)]
-        assert get_severities(N4, *daemons, make_pod("a", requests="cpu: 4")) == ["error"] * 2
+        daemons = [shop_workload(f"d{cpu}", "DaemonSet", requests=f"cpu: {cpu}") for cpu in (1, 9)]
+        assert get_severities(N4, *daemons, shop_pod("a", requests="cpu: 4")) == ["error"] * 2
 
     def test_daemon_sets_for_different_architectures_do_not_add_up(self, run_check):
-        spec = "      nodeSelector: {kubernetes.io/arch: %s}\n"
+        spec = "nodeSelector: {kubernetes.io/arch: %s}"
         daemons = [
-            make_workload(arch, "DaemonSet", spec=spec % arch, requests="cpu: 3")
+            shop_workload(arch, "DaemonSet", spec=spec % arch, requests="cpu: 3")
             for arch in ("amd64", "arm64")
         ]
         assert run_check(N4, *daemons) == []
 
     def test_request_equal_to_allocatable_fits(self, run_check):
-        assert get_codes(run_check(N4, make_pod("a", requests="cpu: 4, memory: 3996Mi"))) == []
-        assert get_codes(run_check(N4, make_pod("a", requests="cpu: 4001m, memory: 1Gi"))) == [
+        assert get_codes(run_check(N4, shop_pod("a", requests="cpu: 4, memory: 3996Mi"))) == []
+        assert get_codes(run_check(N4, shop_pod("a", requests="cpu: 4001m, memory: 1Gi"))) == [
             "QOS801"
         ]
 
@@ -144,8 +127,8 @@ class TestNodes:
             "handler: kata\noverhead: {podFixed: {memory: 200Mi}}\n"
         )
         spec = "  runtimeClassName: kata\n"
-        fitting = make_pod("a", spec, requests="cpu: 1, memory: 3796Mi")
-        too_large = make_pod("a", spec, requests="cpu: 1, memory: 3797Mi")
+        fitting = shop_pod("a", spec=spec, requests="cpu: 1, memory: 3796Mi")
+        too_large = shop_pod("a", spec=spec, requests="cpu: 1, memory: 3797Mi")
         assert get_codes(run_check(N4, runtime, fitting)) == []
         assert get_codes(run_check(N4, runtime, too_large)) == ["QOS801"]
 
@@ -155,57 +138,57 @@ class TestNodes:
             "    - {name: s, image: x, restartPolicy: Always, resources: {requests: {cpu: 2}}}\n"
             "    - {name: i, image: x, resources: {requests: {cpu: %s}}}\n"
         )
-        assert get_codes(run_check(N4, make_pod("a", containers % 2, requests="cpu: 1"))) == []
-        ((code, message),) = run_check(N4, make_pod("a", containers % 3, requests="cpu: 1"))
+        assert get_codes(run_check(N4, shop_pod("a", spec=containers % 2, requests="cpu: 1"))) == []
+        ((code, message),) = run_check(N4, shop_pod("a", spec=containers % 3, requests="cpu: 1"))
         assert (code, "requests 5 of CPU" in message) == ("QOS801", True)
 
     def test_ignores_pinned_or_ambiguous_daemon_sets(self, run_check):
-        app = make_pod("a", requests="cpu: 3500m")
-        pinned = "      nodeSelector: {kubernetes.io/hostname: one}\n"
-        agent = make_workload("agent", "DaemonSet", requests="cpu: 1")
+        app = shop_pod("a", requests="cpu: 3500m")
+        pinned = "nodeSelector: {kubernetes.io/hostname: one}"
+        agent = shop_workload("agent", "DaemonSet", requests="cpu: 1")
         assert get_codes(run_check(N4, app, agent)) == ["QOS801"]
-        named = make_workload("agent", "DaemonSet", spec=pinned, requests="cpu: 1")
+        named = shop_workload("agent", "DaemonSet", spec=pinned, requests="cpu: 1")
         assert get_codes(run_check(N4, app, named)) == []
-        other = make_workload("agent", "DaemonSet", requests="cpu: 2")
+        other = shop_workload("agent", "DaemonSet", requests="cpu: 2")
         assert get_codes(run_check(N4, app, agent, other)) == []
 
     def test_checks_pod_capacity(self, run_check):
         node = "[{name: n4, capacity: {cpu: '4', memory: 4Gi, pods: 1}}]"
-        agent = make_workload("agent", "DaemonSet", requests="cpu: 10m")
-        ((code, message),) = run_check(node, make_pod("a", requests="cpu: 10m"), agent)
+        agent = shop_workload("agent", "DaemonSet", requests="cpu: 10m")
+        ((code, message),) = run_check(node, shop_pod("a", requests="cpu: 10m"), agent)
         assert code == "QOS801"
         assert "needs 1 pod slot and fits on no node: node n4 has 1 allocatable" in message
 
     def test_skips_pod_with_node_name(self, run_check):
-        named = make_pod("a", "  nodeName: n4-1\n", requests="cpu: 100")
+        named = shop_pod("a", nodeName="n4-1", requests="cpu: 100")
         assert get_codes(run_check(N4, named)) == []
 
 
 class TestLimits:
     def test_compares_limit_with_usable_memory(self, run_check):
-        within = make_pod("a", requests="memory: 1Gi", limits="memory: 3996Mi")
-        above = make_pod("a", requests="memory: 1Gi", limits="memory: 3997Mi")
+        within = shop_pod("a", requests="memory: 1Gi", limits="memory: 3996Mi")
+        above = shop_pod("a", requests="memory: 1Gi", limits="memory: 3997Mi")
         assert get_codes(run_check(N4, within)) == []
         assert get_codes(run_check(N4, above)) == ["QOS503"]
 
     def test_ignores_unenforced_reservation(self, run_check):
         node = "[{name: n4, capacity: {memory: 4Gi}, kubelet: {systemReserved: {memory: 1Gi}%s}}]"
-        app = make_pod("a", requests="memory: 1Gi", limits="memory: 3500Mi")
+        app = shop_pod("a", requests="memory: 1Gi", limits="memory: 3500Mi")
         assert get_codes(run_check(node % "", app)) == ["QOS503"]
         assert get_codes(run_check(node % ", enforceNodeAllocatable: [none]", app)) == []
 
     def test_reports_unschedulable_pod_once(self, run_check):
-        assert get_codes(run_check(N4, make_pod("a", limits="cpu: 1, memory: 8Gi"))) == ["QOS801"]
+        assert get_codes(run_check(N4, shop_pod("a", limits="cpu: 1, memory: 8Gi"))) == ["QOS801"]
 
     def test_uses_pod_level_limit(self, run_check):
         spec = "  resources: {limits: {cpu: 1, memory: %s}, requests: {cpu: 1, memory: 1Gi}}\n"
-        assert get_codes(run_check(N4, make_pod("a", spec % "8Gi"))) == ["QOS503"]
-        assert get_codes(run_check(N4, make_pod("a", spec % "3Gi"))) == []
+        assert get_codes(run_check(N4, shop_pod("a", spec=spec % "8Gi"))) == ["QOS503"]
+        assert get_codes(run_check(N4, shop_pod("a", spec=spec % "3Gi"))) == []
 
 
 class TestQuotas:
     def test_the_sum_may_reach_the_quota(self, run_check):
-        app = make_workload("a", fields="  replicas: 4\n", requests="memory: 1Gi")
+        app = shop_workload("a", replicas=4, requests="memory: 1Gi")
         assert get_codes(run_check("[]", QUOTA % "requests.memory: 4Gi", app)) == []
         assert get_codes(run_check("[]", QUOTA % "requests.memory: 4095Mi", app)) == ["QOS803"]
 
@@ -225,21 +208,19 @@ class TestQuotas:
     def test_rollout_needs_surge_pod_if_max_unavailable_is_zero(
         self, run_check, replicas, strategy, stalls
     ):
-        app = make_workload("a", fields=f"  replicas: {replicas}\n{strategy}", requests="cpu: 1")
+        app = shop_workload("a", replicas=replicas, requests="cpu: 1")
+        app = app.replace("  template:", f"{strategy}  template:")
         result = get_codes(run_check("[]", QUOTA % f"pods: {replicas}", app))
         assert result == (["QOS803"] if stalls else [])
 
     def test_ignores_pods_that_may_not_exist(self, run_check):
-        five = "  replicas: 5\n"
-        hook = make_workload("h", fields=five, metadata=", annotations: {helm.sh/hook: test}")
+        hook = shop_workload("h", replicas=5, annotations="helm.sh/hook: test")
         uncounted = (
-            make_pod("counted"),
-            make_workload("d", "DaemonSet", spec="      nodeSelector: {pool: a}\n"),
+            shop_pod("counted"),
+            shop_workload("d", "DaemonSet", nodeSelector="{pool: a}"),
             hook,
-            make_pod("once", "  restartPolicy: Never\n"),
-            make_pod("static", "").replace(
-                "shop}", "shop, annotations: {kubernetes.io/config.mirror: x}}"
-            ),
+            shop_pod("once", restartPolicy="Never"),
+            shop_pod("static", annotations="kubernetes.io/config.mirror: x"),
         )
         assert get_codes(run_check("[]", QUOTA % "pods: 1", *uncounted)) == []
 
@@ -253,8 +234,8 @@ class TestQuotas:
         ],
     )
     def test_daemon_set_counts_once_per_node(self, run_check, nodes, pods):
-        linux = "      nodeSelector: {kubernetes.io/os: linux}\n"
-        texts = make_workload("d", "DaemonSet", spec=linux), make_pod("a")
+        linux = "nodeSelector: {kubernetes.io/os: linux}"
+        texts = shop_workload("d", "DaemonSet", spec=linux), shop_pod("a")
         assert get_codes(run_check(nodes, QUOTA % f"pods: {pods}", *texts)) == ["QOS803"]
         assert run_check(nodes, QUOTA % f"pods: {pods + 1}", *texts) == []
 
@@ -276,7 +257,7 @@ class TestQuotas:
         assert get_codes(run_check("[]", QUOTA % "pods: 2", job)) == expected
 
     def test_autoscaler_overrides_replicas(self, run_check):
-        app = make_workload("a", fields="  replicas: 9\n", requests="cpu: 1")
+        app = shop_workload("a", replicas=9, requests="cpu: 1")
         scaler = (
             "apiVersion: %s\nkind: %s\nmetadata: {name: a, namespace: shop}\n"
             "spec: {scaleTargetRef: {kind: Deployment, name: a}, %s}\n"
@@ -295,7 +276,7 @@ class TestQuotas:
         assert "ScaledObject shop/a cannot scale Deployment shop/a to 100 pods" in message
 
     def test_skips_vertically_autoscaled_workload(self, run_check):
-        app = make_workload("a", fields="  replicas: 2\n", requests="cpu: 1")
+        app = shop_workload("a", replicas=2, requests="cpu: 1")
         vpa = (
             "apiVersion: autoscaling.k8s.io/v1\nkind: VerticalPodAutoscaler\n"
             "metadata: {name: a, namespace: shop}\nspec: {targetRef: {apiVersion: apps/v1, "
@@ -306,7 +287,7 @@ class TestQuotas:
         assert get_codes(run_check("[]", QUOTA % "cpu: 1", app, vpa % '"Off"')) == ["QOS803"]
 
     def test_workload_selects_the_finding_of_its_autoscaler(self, repository):
-        app = make_workload("a", fields="  replicas: 1\n", requests="cpu: 1")
+        app = shop_workload("a", replicas=1, requests="cpu: 1")
         hpa = (
             "apiVersion: autoscaling/v2\nkind: HorizontalPodAutoscaler\n"
             "metadata: {name: a, namespace: shop}\nspec:\n"
@@ -343,18 +324,18 @@ class TestProfiles:
             "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\nmaxPods: 5\n"
         )
         outside = CONFIG.replace("paths: [.]", "paths: [app.yaml]")
-        assert get_codes(run_check(N4, make_pod("a"), **{"nodes/k.yaml": config})) == ["QOS609"]
+        assert get_codes(run_check(N4, shop_pod("a"), **{"nodes/k.yaml": config})) == ["QOS609"]
         files = {".qoslint.yaml": outside % N4, "nodes/k.yaml": config}
-        assert get_codes(run_check(N4, make_pod("a"), **files)) == []
+        assert get_codes(run_check(N4, shop_pod("a"), **files)) == []
 
 
 @pytest.mark.parametrize("number", ["9" * 4000, "-1", "1.5", "x", "[1]"])
 def test_ignores_invalid_replica_counts(run_check, number):
-    app = make_workload("a", fields=f"  replicas: {number}\n", requests="cpu: 1")
+    app = shop_workload("a", replicas=number, requests="cpu: 1")
     hpa = (
         "apiVersion: autoscaling/v2\nkind: HorizontalPodAutoscaler\n"
         "metadata: {name: b, namespace: shop}\nspec:\n"
         f"  scaleTargetRef: {{kind: Deployment, name: b}}\n  maxReplicas: {number}\n"
     )
-    other = make_workload("b", requests="cpu: 1")
+    other = shop_workload("b", requests="cpu: 1")
     assert "QOS803" not in get_codes(run_check("[]", QUOTA % "pods: 5", app, hpa, other))

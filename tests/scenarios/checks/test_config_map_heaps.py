@@ -5,8 +5,9 @@ import json
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.builders import build_object, deployment
 from tests.renderers.builders import CANARY, assert_second_run_is_cached, make_cached_runner
-from tests.usage.snapshot.builders import build_object, deployment, memory
+from tests.usage.snapshot.builders import memory
 
 BIG, SMALL = "-Xmx3g", "-Xmx1g"
 FROM_A = "envFrom: [{configMapRef: {name: a}}]"

@@ -4,22 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-POD = """
-apiVersion: v1
-kind: Pod
-metadata: {{{name}, namespace: {namespace}}}
-spec: {{containers: [{{name: app, image: x, resources: {resources}}}]}}
----
-"""
+from tests.scenarios.builders import shop_pod
+
+BARE, SIZED = shop_pod("app"), shop_pod("app", requests="memory: 1Gi")
 SELECT = "rules: {select: [QOS108]}\n"
 CLUSTERS = (
     f"clusters: [{{name: one, paths: [envs/one]}}, {{name: two, paths: [envs/two]}}]\n{SELECT}"
 )
-
-
-def make_pod(name="name: app", namespace="shop", memory=None):
-    resources = f"{{requests: {{memory: {memory}}}}}" if memory else "{}"
-    return POD.format(name=name, namespace=namespace, resources=resources)
 
 
 def collect_messages(repository, first, second, config=CLUSTERS):
@@ -28,7 +19,7 @@ def collect_messages(repository, first, second, config=CLUSTERS):
 
 
 def test_reports_weakest_class_with_reason(repository):
-    (message,) = collect_messages(repository, make_pod(memory="1Gi"), make_pod())
+    (message,) = collect_messages(repository, SIZED, BARE)
     assert message == (
         "Pod shop/app is Burstable in one and BestEffort in two. "
         "In two, no CPU or memory is requested."
@@ -36,16 +27,16 @@ def test_reports_weakest_class_with_reason(repository):
 
 
 UNMATCHED_CASES = {
-    "another name": (make_pod(), make_pod("name: other", memory="1Gi")),
+    "another name": (BARE, shop_pod("other", requests="memory: 1Gi")),
     "a name that the API server makes": (
-        make_pod("generateName: app-"),
-        make_pod("generateName: app-", memory="1Gi"),
+        BARE.replace("name: app, namespace", "generateName: app-, namespace"),
+        SIZED.replace("name: app, namespace", "generateName: app-, namespace"),
     ),
     "two of the name, in other namespaces": (
-        make_pod(namespace="a") + make_pod(namespace="b"),
-        make_pod(namespace="c", memory="1Gi"),
+        shop_pod("app", namespace="a") + shop_pod("app", namespace="b"),
+        shop_pod("app", namespace="c", requests="memory: 1Gi"),
     ),
-    "a pod that is refused": (make_pod(), make_pod(memory="-1")),
+    "a pod that is refused": (BARE, shop_pod("app", requests="memory: -1")),
 }
 
 
@@ -55,16 +46,18 @@ def test_unrelated_workloads_are_not_matched(repository, case):
 
 
 def test_namespace_disambiguates_workloads(repository):
-    first = make_pod(namespace="a") + make_pod(namespace="b")
-    (message,) = collect_messages(repository, first, make_pod(namespace="b", memory="1Gi"))
+    first = shop_pod("app", namespace="a") + shop_pod("app", namespace="b")
+    (message,) = collect_messages(
+        repository, first, shop_pod("app", namespace="b", requests="memory: 1Gi")
+    )
     assert message.startswith("Pod b/app is Burstable in two and BestEffort in one.")
 
 
 def test_compares_inferred_environments(repository):
-    (message,) = collect_messages(repository, make_pod(memory="1Gi"), make_pod(), SELECT)
+    (message,) = collect_messages(repository, SIZED, BARE, SELECT)
     assert message.startswith("Pod shop/app is Burstable in one and BestEffort in two.")
 
 
 def test_ignores_equal_names_in_unrelated_examples(repository):
-    files = {"one/app.yaml": make_pod(memory="1Gi"), "two/app.yaml": make_pod()}
+    files = {"one/app.yaml": SIZED, "two/app.yaml": BARE}
     assert repository.write({**files, ".qoslint.yaml": SELECT}).check().findings == ()

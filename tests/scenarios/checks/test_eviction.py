@@ -2,8 +2,7 @@
 
 import pytest
 
-from tests.builders import format_container, format_pod, format_workload
-from tests.scenarios.builders import format_with_help
+from tests.scenarios.builders import format_with_help, shop_pod, shop_workload
 
 NODE = '{name: n16, capacity: {cpu: "4", memory: 16Gi}}'
 CLASSES = "".join(
@@ -11,21 +10,6 @@ CLASSES = "".join(
     f"value: {value}\ndescription: x\n---\n"
     for name, value in (("gold", 1000000), ("silver", 1000), ("low", -10))
 )
-
-
-def make_workload(name, resources="", *, kind="Pod", annotations="", **spec):
-    """Return a single-container workload; `spec` is inserted verbatim."""
-    container = format_container(f"{{{resources}}}", "a")
-    lines = "".join(f"{key}: {value}\n" for key, value in spec.items())
-    fields = {"namespace": "shop", "annotations": annotations, "spec": lines}
-    if kind == "Pod":
-        return format_pod(name, container, **fields) + "---\n"
-    return format_workload(name, container, kind=kind, **fields) + "---\n"
-
-
-def make_resources(request, limit=None, cpu="100m"):
-    limits = f", limits: {{memory: {limit}}}" if limit else ""
-    return f"requests: {{cpu: {cpu}, memory: {request}}}{limits}"
 
 
 @pytest.fixture
@@ -44,8 +28,10 @@ def check_rule(repository):
     return check
 
 
-GOLD = make_workload("shop", make_resources("100Mi", "4Gi"), priorityClassName="gold")
-REPORT = make_workload("report", make_resources("2Gi", "2Gi"))
+GOLD = shop_pod(
+    "shop", requests="cpu: 100m, memory: 100Mi", limits="memory: 4Gi", priorityClassName="gold"
+)
+REPORT = shop_pod("report", requests="cpu: 100m, memory: 2Gi", limits="memory: 2Gi")
 
 
 def test_exceeding_request_outweighs_priority(check_rule):
@@ -60,7 +46,12 @@ def test_exceeding_request_outweighs_priority(check_rule):
 
 def test_inversion_lists_first_lower_priority_pods(check_rule):
     others = "".join(
-        make_workload(f"report-{number}", make_resources("1Gi", "1Gi"), priorityClassName=name)
+        shop_pod(
+            f"report-{number}",
+            requests="cpu: 100m, memory: 1Gi",
+            limits="memory: 1Gi",
+            priorityClassName=name,
+        )
         for number, name in enumerate(("silver", "silver", "low", "silver", "silver"))
     )
     ((_, message),) = check_rule("QOS402", GOLD + REPORT + others)
@@ -93,7 +84,7 @@ def test_inversion_without_limit_uses_minimal_excess(check_rule):
         ),
         (GOLD.replace("requests: {cpu: 100m, memory: 100Mi}, ", ""), REPORT),  # request = limit
         (
-            GOLD.replace("annotations: {", 'annotations: {qoslint.dev/expect-outlives: "name=x"'),
+            GOLD.replace("shop}", 'shop, annotations: {qoslint.dev/expect-outlives: "name=x"}}'),
             REPORT,
         ),
         (GOLD.replace("  containers", "  nodeSelector: {a: b}\n  containers"), REPORT),
@@ -123,7 +114,7 @@ def test_burst_ratio_applies_to_whole_pod(check_rule):
     ((_, message),) = check_rule("QOS403", GOLD)
     assert message == (
         "Pod shop/shop (priority 1000000) requests 100Mi of memory but can use 4Gi, over 2 times "
-        "as much. help: Raise the memory request of container 'a' to its limit 4Gi."
+        "as much. help: Raise the memory request of container 'app' to its limit 4Gi."
     )
     assert check_rule("QOS403", GOLD.replace("4Gi", "200Mi")) == []
     assert len(check_rule("QOS403", GOLD.replace("4Gi", "201Mi"))) == 1
@@ -138,10 +129,10 @@ def test_burst_ratio_can_be_fractional(check_rule):
 
 
 def test_reports_important_pod_without_priority(check_rule):
-    ((_, message),) = check_rule("QOS304", make_workload("db", kind="StatefulSet"))
+    ((_, message),) = check_rule("QOS304", shop_workload("db", "StatefulSet"))
     assert message.startswith("StatefulSet shop/db has no PriorityClass (priority 0, the default)")
     ((_, message),) = check_rule(
-        "QOS304", make_workload("db", kind="StatefulSet", priorityClassName="low")
+        "QOS304", shop_workload("db", "StatefulSet", priorityClassName="low")
     )
     assert "has PriorityClass low (priority -10, below the default 0)" in message
 
@@ -149,10 +140,10 @@ def test_reports_important_pod_without_priority(check_rule):
 @pytest.mark.parametrize(
     "text",
     [
-        make_workload("db", kind="StatefulSet", priorityClassName="silver"),
-        make_workload("db", kind="StatefulSet", priorityClassName="unknown"),
-        make_workload("db", kind="Deployment"),
-        make_workload("db", kind="StatefulSet", annotations='qoslint.dev/expect-priority: ">=0"'),
+        shop_workload("db", "StatefulSet", priorityClassName="silver"),
+        shop_workload("db", "StatefulSet", priorityClassName="unknown"),
+        shop_workload("db"),
+        shop_workload("db", "StatefulSet", annotations='qoslint.dev/expect-priority: ">=0"'),
     ],
 )
 def test_ignores_raised_unknown_or_expected_priority(check_rule, text):
@@ -164,7 +155,7 @@ DISK_TOLERATION = "[{key: node.kubernetes.io/disk-pressure, operator: Exists, ef
 
 def test_node_name_causes_eviction_loop(check_rule):
     ((severity, message),) = check_rule(
-        "QOS408", make_workload("db", kind="StatefulSet", nodeName="worker-1")
+        "QOS408", shop_workload("db", "StatefulSet", nodeName="worker-1")
     )
     assert severity == "note"
     assert message.startswith(
@@ -176,33 +167,27 @@ def test_node_name_causes_eviction_loop(check_rule):
     ("text", "expected"),
     [
         (
-            make_workload("a", kind="Deployment", tolerations=DISK_TOLERATION % "NoSchedule"),
+            shop_workload("a", tolerations=DISK_TOLERATION % "NoSchedule"),
             ["tolerates node.kubernetes.io/disk-pressure:"],
         ),
-        (make_workload("a", kind="Deployment", tolerations=DISK_TOLERATION % "NoExecute"), []),
+        (shop_workload("a", tolerations=DISK_TOLERATION % "NoExecute"), []),
         (
-            make_workload("a", kind="Deployment", tolerations="[{operator: Exists}]"),
+            shop_workload("a", tolerations="[{operator: Exists}]"),
             ["tolerates every taint:"],
         ),
-        (make_workload("a", kind="DaemonSet", tolerations="[{operator: Exists}]"), []),
+        (shop_workload("a", "DaemonSet", tolerations="[{operator: Exists}]"), []),
         (
-            make_workload("a", kind="DaemonSet", tolerations=DISK_TOLERATION % "NoSchedule"),
+            shop_workload("a", "DaemonSet", tolerations=DISK_TOLERATION % "NoSchedule"),
             ["the kubelet still evicts"],
         ),
         (
-            make_workload(
-                "a",
-                kind="Deployment",
-                tolerations=(DISK_TOLERATION % '""').replace("disk", "memory"),
-            ),
+            shop_workload("a", tolerations=(DISK_TOLERATION % '""').replace("disk", "memory")),
             [],
         ),
-        (make_workload("a", nodeName="worker-1"), []),
-        (make_workload("a", kind="Deployment", nodeName="w", priorityClassName="unknown"), []),
+        (shop_pod("a", nodeName="worker-1"), []),
+        (shop_workload("a", nodeName="w", priorityClassName="unknown"), []),
         (
-            make_workload(
-                "a", kind="Deployment", nodeName="w", priorityClassName="system-node-critical"
-            ),
+            shop_workload("a", nodeName="w", priorityClassName="system-node-critical"),
             [],
         ),
     ],
@@ -214,14 +199,12 @@ def test_pressure_toleration_causes_eviction_loop(check_rule, text, expected):
 
 
 def test_zero_replicas_cause_no_eviction_loop(check_rule):
-    text = make_workload("a", kind="Deployment", nodeName="w").replace(
-        "  selector", "  replicas: 0\n  selector"
-    )
+    text = shop_workload("a", replicas=0, nodeName="w")
     assert check_rule("QOS408", text) == []
 
 
-SLOW = make_workload(
-    "db", make_resources("1Gi"), kind="StatefulSet", terminationGracePeriodSeconds=600
+SLOW = shop_workload(
+    "db", "StatefulSet", requests="cpu: 100m, memory: 1Gi", terminationGracePeriodSeconds=600
 )
 SOFT_EVICTION_NODE = (
     "{{name: soft, capacity: {{memory: 16Gi}}, kubelet: {{evictionSoft: {{memory.available: 1Gi}}, "
@@ -263,15 +246,15 @@ def test_kubelet_caps_soft_eviction_grace_period(check_rule, grace, max_grace, e
         (SLOW.replace("600", "30"), []),
         (SLOW.replace("StatefulSet", "Deployment"), []),
         (
-            make_workload("a", "limits: {cpu: 1, memory: 1Gi}", terminationGracePeriodSeconds=31),
+            shop_pod("a", limits="cpu: 1, memory: 1Gi", terminationGracePeriodSeconds=31),
             ["note"],  # important only by its QoS class
         ),
         (
-            make_workload("a", priorityClassName="gold", terminationGracePeriodSeconds=31),
+            shop_pod("a", priorityClassName="gold", terminationGracePeriodSeconds=31),
             ["warning"],
         ),
         (
-            make_workload(
+            shop_pod(
                 "a", priorityClassName="system-node-critical", terminationGracePeriodSeconds=31
             ),
             [],

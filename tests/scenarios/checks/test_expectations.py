@@ -2,26 +2,17 @@
 
 import pytest
 
-from tests.builders import format_container, format_memory, format_pod
-from tests.scenarios.builders import format_with_help
+from tests.scenarios.builders import format_with_help, shop_pod
 
 NODE = '{name: n16, capacity: {cpu: "8", memory: 16Gi}}'
-
-
-def make_pod(name, *, namespace="shop", request=None, limit=None, priority=None, annotations=None):
-    entries = ", ".join(f"qoslint.dev/{key}: '{text}'" for key, text in (annotations or {}).items())
-    container = format_container(format_memory(request, limit), "a")
-    spec = f"priorityClassName: {priority}" if priority else ""
-    return (
-        format_pod(name, container, namespace=namespace, annotations=entries, spec=spec) + "---\n"
-    )
 
 
 PRIORITY_CLASS = (
     "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: high}\n"
     "value: 1000\ndescription: x\n---\n"
 )
-OUTLIVES = {"expect-outlives": "namespace=batch"}
+OUTLIVES = "qoslint.dev/expect-outlives: 'namespace=batch'"
+PROTECTED = "qoslint.dev/expect-protected: 'true'"
 
 
 @pytest.fixture
@@ -45,8 +36,8 @@ def check_expectations(repository):
 
 
 def test_counterexample_names_node_usage_and_sort_key(check_expectations):
-    text = make_pod("api", request="512Mi", limit="900Mi", annotations=OUTLIVES)
-    text += make_pod("import", namespace="batch", request="2Gi", limit="2Gi")
+    text = shop_pod("api", requests="memory: 512Mi", limits="memory: 900Mi", annotations=OUTLIVES)
+    text += shop_pod("import", namespace="batch", requests="memory: 2Gi", limits="memory: 2Gi")
     assert check_expectations(text) == [
         (
             "QOS401",
@@ -60,30 +51,36 @@ def test_counterexample_names_node_usage_and_sort_key(check_expectations):
 
 
 def test_counterexample_without_limit_uses_minimal_excess(check_expectations):
-    text = make_pod("api", request="512Mi", annotations=OUTLIVES)
-    text += make_pod("import", namespace="batch", request="2Gi", limit="2Gi")
+    text = shop_pod("api", requests="memory: 512Mi", annotations=OUTLIVES)
+    text += shop_pod("import", namespace="batch", requests="memory: 2Gi", limits="memory: 2Gi")
     ((_, _, message),) = check_expectations(text)
     assert "Pod shop/api at 513Mi (request 512Mi" in message
 
 
 def test_counterexample_must_fit_on_node(check_expectations):
-    text = make_pod("api", request="1Gi", limit="1Gi", annotations=OUTLIVES)
-    text += make_pod("import", namespace="batch", request="12Gi", limit="20Gi", priority="high")
+    text = shop_pod("api", requests="memory: 1Gi", limits="memory: 1Gi", annotations=OUTLIVES)
+    text += shop_pod(
+        "import",
+        namespace="batch",
+        requests="memory: 12Gi",
+        limits="memory: 20Gi",
+        priorityClassName="high",
+    )
     # `import` is evicted first only above its 12Gi request; below that, `api` is.
     ((_, _, message),) = check_expectations(text)
     assert "it has lower priority. help: Raise its priority above 1000" in message
 
 
 def test_ignores_pods_too_large_to_share_node(check_expectations):
-    text = make_pod("api", request="9Gi", annotations=OUTLIVES)
-    text += make_pod("import", namespace="batch", request="9Gi", limit="9Gi")
+    text = shop_pod("api", requests="memory: 9Gi", annotations=OUTLIVES)
+    text += shop_pod("import", namespace="batch", requests="memory: 9Gi", limits="memory: 9Gi")
     assert check_expectations(text) == []
 
 
 def test_tied_pods_can_be_evicted_in_either_order(check_expectations):
-    text = make_pod("api", limit="1Gi", annotations=OUTLIVES)
+    text = shop_pod("api", limits="memory: 1Gi", annotations=OUTLIVES)
     # A pod uses at least one byte, which here is its whole request.
-    text += make_pod("import", namespace="batch", request="1")
+    text += shop_pod("import", namespace="batch", requests="memory: 1")
     ((_, _, message),) = check_expectations(text)
     assert "can rank before" in message
     assert "they are tied" in message
@@ -91,18 +88,20 @@ def test_tied_pods_can_be_evicted_in_either_order(check_expectations):
 
 def test_no_memory_threshold_means_no_eviction_order(check_expectations):
     node = "{name: k3s, capacity: {memory: 16Gi}, kubelet: {evictionHard: {nodefs.available: 5%}}}"
-    text = make_pod("api", annotations=OUTLIVES)
+    text = shop_pod("api", annotations=OUTLIVES)
     assert (
-        check_expectations(text + make_pod("import", namespace="batch", limit="1Gi"), nodes=node)
+        check_expectations(
+            text + shop_pod("import", namespace="batch", limits="memory: 1Gi"), nodes=node
+        )
         == []
     )
 
 
 def test_assumed_placement_reports_pairwise_order(check_expectations):
     node = '{name: n8, capacity: {cpu: "8", memory: 8Gi}, daemons: {memory: 1Gi}}'
-    text = make_pod("api", request="512Mi", limit="900Mi", annotations=OUTLIVES)
+    text = shop_pod("api", requests="memory: 512Mi", limits="memory: 900Mi", annotations=OUTLIVES)
     ((_, _, message),) = check_expectations(
-        text + make_pod("import", namespace="batch", limit="2Gi"), nodes=node
+        text + shop_pod("import", namespace="batch", limits="memory: 2Gi"), nodes=node
     )
     assert "ranks before Pod batch/import at 2Gi" in message
     assert ("Other pods must use enough to meet a threshold, and may be evicted first.") in message
@@ -111,8 +110,8 @@ def test_assumed_placement_reports_pairwise_order(check_expectations):
 @pytest.mark.parametrize("placement", ["count: 1", "pods: [{namespace: '*'}]"])
 def test_known_placement_gives_unconditional_message(check_expectations, placement):
     node = f'{{name: n16, capacity: {{cpu: "8", memory: 16Gi}}, {placement}}}'
-    text = make_pod("api", request="512Mi", limit="900Mi", annotations=OUTLIVES)
-    text += make_pod("import", namespace="batch", limit="2Gi")
+    text = shop_pod("api", requests="memory: 512Mi", limits="memory: 900Mi", annotations=OUTLIVES)
+    text += shop_pod("import", namespace="batch", limits="memory: 2Gi")
     ((_, _, message),) = check_expectations(text, nodes=node)
     assert message.startswith("Pod shop/api at 513Mi")
     assert "is evicted before Pod batch/import at 2Gi (request 2Gi, priority 0) on node" in message
@@ -127,7 +126,7 @@ def test_supports_pid_signal(check_expectations):
     config = (
         "expect:\n  - pods: {name: api}\n    outlives: {name: import}\n    signals: [memory, pid]\n"
     )
-    text = make_pod("api", limit="1Gi") + make_pod("import", limit="2Gi")
+    text = shop_pod("api", limits="memory: 1Gi") + shop_pod("import", limits="memory: 2Gi")
     ((_, _, message),) = check_expectations(text, nodes=node, config=config)
     assert "Pod shop/api at 999 processes (priority 0)" in message
     assert "(Expected by expect[0] of .qoslint.yaml.)" in message
@@ -136,14 +135,14 @@ def test_supports_pid_signal(check_expectations):
 def test_unknown_filesystem_size_is_a_note(check_expectations):
     config = "expect:\n  - {pods: {name: api}, outlives: {name: import}, signals: [disk]}\n"
     ((_, severity, message),) = check_expectations(
-        make_pod("api") + make_pod("import"), config=config
+        shop_pod("api") + shop_pod("import"), config=config
     )
     assert severity == "note"
     assert "capacity is unknown for nodefs.available of node n16" in message
 
 
 def test_reports_selector_without_matches(check_expectations):
-    ((_, severity, message),) = check_expectations(make_pod("api", annotations=OUTLIVES))
+    ((_, severity, message),) = check_expectations(shop_pod("api", annotations=OUTLIVES))
     assert severity == "note"
     assert "matches no pod" in message
 
@@ -152,7 +151,7 @@ def test_unmatched_config_expectation_is_a_warning(repository):
     expected = "\n".join(
         f"- {{pods: {{name: {name}}}, protected: true}}" for name in ("worker", "wroker")
     )
-    repository.write({".qoslint.yaml": f"expect:\n{expected}\n", "all.yaml": make_pod("worker")})
+    repository.write({".qoslint.yaml": f"expect:\n{expected}\n", "all.yaml": shop_pod("worker")})
     (finding,) = (item for item in repository.check().findings if item.rule == "QOS911")
     assert (str(finding.severity), finding.location.span.start.line) == ("warning", 3)
     assert finding.help == "Did you mean `name: worker`?"
@@ -160,22 +159,22 @@ def test_unmatched_config_expectation_is_a_warning(repository):
 
 
 def test_unknown_pod_is_a_note(check_expectations):
-    text = make_pod("api", limit="1Gi", priority="high", annotations=OUTLIVES)
+    text = shop_pod("api", limits="memory: 1Gi", priorityClassName="high", annotations=OUTLIVES)
     ((_, severity, message),) = check_expectations(
-        text + make_pod("import", namespace="batch", request="'${MEMORY}'")
+        text + shop_pod("import", namespace="batch", requests="memory: '${MEMORY}'")
     )
     assert severity == "note"
     assert "Pod batch/import: it depends on unknown input" in message
 
 
 def test_skips_rejected_pod(check_expectations):
-    text = make_pod("api", request="2Gi", limit="1Gi", annotations={"expect-protected": "true"})
+    text = shop_pod("api", requests="memory: 2Gi", limits="memory: 1Gi", annotations=PROTECTED)
     assert check_expectations(text) == []
 
 
 def test_evictable_neighbors_do_not_violate_protection(check_expectations):
-    text = make_pod("store", limit="2Gi", annotations={"expect-protected": "true"})
-    assert check_expectations(text + make_pod("greedy", priority="high")) == []
+    text = shop_pod("store", limits="memory: 2Gi", annotations=PROTECTED)
+    assert check_expectations(text + shop_pod("greedy", priorityClassName="high")) == []
 
 
 @pytest.mark.parametrize(
@@ -195,7 +194,7 @@ def test_evictable_neighbors_do_not_violate_protection(check_expectations):
 )
 def test_reports_invalid_annotation(check_expectations, annotation, value, expected):
     ((rule, severity, message),) = check_expectations(
-        make_pod("api", annotations={annotation: value})
+        shop_pod("api", annotations=f"qoslint.dev/{annotation}: '{value}'")
     )
     assert (rule, severity) == ("QOS905", "error")
     assert expected in message
@@ -203,4 +202,5 @@ def test_reports_invalid_annotation(check_expectations, annotation, value, expec
 
 @pytest.mark.parametrize("value", ["${OUTLIVES}", "{{ .Values.outlives }}"])
 def test_placeholder_is_not_invalid(check_expectations, value):
-    assert check_expectations(make_pod("api", annotations={"expect-outlives": value})) == []
+    text = shop_pod("api", annotations=f"qoslint.dev/expect-outlives: '{value}'")
+    assert check_expectations(text) == []

@@ -5,23 +5,22 @@ import json
 import pytest
 
 from qoslint.core.findings import Severity
-from tests.scenarios.inputs.builders import chart, dump, flux, list_rules, make, make_release, pod
+from tests.builders import build_container, build_object, build_workload
+from tests.scenarios.inputs.builders import chart, dump, flux, list_rules, make_release, pod
 
 slow = pytest.mark.slow
 
 
-def deployment(name="web", **fields):
-    resources = {"limits": {"cpu": 1, "memory": "256Mi"}}
-    container = {"name": "app", "image": "i", "resources": resources, **fields}
-    template = {"metadata": {"labels": {"app": name}}, "spec": {"containers": [container]}}
-    spec = {"selector": {"matchLabels": {"app": name}}, "template": template}
-    return make("apps/v1", "Deployment", name, "shop", spec=spec)
+LIMITS = {"cpu": 1, "memory": "256Mi"}
+SIZED = build_workload("web", limits=LIMITS)
 
 
 def autoscaler(kind="Deployment", name="web", mode="Auto"):
     target = {"apiVersion": "apps/v1", "kind": kind, "name": name}
     spec = {"targetRef": target, "updatePolicy": {"updateMode": mode}}
-    return make("autoscaling.k8s.io/v1", "VerticalPodAutoscaler", "sizer", "shop", spec=spec)
+    return build_object(
+        "VerticalPodAutoscaler", "sizer", "shop", "autoscaling.k8s.io/v1", spec=spec
+    )
 
 
 def list_warnings(repository, *paths):
@@ -32,7 +31,7 @@ def list_warnings(repository, *paths):
     ("index", "errors"), [("0", []), ('?(@.name=="app")', []), ("1", ["QOS213"])]
 )
 def test_image_trigger_in_an_annotation(repository, index, errors):
-    obj = deployment(image=" ")
+    obj = build_workload("web", build_container(limits=LIMITS, image=" "))
     triggers = [{"fieldPath": f"spec.template.spec.containers[{index}].image"}]
     obj["metadata"]["annotations"] = {"image.openshift.io/triggers": json.dumps(triggers)}
     assert list_rules(repository.write({"a.yaml": dump(obj)})) == errors
@@ -40,7 +39,10 @@ def test_image_trigger_in_an_annotation(repository, index, errors):
 
 @pytest.mark.parametrize(("name", "errors"), [("app", []), ("other", ["QOS213"])])
 def test_image_trigger_of_a_deployment_config(repository, name, errors):
-    obj = deployment(image=" ") | {"apiVersion": "apps.openshift.io/v1", "kind": "DeploymentConfig"}
+    obj = build_workload("web", build_container(limits=LIMITS, image=" ")) | {
+        "apiVersion": "apps.openshift.io/v1",
+        "kind": "DeploymentConfig",
+    }
     obj["spec"]["triggers"] = [
         {"type": "ImageChange", "imageChangeParams": {"containerNames": [name]}}
     ]
@@ -52,7 +54,7 @@ def test_image_trigger_of_a_deployment_config(repository, name, errors):
     [(80, ["QOS213"]), (False, ["QOS213"]), ("80", []), (None, []), ("${PORT}", [])],
 )
 def test_env_value_must_be_a_string(repository, value, errors):
-    obj = deployment(env=[{"name": "A", "value": value}])
+    obj = build_workload("web", build_container(limits=LIMITS, env=[{"name": "A", "value": value}]))
     assert list_rules(repository.write({"a.yaml": dump(obj)})) == errors
 
 
@@ -76,13 +78,13 @@ def test_reserved_class_cannot_exist_elsewhere(repository, name, errors):
 
 @pytest.mark.parametrize(("mode", "warnings"), [("Off", []), ("Auto", ["QOS814"])])
 def test_lower_case_kind_works_only_for_recommendations(repository, mode, warnings):
-    repository.write({"a.yaml": dump(deployment(), autoscaler("deployment", mode=mode))})
+    repository.write({"a.yaml": dump(SIZED, autoscaler("deployment", mode=mode))})
     assert list_warnings(repository) == warnings
 
 
 @pytest.mark.parametrize(("mode", "warnings"), [("Off", ["QOS103"]), ("Auto", [])])
 def test_autoscaled_pod_is_not_called_best_effort(repository, mode, warnings):
-    repository.write({"a.yaml": dump(deployment(resources={}), autoscaler(mode=mode))})
+    repository.write({"a.yaml": dump(build_workload("web"), autoscaler(mode=mode))})
     assert list_warnings(repository) == warnings
 
 
@@ -95,7 +97,7 @@ def test_autoscaler_beside_a_release(repository, name, warnings):
         "apps/release.yaml": dump(make_release()),
         "apps/sizer.yaml": dump(autoscaler(name=name)),
     }
-    repository.write(files | chart(dump(deployment("api")))).commit()
+    repository.write(files | chart(dump(build_workload("api", limits=LIMITS)))).commit()
     assert list_warnings(repository) == list_warnings(repository, "apps/sizer.yaml") == warnings
 
 
@@ -104,8 +106,8 @@ def test_autoscaler_beside_a_release(repository, name, warnings):
     ("file", "is_counted"), [("chart/templates/a.yaml", True), ("a.yaml", False)]
 )
 def test_quota_without_a_namespace_counts_its_own_chart(repository, file, is_counted):
-    quota = make("v1", "ResourceQuota", "budget", None, spec={"hard": {"limits.memory": "400Mi"}})
-    workload = deployment() | {"metadata": {"name": "web"}}
+    quota = build_object("ResourceQuota", "budget", None, spec={"hard": {"limits.memory": "400Mi"}})
+    workload = SIZED | {"metadata": {"name": "web"}}
     repository.write({**chart(dump(quota)), file: dump(workload)})
     assert ("QOS803" in list_warnings(repository)) is is_counted
 
@@ -123,7 +125,8 @@ def test_quota_without_a_namespace_counts_its_own_chart(repository, file, is_cou
 def test_workload_leaves_the_patch_of_its_label(history, name, size, expected):
     def label(name, size):
         return dump(
-            deployment(name, image=name) | {"metadata": {"name": name, "labels": {"size": size}}}
+            build_workload(name, build_container(limits=LIMITS, image=name))
+            | {"metadata": {"name": name, "labels": {"size": size}}}
         )
 
     patches = []

@@ -5,9 +5,10 @@ import json
 import pytest
 
 from qoslint.core.findings import Severity
+from tests.builders import build_object, deployment
 from tests.fixing.builders import autoscaler
 from tests.scenarios.operators.builders import EQUAL, make
-from tests.usage.snapshot.builders import build_object, deployment, memory
+from tests.usage.snapshot.builders import memory
 
 HOST_PATH = "      volumes: [{name: logs, hostPath: {path: /var/log}}]\n"
 

@@ -7,6 +7,7 @@ import random
 
 import pytest
 
+from tests.builders import build_object
 from tests.conftest import Repository
 from tests.scenarios.builders import format_with_help
 
@@ -38,8 +39,7 @@ def make_random_pod(rng, number):
     if rng.random() < 0.2:
         resources = rng.choice(({}, {"limits": {"cpu": "2", "memory": "2"}}))
         spec["resources"] = resources
-    metadata = {"name": f"p{number}", "namespace": f"n{number % len(LIMIT_RANGES)}"}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+    return build_object("Pod", f"p{number}", f"n{number % len(LIMIT_RANGES)}", spec=spec)
 
 
 @pytest.fixture(scope="module")

@@ -6,8 +6,9 @@ import json
 
 import pytest
 
+from tests.builders import pod
 from tests.cluster.mutation.builders import admission_policy, manifest
-from tests.remote.download.builders import GUARANTEED, chart_files, pod
+from tests.remote.download.builders import GUARANTEED, chart_files
 
 WEB = {"web/a.yaml": pod("a", GUARANTEED), "web/b.yaml": pod("b", GUARANTEED)}
 

@@ -49,7 +49,7 @@ spec:
 """ + "".join(f"          {line}\n" for line in INDEX_PATCH.splitlines())
 
 
-def pod(**limits):
+def pod_with_limits(**limits):
     containers = "".join(CONTAINER.format(*item) for item in limits.items())
     return "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec:\n  containers:\n" + containers
 
@@ -60,7 +60,7 @@ def application(*files):
 
 KUSTOMIZE = {
     "base/kustomization.yaml": "resources: [web.yaml]\n",
-    "base/web.yaml": pod(web="256Mi", proxy="64Mi"),
+    "base/web.yaml": pod_with_limits(web="256Mi", proxy="64Mi"),
     "prod/kustomization.yaml": OVERLAY,
 }
 CHART = {
@@ -101,7 +101,7 @@ def check(history):
     [
         pytest.param(
             KUSTOMIZE,
-            {"base/web.yaml": pod(proxy="64Mi", web="256Mi")},
+            {"base/web.yaml": pod_with_limits(proxy="64Mi", web="256Mi")},
             "prod/kustomization.yaml: value: 2Gi",
             "256Mi",
             id="reordered containers",
@@ -129,7 +129,7 @@ def test_names_the_setting_and_both_amounts(check, before, after, place, amount)
 
 def test_a_dead_patch_does_not_hide_a_moved_container(check):
     after = {
-        "base/web.yaml": pod(proxy="64Mi", web="256Mi"),
+        "base/web.yaml": pod_with_limits(proxy="64Mi", web="256Mi"),
         "prod/kustomization.yaml": OVERLAY + "- {target: {name: job}, path: job.yaml}\n",
         "prod/job.yaml": "- {op: add, path: /spec/template/spec/priorityClassName, value: low}",
     }
@@ -137,13 +137,13 @@ def test_a_dead_patch_does_not_hide_a_moved_container(check):
 
 
 def test_an_orphaned_patch_explains_only_its_own_workload(check):
-    other = pod(app="128Mi").replace("{name: web}", "{name: db}")
+    other = pod_with_limits(app="128Mi").replace("{name: web}", "{name: db}")
     patch = INDEX_PATCH.replace("kind: Pod", "labelSelector: a=b").replace("2Gi", "1Gi")
     before = KUSTOMIZE | {
         "base/db.yaml": other.replace("name: db", "name: db, labels: {a: b}"),
         "base/kustomization.yaml": "resources: [web.yaml, db.yaml]\n",
         "prod/kustomization.yaml": f"resources: [../base]\npatches:\n{patch}- path: web.yaml\n",
-        "prod/web.yaml": pod(web="2Gi"),
+        "prod/web.yaml": pod_with_limits(web="2Gi"),
     }
     after = {
         "base/db.yaml": other,
@@ -207,7 +207,7 @@ def test_an_intended_change_is_no_finding(check, before, after):
 
 
 def test_following_the_advice_restores_the_amount(history, check):
-    moved = {"base/web.yaml": pod(proxy="64Mi", web="256Mi")}
+    moved = {"base/web.yaml": pod_with_limits(proxy="64Mi", web="256Mi")}
     corrected = {"prod/kustomization.yaml": OVERLAY.replace("containers/0", "containers/1")}
 
     assert check(KUSTOMIZE, moved | corrected) == []

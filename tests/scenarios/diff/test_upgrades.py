@@ -10,20 +10,21 @@ from qoslint.renderers.helm import rendering
 from qoslint.renderers.helm.error_keys import find_named_key
 from qoslint.renderers.helm.sourcemap import trials
 from qoslint.renderers.records import ValuesLayer
+from tests.builders import build_container, build_workload
 from tests.project import builders
 
 slow = pytest.mark.slow
 SIZED = {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"memory": "1Gi"}}
 
 
-def workload(name, containers, kind="Deployment", **fields):
+def release_workload(name, containers, kind="Deployment", replicas=None):
     """Return a template. A string in place of a container's resources is a Helm expression."""
     items = [
-        {"name": key, "image": f"{key}:1", "resources": value} for key, value in containers.items()
+        build_container(key, image=f"{key}:1", resources=size) for key, size in containers.items()
     ]
-    template = {"metadata": {"labels": {"app": name}}, "spec": {"containers": items}}
-    spec = {"selector": {"matchLabels": {"app": name}}, "template": template, **fields}
-    text = builders.manifest("apps/v1", kind, f"{{{{ .Release.Name }}}}-{name}", "", spec=spec)
+    workload = build_workload(name, *items, kind=kind, namespace=None, replicas=replicas)
+    workload["metadata"]["name"] = f"{{{{ .Release.Name }}}}-{name}"
+    text = json.dumps(workload, indent=1) + "\n"
     return text.replace('"<', "{{ toJson ").replace('>"', " }}")
 
 
@@ -66,16 +67,16 @@ def test_summary_has_memory_limits_first_and_the_total_last(history, upgrade):
     small, cache = {"requests": {"memory": "10Mi"}}, {"requests": {"cpu": "1", "memory": "9Gi"}}
     before = chart(
         "1.0.0",
-        workload("server", {"db": SIZED, "reloader": small}),
-        workload("old", {"old": SIZED}),
-        workload("proxy", {"proxy": small}),
+        release_workload("server", {"db": SIZED, "reloader": small}),
+        release_workload("old", {"old": SIZED}),
+        release_workload("proxy", {"proxy": small}),
     )
     after = chart(
         "2.0.0",
-        workload("primary", {"db": lower, "reloader": small}),
-        workload("cache", {"cache": cache}, "StatefulSet", replicas=2),
-        workload("agent", {"agent": small}, "DaemonSet"),
-        workload("proxy", {"proxy": small}, replicas=3),
+        release_workload("primary", {"db": lower, "reloader": small}),
+        release_workload("cache", {"cache": cache}, "StatefulSet", replicas=2),
+        release_workload("agent", {"agent": small}, "DaemonSet"),
+        release_workload("proxy", {"proxy": small}, replicas=3),
     )
     expected = [
         "lower memory limit 1Gi → 512Mi for container 'db' of Deployment shop/a-primary",
@@ -102,11 +103,11 @@ def test_summary_has_memory_limits_first_and_the_total_last(history, upgrade):
 @slow
 def test_memory_limits_are_never_cut_off(history, upgrade):
     def build(version, resources):
-        return chart(version, *(workload(f"w{n}", {"app": resources}) for n in range(25)))
+        return chart(version, *(release_workload(f"w{n}", {"app": resources}) for n in range(25)))
 
     request = {"requests": {"memory": "128Mi"}}
     others = release("b") | release("c", replicas=2)
-    extra = workload("extra", {"app": request}, replicas="<.Values.replicas>")
+    extra = release_workload("extra", {"app": request}, replicas="<.Values.replicas>")
     after = build("2.0.0", request | {"limits": {"memory": "192Mi"}})
     after["vendor/db/templates/extra.yaml"] = extra
 
@@ -127,7 +128,9 @@ def test_memory_limits_are_never_cut_off(history, upgrade):
 @slow
 def test_a_moved_key_gives_the_summary_and_the_key(history, upgrade):
     def build(version, key):
-        templates = (workload(name, {"app": f"<.Values.{key}>"}) for name in ("web", "worker"))
+        templates = (
+            release_workload(name, {"app": f"<.Values.{key}>"}) for name in ("web", "worker")
+        )
         return chart(version, *templates, values="resources: {}\napp: {resources: {}}\n")
 
     before = build("1.0.0", "resources") | release(resources=SIZED)
@@ -147,7 +150,7 @@ def test_a_moved_key_gives_the_summary_and_the_key(history, upgrade):
 @slow
 def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
     def build(version, memory):
-        files = chart(version, workload("web", {"app": {"limits": {"memory": memory}}}))
+        files = chart(version, release_workload("web", {"app": {"limits": {"memory": memory}}}))
         charts = "helmGlobals: {chartHome: vendor}\nhelmCharts: [{name: db, releaseName: a}]\n"
         files["kustomization.yaml"] = f"resources: [own.yaml]\n{charts}"
         files["own.yaml"] = builders.deployment("own", memory)
@@ -163,10 +166,10 @@ def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
 
 @slow
 def test_a_new_subchart_is_part_of_the_upgrade_of_its_parent(upgrade):
-    template = workload("web", {"app": SIZED})
+    template = release_workload("web", {"app": SIZED})
     subchart = {
         "vendor/db/charts/cache/Chart.yaml": "apiVersion: v2\nname: cache\nversion: 7.0.0\n",
-        "vendor/db/charts/cache/templates/all.yaml": workload("cache", {"cache": SIZED}),
+        "vendor/db/charts/cache/templates/all.yaml": release_workload("cache", {"cache": SIZED}),
     }
 
     [finding] = upgrade(
@@ -179,7 +182,9 @@ def test_a_new_subchart_is_part_of_the_upgrade_of_its_parent(upgrade):
 
 @slow
 def test_a_release_that_an_upgrade_repairs_is_searched_for_ineffective_values(history, upgrade):
-    template = '{{ $_ := required "no user" .Values.user }}\n' + workload("web", {"app": SIZED})
+    template = '{{ $_ := required "no user" .Values.user }}\n' + release_workload(
+        "web", {"app": SIZED}
+    )
     before = chart("1.0.0", template) | release(worker={"resources": SIZED})
 
     upgrade(before, chart("2.0.0", template, values="user: app"))
@@ -198,7 +203,7 @@ def test_an_ineffective_value_does_not_hide_a_lost_setting_of_another_release(up
         )
         return {"apps/a.yaml": release(**values)["apps/a.yaml"] + "---\n" + other}
 
-    charts = chart("1.0.0", workload("web", {"app": SIZED})) | builders.chart("charts/web")
+    charts = chart("1.0.0", release_workload("web", {"app": SIZED})) | builders.chart("charts/web")
 
     findings = upgrade(charts | build("nothing"), build("b", worker={"resources": SIZED}))
 
@@ -207,7 +212,7 @@ def test_an_ineffective_value_does_not_hide_a_lost_setting_of_another_release(up
 
 @slow
 def test_a_required_value_that_is_empty_must_be_set(upgrade):
-    template = workload("web", {"app": SIZED})
+    template = release_workload("web", {"app": SIZED})
     check = '{{ $_ := required "auth.user is required" .Values.auth.user }}\n'
     before = chart("1.0.0", template) | release(auth={"user": ""})
 
@@ -218,7 +223,7 @@ def test_a_required_value_that_is_empty_must_be_set(upgrade):
 
 @slow
 def test_a_failure_points_at_the_key_and_removes_nothing(history, upgrade):
-    template = workload("web", {"app": SIZED})
+    template = release_workload("web", {"app": SIZED})
     check = '{{ if .Values.auth.legacy }}{{ fail "auth.legacy is gone" }}{{ end }}\n'
     before = chart("1.0.0", template) | release(auth={"user": "a", "legacy": True})
 
@@ -238,7 +243,7 @@ def test_a_failure_points_at_the_key_and_removes_nothing(history, upgrade):
 @slow
 @pytest.mark.parametrize("file", ["apps/a.yaml", "apps/kustomization.yaml"])
 def test_a_release_behind_a_broken_file_is_not_removed(history, upgrade, file):
-    before = chart("1.0.0", workload("web", {"app": SIZED}))
+    before = chart("1.0.0", release_workload("web", {"app": SIZED}))
     upgrade(before | {"apps/kustomization.yaml": "resources: [a.yaml]"}, {file: "kind: [\n"})
 
     changes = history.changes("HEAD~1")["workloads"]
@@ -258,7 +263,10 @@ def test_a_release_behind_a_broken_file_is_not_removed(history, upgrade, file):
 def test_an_upgrade_that_changes_no_pod_needs_no_trial(history, upgrade, values, rules):
     def build(version):
         java = '"command": ["java", "{{ .Values.heap }}"], "image"'
-        templates = workload("web", {"app": "<.Values.resources>"}), workload("api", {"app": SIZED})
+        templates = (
+            release_workload("web", {"app": "<.Values.resources>"}),
+            release_workload("api", {"app": SIZED}),
+        )
         text = templates[1].replace('"image"', java) + f"# {version}\n"
         return chart(version, templates[0], text, values="resources: {}\nheap: -Xmx256m")
 
@@ -307,8 +315,10 @@ def test_key_named_by_an_error(message, key):
 @slow
 def test_equal_containers_share_an_entry(upgrade):
     lower = SIZED | {"limits": {"memory": "512Mi"}}
-    before = chart("1.0.0", workload("server", {"a": SIZED, "b": SIZED}))
-    after = chart("2.0.0", workload("server", {"a": lower, "b": lower, "c": SIZED, "d": SIZED}))
+    before = chart("1.0.0", release_workload("server", {"a": SIZED, "b": SIZED}))
+    after = chart(
+        "2.0.0", release_workload("server", {"a": lower, "b": lower, "c": SIZED, "d": SIZED})
+    )
     [message] = [item["message"] for item in upgrade(before, after) if item["rule"] == "QOS005"]
     assert "1Gi → 512Mi for container 'a' and container 'b' of" in message
     assert "container 'a' and container 'b': limits.memory 1Gi → 512Mi" in message

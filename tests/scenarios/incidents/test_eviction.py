@@ -12,7 +12,7 @@ import json
 
 import pytest
 
-from tests.builders import build_pod
+from tests.builders import build_memory_container, build_pod, build_workload
 
 NODE = {"name": "n8", "capacity": {"cpu": "4", "memory": "8Gi", "ephemeral-storage": "100Gi"}}
 DISK = ("--signal", "nodefs.available")
@@ -35,21 +35,6 @@ spec:
         - name: work
           emptyDir: {volume}
 """
-
-
-def make_container(requests=None, limits=None, **extra):
-    lists = {"requests": requests, "limits": limits}
-    resources = {field: amounts for field, amounts in lists.items() if amounts is not None}
-    return {"name": "app", "image": "x", "resources": resources, **extra}
-
-
-def make_pod(name, requests=None, limits=None, volumes=(), namespace="default", **spec):
-    """Return a pod whose only container mounts all the volumes."""
-    mounts = [{"name": volume["name"], "mountPath": f"/{volume['name']}"} for volume in volumes]
-    app = make_container(requests, limits, volumeMounts=mounts)
-    pod = build_pod(name, app, volumes=list(volumes), **spec)
-    pod["metadata"]["namespace"] = namespace
-    return pod
 
 
 def make_priority_class(name, value):
@@ -98,9 +83,9 @@ def make_memory_usage(**pods):
 
 
 ONE_POD_PER_CLASS = (
-    make_pod("best-effort"),
-    make_pod("burstable", {"memory": "512Mi"}),
-    make_pod("guaranteed", limits={"cpu": "1", "memory": "1Gi"}),
+    build_pod("best-effort"),
+    build_pod("burstable", requests={"memory": "512Mi"}),
+    build_pod("guaranteed", limits={"cpu": "1", "memory": "1Gi"}),
 )
 
 
@@ -119,8 +104,8 @@ def test_eviction_order_ignores_qos_class(run_rank):
 def test_guaranteed_pod_can_be_first_within_requests(run_rank):
     """kubernetes/kubernetes#78561."""
     pods = (
-        make_pod("burstable", {"memory": "2Gi"}),
-        make_pod("guaranteed", limits={"cpu": 1, "memory": "1Gi"}),
+        build_pod("burstable", requests={"memory": "2Gi"}),
+        build_pod("guaranteed", limits={"cpu": 1, "memory": "1Gi"}),
     )
     ranking = run_rank(pods, usage=make_memory_usage(burstable="1Gi", guaranteed="1000Mi"))
     assert get_order(ranking) == ["guaranteed", "burstable"]
@@ -164,8 +149,8 @@ def test_storage_defaults_allow_large_excess(run_rank):
 
     The critical pods request no storage and so exceed their requests, but are never evicted.
     """
-    jumpbox = make_pod("jumpbox", namespace="internal")
-    calico = make_pod("calico-node", **CRITICAL)
+    jumpbox = build_pod("jumpbox", namespace="internal")
+    calico = build_pod("calico-node", **CRITICAL)
     ranking = run_rank((DEFAULTS, jumpbox, calico), *DISK)
     first, second = ranking["rows"]
     assert (first["pod"], first["request"], first["max"]) == (
@@ -183,8 +168,8 @@ def test_small_disk_usage_without_request_is_evicted_first(run_rank, repository)
 
     Logs are enough to cause this. A manifest does not show them, so only the ranking warns.
     """
-    app = make_pod("app", limits={"cpu": "1", "memory": "1Gi"})
-    batch = make_pod("batch", {"memory": "64Mi", "ephemeral-storage": "60Gi"})
+    app = build_pod("app", limits={"cpu": "1", "memory": "1Gi"})
+    batch = build_pod("batch", requests={"memory": "64Mi", "ephemeral-storage": "60Gi"})
     used = {"ephemeral-storage": "34260Ki"}
     usage = {"default/Pod/app": used, "default/Pod/batch": {"ephemeral-storage": "55Gi"}}
     ranking = run_rank((app, batch), *DISK, usage=usage)
@@ -272,9 +257,8 @@ def test_reports_incident_cause_at_its_line(check_marked, files):
 def test_memory_volume_does_not_prevent_disk_eviction(run_rank):
     """kubernetes/kubernetes#128604: the same input, ranked for the disk."""
     shm = {"name": "shm", "emptyDir": {"medium": "Memory", "sizeLimit": "1Gi"}}
-    ranking = run_rank(
-        (make_pod("haproxy", {"memory": "2Gi"}, volumes=[shm]), make_pod("other")), *DISK
-    )
+    app = build_memory_container(request="2Gi", volumeMounts=[{"name": "shm", "mountPath": "/shm"}])
+    ranking = run_rank((build_pod("haproxy", app, volumes=[shm]), build_pod("other")), *DISK)
     haproxy = get_row(ranking, "haproxy")
     assert (haproxy["request"], haproxy["exceedsRequest"]) == ("0", True)
     assert haproxy["earliest"]["feasible"] == 1
@@ -286,22 +270,13 @@ NODE_UNDER_PRESSURE = {
 }
 
 
-def make_daemon_set(name):
-    template = make_pod(name)
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "DaemonSet",
-        "metadata": {"name": name},
-        "spec": {
-            "selector": {"matchLabels": {"app": name}},
-            "template": {"metadata": {"labels": {"app": name}}, "spec": template["spec"]},
-        },
-    }
-
-
 def test_daemon_set_and_pinned_pods_return_under_pressure(run_rank):
     """These pods bypass the taint, are rejected by the kubelet and are then recreated."""
-    objects = (make_daemon_set("agent"), make_pod("pinned", nodeName="n8"), make_pod("other"))
+    objects = (
+        build_workload("agent", kind="DaemonSet", namespace=None),
+        build_pod("pinned", nodeName="n8"),
+        build_pod("other"),
+    )
     ranking = run_rank(objects, node=NODE_UNDER_PRESSURE)
     assert set(get_order(ranking)) == {"agent", "pinned"}
     (excluded,) = ranking["population"]["excluded"]
@@ -316,7 +291,7 @@ def test_full_disk_evicts_lowest_priority_first(run_rank):
     """spatiumddi/spatiumddi#1012: 10000 was evicted again and again, 100000 never."""
     values = {"node-exporter": 10000, "filler": 90000, "dns": 100000}
     classes = (make_priority_class(f"of-{name}", value) for name, value in values.items())
-    pods = (make_pod(name, priorityClassName=f"of-{name}") for name in values)
+    pods = (build_pod(name, priorityClassName=f"of-{name}") for name in values)
     used = {"node-exporter": "20Mi", "filler": "30Gi", "dns": "2Gi"}
     usage = {f"default/Pod/{name}": {"ephemeral-storage": amount} for name, amount in used.items()}
     ranking = run_rank((*classes, *pods), *DISK, usage=usage)

@@ -9,9 +9,7 @@ import json
 
 import pytest
 
-from tests.builders import (
-    build_pod,
-)
+from tests.builders import build_pod
 
 HEADER = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
 RESERVED = HEADER + "systemReserved: {memory: 500Mi}\n"
@@ -59,11 +57,6 @@ def test_reports_incident_cause_at_its_line(check_marked, text):
     assert marked == actual
 
 
-def make_pod(name, request, limit=None, **spec):
-    resources = {"requests": {"memory": request}} | ({"limits": {"memory": limit}} if limit else {})
-    return build_pod(name, {"name": "app", "image": "x", "resources": resources}, **spec)
-
-
 LOW = {
     "apiVersion": "scheduling.k8s.io/v1",
     "kind": "PriorityClass",
@@ -107,7 +100,11 @@ def test_one_threshold_drops_other_defaults(run_on_node):
 
 def test_priority_is_ignored_without_memory_threshold(run_on_node):
     """spatiumddi/spatiumddi#1012: the OOM killer picks the pod the kubelet would evict last."""
-    pods = [LOW, make_pod("dns", "64Mi"), make_pod("filler", "2Gi", priorityClassName="low")]
+    pods = [
+        LOW,
+        build_pod("dns", requests={"memory": "64Mi"}),
+        build_pod("filler", requests={"memory": "2Gi"}, priorityClassName="low"),
+    ]
     ramps = ("--ramp", "dns=2Gi..3Gi@2Mi/s", "--ramp", "filler=2Gi..6Gi@5Mi/s")
     simulation = run_on_node("simulate", pods, *ramps, evictionHard={"nodefs.available": "5%"})
     assert (list_evicted(simulation), simulation["outcome"]["by"]) == ([], "kernel")
@@ -121,7 +118,9 @@ def test_reservation_does_not_move_node_threshold(run_on_node):
     """kubernetes/kubernetes#82793: 2Gi are reserved, and eviction waits for the last 100Mi."""
     reserved = {"kubeReserved": {"memory": "2Gi"}}
     ramps = ("--daemons", "2Gi..4Gi@5Mi/s")
-    simulation = run_on_node("simulate", [make_pod("app", "4Gi")], *ramps, **reserved)
+    simulation = run_on_node(
+        "simulate", [build_pod("app", requests={"memory": "4Gi"})], *ramps, **reserved
+    )
     assert (simulation["node"]["allocatable"], simulation["node"]["kubepodsLimit"]) == (
         "6044Mi",
         "6Gi",
@@ -137,7 +136,13 @@ def test_fast_growth_is_oom_killed_at_kubepods_limit(run_on_node):
     reserved = {"kubeReserved": {"memory": "2Gi"}}
     ramps = ("--ramp", "stress=1Gi..8Gi@150Mi/s")
     simulation = run_on_node(
-        "simulate", [make_pod("stress", "1Gi"), make_pod("db", "4Gi")], *ramps, **reserved
+        "simulate",
+        [
+            build_pod("stress", requests={"memory": "1Gi"}),
+            build_pod("db", requests={"memory": "4Gi"}),
+        ],
+        *ramps,
+        **reserved,
     )
     kill = simulation["steps"][-1]
     assert (simulation["outcome"]["by"], kill["scope"], kill["limit"]) == (
@@ -157,6 +162,6 @@ def test_soft_eviction_uses_shorter_grace_period(run_on_node, max_grace, grace):
     }
     if max_grace is not None:
         soft["evictionMaxPodGracePeriod"] = max_grace
-    simulation = run_on_node("simulate", [make_pod("app", "7Gi")], **soft)
+    simulation = run_on_node("simulate", [build_pod("app", requests={"memory": "7Gi"})], **soft)
     (step,) = [entry for entry in simulation["steps"] if entry["evicted"]]
     assert (step["second"], step["evicted"][0]["gracePeriodSeconds"]) == (30, grace)

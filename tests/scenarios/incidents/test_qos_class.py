@@ -13,13 +13,13 @@ from tests.builders import format_container, format_pod
 EQUAL = '{requests: {cpu: "1", memory: 1Gi}, limits: {cpu: "1", memory: 1Gi}}'
 
 
-def make_pod(*lines, spec=""):
+def guaranteed_pod(*lines, spec=""):
     spec += "".join(f"  {line}\n" for line in lines)
     return format_pod("app", format_container(EQUAL), namespace="shop", spec=spec)
 
 
 def make_pod_with_bare_init(name):
-    return make_pod("initContainers:", f"- name: {name} # ~ QOS102", "  image: x")
+    return guaranteed_pod("initContainers:", f"- name: {name} # ~ QOS102", "  image: x")
 
 
 def make_limit_range(item, name="defaults", mark=""):
@@ -33,7 +33,7 @@ HALF_EQUAL = "{requests: {cpu: 100m, memory: 1Gi}, limits: {cpu: 100m, memory: 1
 
 INCIDENTS = {
     "keiretsu-labs/kubernetes-manifests#2750 a bare init container, 180 evictions": {
-        "app.yaml": make_pod(
+        "app.yaml": guaranteed_pod(
             "initContainers:",
             "- {name: route-fix, image: x} # ~ QOS102",
             spec="  priorityClassName: infra-critical\n",
@@ -48,7 +48,7 @@ INCIDENTS = {
         "app.yaml": make_pod_with_bare_init("config-init"),
     },
     "kubernetes/kubernetes#93282 no exclusive cores, since the init has no CPU limit": {
-        "app.yaml": make_pod(
+        "app.yaml": guaranteed_pod(
             "initContainers:",
             "- name: init",
             "  image: x",
@@ -57,7 +57,7 @@ INCIDENTS = {
         ),
     },
     "kubernetes/kubernetes#96044 every container was read as app containers only": {
-        "app.yaml": make_pod(
+        "app.yaml": guaranteed_pod(
             "initContainers:",
             f"- {{name: first, image: x, resources: {HALF_EQUAL}}}",
             "- name: second",
@@ -74,7 +74,7 @@ INCIDENTS = {
         "app.yaml": make_pod_with_bare_init("setup"),
     },
     "scylladb/scylla-operator#135 auxiliary containers with empty resources": {
-        "app.yaml": make_pod(
+        "app.yaml": guaranteed_pod(
             "initContainers:",
             "- name: sidecar-injection",
             "  image: x",
@@ -86,7 +86,7 @@ INCIDENTS = {
     },
     "ytsaurus/ytsaurus-k8s-operator#829, UKGovernmentBEIS/inspect_k8s_sandbox#120"
     " documented as Guaranteed, and not true for one container": {
-        "app.yaml": make_pod(
+        "app.yaml": guaranteed_pod(
             "initContainers: [{name: init, image: x}] # ~ QOS101, QOS102",
         ).replace(
             "metadata: {name: app, namespace: shop}",
@@ -120,7 +120,7 @@ INCIDENTS = {
         "      requests: {cpu: 10m, memory: 1Gi}\n      limits: {cpu: 100m} # ~ QOS203\n",
     },
     "kubernetes/kubernetes#137150 an empty pod-level block changed the class": {
-        "app.yaml": make_pod("resources: {} # ~ QOS103, QOS107"),
+        "app.yaml": guaranteed_pod("resources: {} # ~ QOS103, QOS107"),
     },
     "kubernetes-sigs/kueue#12334 pod-level resources with LimitRange defaults": {
         "ns.yaml": make_limit_range("default: {cpu: 500m}, defaultRequest: {cpu: 100m}"),
@@ -142,7 +142,7 @@ def make_istio_files(mark):
         "metadata:\n  name: app\n  namespace: shop\n"
         f"  labels:\n    sidecar.istio.io/inject: 'true'{mark}\n"
     )
-    text = make_pod().replace("metadata: {name: app, namespace: shop}\n", metadata)
+    text = guaranteed_pod().replace("metadata: {name: app, namespace: shop}\n", metadata)
     return {".qoslint.yaml": "injectors: [istio]\n", "app.yaml": text}
 
 

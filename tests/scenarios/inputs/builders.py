@@ -3,7 +3,7 @@
 import json
 
 from qoslint.core.findings import Severity
-from tests.builders import format_container, format_pod, format_resources
+from tests.builders import build_object, format_container, format_pod, format_resources
 
 DEPLOYER_URL = "https://git.example/fleet.git"
 POD = """\
@@ -31,32 +31,27 @@ def dump(*objects):
     return "\n---\n".join(json.dumps(item, indent=1) for item in objects) + "\n"
 
 
-def make(api_version, kind, name, namespace, **fields):
-    metadata = {"name": name, "namespace": namespace}
-    return {"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields}
-
-
 def make_application(path="chart", name="web", namespace="argocd", spec=None, **source):
     spec = {
         "destination": {"name": "in-cluster", "namespace": "shop"},
         "source": {"repoURL": DEPLOYER_URL, "path": path, **source},
         **(spec or {}),
     }
-    return make("argoproj.io/v1alpha1", "Application", name, namespace, spec=spec)
+    return build_object("Application", name, namespace, "argoproj.io/v1alpha1", spec=spec)
 
 
 def make_set(application, **fields):
     template = {"metadata": {"name": application["metadata"]["name"]}, "spec": application["spec"]}
     spec = {"generators": [{"list": {"elements": [{"a": "b"}]}}], "template": template, **fields}
-    return make("argoproj.io/v1alpha1", "ApplicationSet", "all", "argocd", spec=spec)
+    return build_object("ApplicationSet", "all", "argocd", "argoproj.io/v1alpha1", spec=spec)
 
 
 FLUX_SOURCE = {"kind": "GitRepository", "name": "flux-system", "namespace": "flux-system"}
-GIT_REPOSITORY = make(
-    "source.toolkit.fluxcd.io/v1",
+GIT_REPOSITORY = build_object(
     "GitRepository",
     "flux-system",
     "flux-system",
+    "source.toolkit.fluxcd.io/v1",
     spec={"url": DEPLOYER_URL},
 )
 
@@ -64,13 +59,13 @@ GIT_REPOSITORY = make(
 def make_kustomization(path, **spec):
     spec = {"path": path, "sourceRef": FLUX_SOURCE, **spec}
     version = "kustomize.toolkit.fluxcd.io/v1"
-    return make(version, "Kustomization", "apps", "flux-system", spec=spec)
+    return build_object("Kustomization", "apps", "flux-system", version, spec=spec)
 
 
 def make_release(**spec):
     if "chartRef" not in spec:
         spec.setdefault("chart", {"spec": {"chart": "chart", "sourceRef": FLUX_SOURCE}})
-    return make("helm.toolkit.fluxcd.io/v2", "HelmRelease", "web", "shop", spec=spec)
+    return build_object("HelmRelease", "web", "shop", "helm.toolkit.fluxcd.io/v2", spec=spec)
 
 
 def get_pod(repository, *paths):

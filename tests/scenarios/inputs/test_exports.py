@@ -5,6 +5,7 @@ import json
 import pytest
 
 import qoslint
+from tests.builders import build_object, build_pod_spec
 
 GROUPS = {
     **dict.fromkeys(("Deployment", "ReplicaSet", "DaemonSet", "StatefulSet"), "apps/v1"),
@@ -17,13 +18,11 @@ NODE = "cpu=2,memory=4Gi"
 
 
 def make(kind, name, **fields):
-    metadata = {"name": name, "namespace": "shop"}
-    return {"apiVersion": GROUPS.get(kind, "v1"), "kind": kind, "metadata": metadata, **fields}
+    return build_object(kind, name, api_version=GROUPS.get(kind, "v1"), **fields)
 
 
 def make_workload(kind, name, cpu="100m", **fields):
-    resources = {"requests": {"cpu": cpu, "memory": "64Mi"}} if cpu else {}
-    spec = {"containers": [{"name": "app", "image": "app", "resources": resources}], **fields}
+    spec = build_pod_spec(requests={"cpu": cpu, "memory": "64Mi"} if cpu else None, **fields)
     if kind.endswith("Job"):
         spec["restartPolicy"] = "Never"
     if kind != "Pod":

@@ -2,19 +2,9 @@
 
 import pytest
 
+from tests.builders import pod
+
 pytestmark = pytest.mark.slow
-
-
-def pod(name):
-    return f"""\
----
-apiVersion: v1
-kind: Pod
-metadata:
-  name: {name}
-spec:
-  containers: [{{name: c, image: i}}]
-"""
 
 
 def render_names(repository, version, **templates):
@@ -26,7 +16,7 @@ def render_names(repository, version, **templates):
 def test_names_are_stable_and_distinct(repository):
     hook = pod("test-{{ randAlphaNum 5 | lower }}")
     templates = {
-        "twice": hook * 2,
+        "twice": f"{hook}---\n{hook}",
         "once": hook,
         "nested": pod('{{ printf "job-%s" (randNumeric 8) }}'),
         "quoted": pod('{{ tpl "job-{{ randAlpha 8 | lower }}" . }}'),
@@ -39,5 +29,5 @@ def test_names_are_stable_and_distinct(repository):
 
 
 def test_pods_of_a_loop_stay_distinct(repository):
-    loop = "{{ range until 3 }}\n" + pod("job-{{ randAlpha 12 | lower }}") + "{{ end }}"
+    loop = "{{ range until 3 }}\n---\n" + pod("job-{{ randAlpha 12 | lower }}") + "{{ end }}"
     assert len(render_names(repository, 1, loop=loop)) == 3

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from qoslint.core.span import walk_fields
+from tests.builders import build_object
 from tests.scenarios.inputs.builders import (
     CHART,
     DEPLOYER_URL,
@@ -12,7 +13,6 @@ from tests.scenarios.inputs.builders import (
     dump,
     get_limits,
     get_pod,
-    make,
     make_application,
     make_release,
     make_set,
@@ -51,7 +51,9 @@ def make_chart_release(chart, **spec):
         spec["chart"] = {"spec": {"chart": chart, "sourceRef": source}}
     release = make_release(**spec)
     release["metadata"]["name"] = chart
-    return release, make(SOURCE_VERSION, "HelmRepository", chart, "shop", spec={"url": CHARTS})
+    return release, build_object(
+        "HelmRepository", chart, "shop", SOURCE_VERSION, spec={"url": CHARTS}
+    )
 
 
 def pass_object(chart, values):
@@ -83,7 +85,7 @@ def pass_inline(chart, values):
 
 def pass_config_map(chart, values):
     objects = make_chart_release(chart, valuesFrom=[{"kind": "ConfigMap", "name": chart}])
-    config_map = make("v1", "ConfigMap", chart, "shop", data={"values.yaml": json.dumps(values)})
+    config_map = build_object("ConfigMap", chart, data={"values.yaml": json.dumps(values)})
     return {"app.yaml": dump(*objects), "sizes.yaml": dump(config_map)}
 
 
@@ -93,13 +95,13 @@ def pass_target_paths(chart, values):
         {"kind": "ConfigMap", "name": chart, "valuesKey": key, "targetPath": key} for key in data
     ]
     objects = make_chart_release(chart, valuesFrom=entries)
-    return {"app.yaml": dump(*objects, make("v1", "ConfigMap", chart, "shop", data=data))}
+    return {"app.yaml": dump(*objects, build_object("ConfigMap", chart, data=data))}
 
 
 def pass_chart_ref(chart, values):
     reference = {"kind": "OCIRepository", "name": f"source-{len(chart)}"}
     spec = {"url": f"{REGISTRY}/{chart}", "ref": {"tag": "1.0.0"}}
-    source = make(SOURCE_VERSION, "OCIRepository", reference["name"], "shop", spec=spec)
+    source = build_object("OCIRepository", reference["name"], "shop", SOURCE_VERSION, spec=spec)
     release, _ = make_chart_release(chart, chartRef=reference, values=values)
     return {"app.yaml": dump(release, source)}
 
@@ -112,7 +114,9 @@ def pass_helmfile(chart, values):
 
 def pass_k3s(chart, values):
     spec = {"repo": CHARTS, "chart": chart, "valuesContent": json.dumps(values)}
-    return {"app.yaml": dump(make("helm.cattle.io/v1", "HelmChart", chart, "shop", spec=spec))}
+    return {
+        "app.yaml": dump(build_object("HelmChart", chart, "shop", "helm.cattle.io/v1", spec=spec))
+    }
 
 
 def pass_wrapper(chart, values):
@@ -133,7 +137,9 @@ def pass_kustomization(chart, values):
 
 def pass_rendered(_chart, values):
     data = {"values": json.dumps(values)}
-    return {"app.yaml": dump(make("v1", "ConfigMap", "istio-sidecar-injector", "mesh", data=data))}
+    return {
+        "app.yaml": dump(build_object("ConfigMap", "istio-sidecar-injector", "mesh", data=data))
+    }
 
 
 WAYS = [
@@ -269,7 +275,9 @@ def test_other_injectors(repository, injector, annotation, chart, values, contai
 
 
 OPERATOR_CONFIG = {".qoslint.yaml": "clusters: [{name: in-cluster, paths: [.]}]"}
-PROMETHEUS = make("monitoring.coreos.com/v1", "Prometheus", "p", "shop", spec={"resources": SIZE})
+PROMETHEUS = build_object(
+    "Prometheus", "p", "shop", "monitoring.coreos.com/v1", spec={"resources": SIZE}
+)
 RELOADER = {"prometheusOperator": {"prometheusConfigReloader": {"resources": SIZE}}}
 
 
@@ -285,7 +293,9 @@ def test_operator_reads_the_values_of_its_chart(repository, spec, qos_class):
 
 def test_executor_of_a_workflow_is_sized_by_its_chart(repository):
     templates = [{"name": "a", "container": {"image": "a"}}]
-    workflow = make("argoproj.io/v1alpha1", "Workflow", "w", "shop", spec={"templates": templates})
+    workflow = build_object(
+        "Workflow", "w", "shop", "argoproj.io/v1alpha1", spec={"templates": templates}
+    )
     repository.write(install("argo-workflows", {"executor": {"resources": SIZE}}))
     repository.write({**OPERATOR_CONFIG, "shop/a.yaml": dump(workflow)})
     assert get_limits(repository, "wait") == AMOUNTS
@@ -333,7 +343,7 @@ def test_namespace_metadata_of_another_application_is_context_of_a_change(histor
             "root.yaml": root,
             "apps/web.yaml": dump(make_application("shop")),
             "apps/other.yaml": manage_namespace({"team": "a"}, "other", "other"),
-            "other/a.yaml": dump(make("v1", "Service", "a", "shop")),
+            "other/a.yaml": dump(build_object("Service", "a")),
         }
     )
     history.repository.write({"apps/other.yaml": manage_namespace(INJECTED, "other", "other")})

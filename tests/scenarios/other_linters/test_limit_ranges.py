@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.scenarios.builders import format_with_help
+from tests.builders import format_container
+from tests.scenarios.builders import format_with_help, shop_pod
 
 LIMIT_RANGE = """
 apiVersion: v1
@@ -16,15 +17,7 @@ metadata: {{name: defaults, namespace: shop}}
 spec: {{limits: [{{type: {type}, {item}}}]}}
 ---
 """
-POD = """
-apiVersion: v1
-kind: Pod
-metadata: {{name: {name}, namespace: shop}}
-spec:
-  {more}
-  containers:
-    - {{name: app, image: x, resources: {resources}}}
-"""
+BARE = shop_pod("app")
 EQUAL = "{limits: {cpu: 1, memory: 1Gi}}"
 NODE = """
 clusters:
@@ -36,10 +29,6 @@ clusters:
 
 def make_limit_range(item, type="Container"):
     return LIMIT_RANGE.format(item=item, type=type)
-
-
-def make_pod(resources="{}", name="app", extra=""):
-    return POD.format(resources=resources, name=name, more=extra)
 
 
 @pytest.fixture
@@ -73,8 +62,8 @@ def test_limit_range_defaults_prevent_best_effort_finding(run_check):
     defaults = make_limit_range(
         "default: {cpu: 1, memory: 1Gi}, defaultRequest: {cpu: 1, memory: 1Gi}"
     )
-    assert "QOS103" in get_codes(run_check(make_pod()))
-    report = run_check(defaults + make_pod())
+    assert "QOS103" in get_codes(run_check(BARE))
+    report = run_check(defaults + BARE)
     assert "QOS103" not in get_codes(report)
     assert [line.status for line in report.pods] == ["Guaranteed"]
 
@@ -90,17 +79,17 @@ def test_limit_range_defaults_prevent_best_effort_finding(run_check):
 )
 def test_min_and_max_imply_defaults(get_pod_facts, item, requests, limits):
     """FairwindsOps/polaris#165: an open question was what min and max imply."""
-    pod_facts = get_pod_facts(make_limit_range(item) + make_pod())
+    pod_facts = get_pod_facts(make_limit_range(item) + BARE)
     assert (pod_facts["requests"], pod_facts["limits"]) == (requests, limits)
 
 
 def test_pod_limit_range_bounds_totals_without_defaults(run_check):
     """FairwindsOps/polaris#165: the other open question was type Pod."""
     bound = make_limit_range("max: {memory: 1Gi}", type="Pod")
-    assert get_messages(run_check(bound + make_pod("{limits: {memory: 1Gi}}")), "QOS207") == []
-    (message,) = get_messages(run_check(bound + make_pod()), "QOS207")
+    assert get_messages(run_check(bound + shop_pod("app", limits="memory: 1Gi")), "QOS207") == []
+    (message,) = get_messages(run_check(bound + BARE), "QOS207")
     assert "No limit is specified" in message
-    (message,) = get_messages(run_check(bound + make_pod("{limits: {memory: 2Gi}}")), "QOS207")
+    (message,) = get_messages(run_check(bound + shop_pod("app", limits="memory: 2Gi")), "QOS207")
     assert "limits total 2Gi (container 'app' 2Gi)" in message
 
 
@@ -116,16 +105,18 @@ def test_pod_limit_range_bounds_totals_without_defaults(run_check):
 def test_default_caps_only_containers_without_limit(run_check, resources, rule):
     """ministryofjustice/cloud-platform#4490: does the default or the max reject a pod?"""
     text = make_limit_range("default: {cpu: 500m}, defaultRequest: {cpu: 10m}, max: {cpu: 1}")
-    rejection_codes = {"QOS202", "QOS203"} & set(get_codes(run_check(text + make_pod(resources))))
+    rejection_codes = {"QOS202", "QOS203"} & set(
+        get_codes(run_check(text + shop_pod("app", format_container(resources))))
+    )
     assert rejection_codes == ({rule} if rule else set())
 
 
 def test_policy_requires_limit_range_in_selected_namespaces(run_check):
     """redhat-cop/rego-policies#54: each namespace should have a LimitRange."""
     config = "rules: {select: [QOS209], options: {QOS209: {namespaces: ['shop*']}}}\n"
-    assert get_codes(run_check(make_pod(), config)) == ["QOS209"]
-    assert get_codes(run_check(make_limit_range("max: {cpu: 1}") + make_pod(), config)) == []
-    assert get_codes(run_check(make_pod().replace("shop", "tools"), config)) == []
+    assert get_codes(run_check(BARE, config)) == ["QOS209"]
+    assert get_codes(run_check(make_limit_range("max: {cpu: 1}") + BARE, config)) == []
+    assert get_codes(run_check(BARE.replace("shop", "tools"), config)) == []
 
 
 def test_ignores_kinds_that_resemble_limit_range(run_check):
@@ -162,7 +153,7 @@ spec: {limits: [{type: Container, default: {memory: 2Gi}, max: {memory: 1Gi}}]}
 )
 def test_best_effort_finding_depends_on_qos_class(run_check, resources, qos):
     """stakater/Chowkidar#26: check the QoS class, not the presence of `resources`."""
-    report = run_check(make_pod(resources))
+    report = run_check(shop_pod("app", format_container(resources)))
     assert [line.status for line in report.pods] == [qos]
     assert bool({"QOS103", "QOS104"} & set(get_codes(report))) == (qos == "BestEffort")
 
@@ -171,7 +162,10 @@ def test_message_names_container_and_resource(run_check):
     """redhat-best-practices-for-k8s/certsuite#816: "not Guaranteed" alone helps nobody."""
     (message,) = get_messages(
         run_check(
-            make_pod("{limits: {cpu: 1, memory: 1Gi}, requests: {memory: 512Mi}}"),
+            shop_pod(
+                "app",
+                format_container("{limits: {cpu: 1, memory: 1Gi}, requests: {memory: 512Mi}}"),
+            ),
             "rules: {extend: [QOS105]}",
         ),
         "QOS105",
@@ -184,7 +178,7 @@ INITS = "initContainers: [{name: init, image: x, resources: {limits: {cpu: 1}}}]
 
 def test_message_names_init_container_and_oom_score(run_check):
     """ytsaurus/ytsaurus-k8s-operator#835 and UKGovernmentBEIS/inspect_k8s_sandbox#120."""
-    report = run_check(make_pod(EQUAL, extra=INITS), NODE)
+    report = run_check(shop_pod("app", format_container(EQUAL), spec=INITS), NODE)
     (message,) = get_messages(report, "QOS102")
     assert "init container 'init'" in message
     assert "no memory limit" in message
@@ -193,13 +187,7 @@ def test_message_names_init_container_and_oom_score(run_check):
 
 def test_report_lists_qos_class_of_every_pod(run_check):
     """kubernetes/kubernetes#32468: the class is spread over many fields, and easily lost."""
-    text = (
-        make_pod(EQUAL, name="a")
-        + "---"
-        + make_pod(name="b")
-        + "---"
-        + make_pod("{requests: {cpu: 1}}", name="c")
-    )
+    text = shop_pod("a", format_container(EQUAL)) + shop_pod("b") + shop_pod("c", requests="cpu: 1")
     qos = {line.name: line.status for line in run_check(text).pods}
     assert qos == {"a": "Guaranteed", "b": "BestEffort", "c": "Burstable"}
 
@@ -217,7 +205,7 @@ spec:
       default: {memory: 1Gi}
 ---
 """
-    trace = get_pod_facts(text + make_pod("{requests: {cpu: 1}}"))["trace"]
+    trace = get_pod_facts(text + shop_pod("app", requests="cpu: 1"))["trace"]
     defaults = [step for step in trace if step["by"] == "LimitRange shop/defaults"]
     assert [
         (step["container"], step["field"], step["after"], step["at"]["line"]) for step in defaults

@@ -12,18 +12,10 @@ from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.kubelet.cgroups import MemoryQoS, MemoryQoSConfig, compute_container_memory_qos
 from qoslint.k8s.kubelet.config import decode_kubelet_configuration
-from tests.builders import (
-    build_pod,
-)
+from tests.builders import build_container, build_memory_container, build_pod
 
 HEADER = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
 PRESSURE = {"key": "node.kubernetes.io/memory-pressure", "effect": "NoSchedule"}
-
-
-def make_container(name, request=None, limit=None, **extra):
-    amounts = {"requests": request, "limits": limit}
-    resources = {field: {"memory": amount} for field, amount in amounts.items() if amount}
-    return {"name": name, "image": "x", "resources": resources, **extra}
 
 
 @pytest.fixture
@@ -69,8 +61,8 @@ def list_evictions(simulation):
 
 def test_best_effort_is_not_always_evicted_first(run_on_node):
     pods = (
-        build_pod("best-effort", make_container("a")),
-        build_pod("burstable", make_container("a", "64Mi")),
+        build_pod("best-effort", build_memory_container("a")),
+        build_pod("burstable", build_memory_container("a", "64Mi")),
     )
     assert get_order(
         run_on_node("rank", *pods, usage={"best-effort": "1Mi", "burstable": "500Mi"})
@@ -82,8 +74,11 @@ def test_best_effort_is_not_always_evicted_first(run_on_node):
 
 def test_guaranteed_is_not_always_evicted_last(run_on_node):
     amounts = {"cpu": "1", "memory": "1Gi"}
-    guaranteed = make_container("a") | {"resources": {"limits": amounts}}
-    pods = (build_pod("guaranteed", guaranteed), build_pod("burstable", make_container("a", "1Gi")))
+    guaranteed = build_container("a", limits=amounts)
+    pods = (
+        build_pod("guaranteed", guaranteed),
+        build_pod("burstable", build_memory_container("a", "1Gi")),
+    )
     assert get_order(
         run_on_node("rank", *pods, usage={"guaranteed": "1Gi", "burstable": "500Mi"})
     ) == [
@@ -93,7 +88,7 @@ def test_guaranteed_is_not_always_evicted_last(run_on_node):
 
 
 def test_pod_within_request_can_be_evicted(run_on_node):
-    within = build_pod("within", make_container("a", "3Gi"))
+    within = build_pod("within", build_memory_container("a", "3Gi"))
     simulation = run_on_node("simulate", within, arguments=("--daemons", "512Mi..2Gi@1Mi/s"))
     assert list_evictions(simulation) == [("within", 1)]
     (step,) = [entry for entry in simulation["steps"] if entry["evicted"]]
@@ -101,7 +96,7 @@ def test_pod_within_request_can_be_evicted(run_on_node):
 
 
 def test_hard_eviction_gives_one_second_of_grace(run_on_node):
-    growing = build_pod("a", make_container("a"), terminationGracePeriodSeconds=30)
+    growing = build_pod("a", build_memory_container("a"), terminationGracePeriodSeconds=30)
     simulation = run_on_node("simulate", growing, arguments=("--ramp", "a=1Gi..3500Mi@10Mi/s"))
     assert list_evictions(simulation) == [("a", 1)]
 
@@ -110,9 +105,9 @@ def test_hard_eviction_gives_one_second_of_grace(run_on_node):
     ("version", "request_", "first"), [("1.33", "512Mi", "mesh"), ("1.34", "1Gi", "plain")]
 )
 def test_kubelet_counts_sidecar_requests_only_since_1_34(run_on_node, version, request_, first):
-    sidecar = make_container("proxy", "512Mi", restartPolicy="Always")
-    mesh = build_pod("mesh", make_container("a", "512Mi"), initContainers=[sidecar])
-    pods = (mesh, build_pod("plain", make_container("a", "256Mi")))
+    sidecar = build_memory_container("proxy", "512Mi", restartPolicy="Always")
+    mesh = build_pod("mesh", build_memory_container("a", "512Mi"), initContainers=[sidecar])
+    pods = (mesh, build_pod("plain", build_memory_container("a", "256Mi")))
     document = run_on_node("rank", *pods, version=version, usage={"mesh": "1Gi", "plain": "300Mi"})
     assert get_order(document)[0] == first
     requests = {row["pod"]: row["request"] for row in document["rankings"][0]["rows"]}
@@ -130,9 +125,9 @@ def test_imagefs_inodes_have_default_threshold(run_on_node):
 def test_memory_request_does_not_tolerate_memory_pressure(run_on_node, memory):
     """The toleration is added by PodTolerationRestriction only, which is off by default."""
     tolerating = build_pod(
-        "mine", make_container("a", memory), tolerations=[{"operator": "Exists"}]
+        "mine", build_memory_container("a", memory), tolerations=[{"operator": "Exists"}]
     )
-    plain = build_pod("plain", make_container("a", memory))
+    plain = build_pod("plain", build_memory_container("a", memory))
     document = run_on_node("rank", tolerating, plain, taints=[PRESSURE])
     assert get_order(document) == ["mine"]
     (excluded,) = document["rankings"][0]["population"]["excluded"]

@@ -3,21 +3,7 @@
 import datetime
 import json
 
-
-def deployment(name="web", resources=None, namespace="shop", replicas=1, kind="Deployment"):
-    count = "" if kind == "DaemonSet" else f"  replicas: {replicas}\n"
-    return (
-        f"---\napiVersion: apps/v1\nkind: {kind}\n"
-        f"metadata:\n  name: {name}\n  namespace: {namespace}\n"
-        f"spec:\n{count}  selector: {{matchLabels: {{app: a}}}}\n"
-        "  template:\n    metadata: {labels: {app: a}}\n    spec:\n      containers:\n"
-        "        - name: app\n          image: app:1 # pinned\n"
-    ) + (f"          resources: {resources}\n" if resources else "")
-
-
-def build_object(kind, name, namespace="shop", api_version="v1", **fields):
-    metadata = {"name": name, "namespace": namespace} if namespace else {"name": name}
-    return {"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields}
+from tests.builders import build_object
 
 
 def limit_range(**bounds):

@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from tests.usage.snapshot.builders import deployment, limit_range, memory, snapshot
+from tests.builders import deployment
+from tests.usage.snapshot.builders import limit_range, memory, snapshot
 
 FULL = {"shop/web": {"memory": "1000Mi"}}
 WEB = deployment("web", memory(1000, 1000))

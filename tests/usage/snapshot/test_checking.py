@@ -6,7 +6,8 @@ import pytest
 
 from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.objects import reduce_object
-from tests.usage.snapshot.builders import build_object, days_ago, deployment, limit_range, snapshot
+from tests.builders import build_object, deployment
+from tests.usage.snapshot.builders import days_ago, limit_range, snapshot
 
 WEB = deployment("web", "{limits: {cpu: 1, memory: 2Gi}}")
 STRICT = limit_range(max={"memory": "1Gi"})

@@ -13,14 +13,8 @@ from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.usage import ContainerUsage, UsageHistory, WorkloadUsage
-from tests.usage.snapshot.builders import (
-    build_object,
-    days_ago,
-    deployment,
-    live_node,
-    live_pod,
-    snapshot,
-)
+from tests.builders import build_object, deployment
+from tests.usage.snapshot.builders import days_ago, live_node, live_pod, snapshot
 
 PODS = "/api/v1/pods?limit=500"
 METRICS = "/apis/metrics.k8s.io/v1beta1/pods?limit=500"

@@ -16,6 +16,20 @@ arguments are fields of the pod's spec:
 
 import textwrap
 
+# Takes a name and an amount, which may be a Helm expression or a Flux variable.
+REQUESTING_POD = """\
+apiVersion: v1
+kind: Pod
+metadata:
+  name: %s
+spec:
+  containers:
+    - name: app
+      image: x
+      resources:
+        requests:
+          memory: %s
+"""
 _API_VERSIONS = {"Job": "batch/v1", "Rollout": "argoproj.io/v1alpha1"}
 
 

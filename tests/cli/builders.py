@@ -3,7 +3,7 @@
 import json
 
 from qoslint.core.schema import validate_json
-from tests.builders import format_container, format_memory, format_pod
+from tests.builders import REQUESTING_POD, format_container, format_memory, format_pod
 from tests.cluster.mutation.builders import workload
 
 RANKING_CONFIG = """\
@@ -86,21 +86,7 @@ CONFIG = ".qoslint.yaml"
 STRICT = ("--fail-on", "warning", "--require-complete")
 
 
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata:
-  name: %s
-spec:
-  containers:
-    - name: app
-      image: x
-      resources:
-        requests:
-          memory: %s
-        limits:
-          memory: 1Gi
-"""
+POD = REQUESTING_POD + "        limits:\n          memory: 1Gi\n"
 CHART = {
     "charts/web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
     "charts/web/templates/pod.yaml": POD % ("{{ .Release.Name }}", "{{ .Values.app.memory }}"),

@@ -8,28 +8,26 @@ import shutil
 
 import pytest
 
-from tests.builders import pod
+from tests.builders import REQUESTING_POD
 from tests.renderers.conftest import package_chart
 
 pytestmark = pytest.mark.slow
 
 K = "app/kustomization.yaml"
-
-
-def requesting_pod(memory="1Mi"):
-    return pod("p", f"\n        requests:\n          memory: {memory}")
+POD = REQUESTING_POD % ("p", "1Mi")
+SIZED_POD = REQUESTING_POD % ("p", "SIZE")
 
 
 def chart(directory="web", memory="{{ .Values.memory }}", default="1Mi", metadata=""):
     return {
         f"{directory}/Chart.yaml": f"apiVersion: v2\nname: web\nversion: 1.0.0\n{metadata}",
         f"{directory}/values.yaml": f"memory: {default}",
-        f"{directory}/templates/pod.yaml": requesting_pod(memory),
+        f"{directory}/templates/pod.yaml": REQUESTING_POD % ("p", memory),
     }
 
 
 def overlay(fields):
-    return {K: f"resources: [pod.yaml]\n{fields}", "app/pod.yaml": requesting_pod()}
+    return {K: f"resources: [pod.yaml]\n{fields}", "app/pod.yaml": POD}
 
 
 def make_object(api_version, kind, fields):
@@ -50,11 +48,11 @@ def helm_release(fields):
 def flux_kustomization(fields, memory="1Mi"):
     spec = f"spec: {{path: ./app, {SOURCE}, {fields}}}"
     deployer = make_object("kustomize.toolkit.fluxcd.io/v1", "Kustomization", spec)
-    return {**overlay(""), "app/pod.yaml": requesting_pod(memory), **deployer}
+    return {**overlay(""), "app/pod.yaml": REQUESTING_POD % ("p", memory), **deployer}
 
 
 SOURCE = "sourceRef: {kind: GitRepository, name: flux-system, namespace: flux-system}"
-PATCHES = f"patches: [{{patch: {json.dumps(requesting_pod('SIZE'))}}}]"
+PATCHES = f"patches: [{{patch: {json.dumps(SIZED_POD)}}}]"
 PARENT = "apiVersion: v2\nname: parent\nversion: 1.0.0\n"
 REPLACEMENT = (
     "{source: {kind: ConfigMap, fieldPath: data.memory}, targets: "
@@ -64,7 +62,7 @@ TRANSFORMER = "apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: t}\
 INFLATE = {K: "helmCharts: [{name: web}]"}
 
 REPOSITORIES = {
-    "manifest": {"pod.yaml": requesting_pod("SIZE")},
+    "manifest": {"pod.yaml": SIZED_POD},
     "chart-values": chart(default="SIZE"),
     "chart-template": chart(memory="SIZE"),
     "chart-metadata": chart(memory="{{ .Chart.AppVersion }}", metadata="appVersion: SIZE"),
@@ -84,25 +82,25 @@ REPOSITORIES = {
     "base": {
         K: "resources: [../base]",
         "base/kustomization.yaml": "resources: [pod.yaml]",
-        "base/pod.yaml": requesting_pod("SIZE"),
+        "base/pod.yaml": SIZED_POD,
     },
     "component": {
         **overlay("components: [../part]"),
         "part/kustomization.yaml": f"kind: Component\n{PATCHES}",
     },
-    "patch": {**overlay("patches: [{path: patch.yaml}]"), "app/patch.yaml": requesting_pod("SIZE")},
+    "patch": {**overlay("patches: [{path: patch.yaml}]"), "app/patch.yaml": SIZED_POD},
     "generator-input": {
         **overlay(f"configMapGenerator: [{{name: c, envs: [env]}}]\nreplacements: [{REPLACEMENT}]"),
         "app/env": "memory=SIZE",
     },
     "transformer": {
         **overlay("transformers: [t.yaml]"),
-        "app/t.yaml": f"{TRANSFORMER}patch: {json.dumps(requesting_pod('SIZE'))}",
+        "app/t.yaml": f"{TRANSFORMER}patch: {json.dumps(SIZED_POD)}",
     },
     "transformer-input": {
         **overlay("transformers: [t.yaml]"),
         "app/t.yaml": f"{TRANSFORMER}path: patch.yaml",
-        "app/patch.yaml": requesting_pod("SIZE"),
+        "app/patch.yaml": SIZED_POD,
     },
     "inflated-template": {**INFLATE, **chart("app/charts/web", memory="SIZE")},
     "inflated-defaults": {**INFLATE, **chart("app/charts/web", default="SIZE")},

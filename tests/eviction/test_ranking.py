@@ -11,7 +11,6 @@ from qoslint.eviction.usage import (
     UNLIMITED,
     CandidateSet,
     DefaultUsage,
-    EvictionCandidate,
     UsageCaps,
     UsageRange,
     UsageScenario,
@@ -23,21 +22,14 @@ from qoslint.eviction.usage import (
     compute_usage_range,
 )
 from qoslint.k8s.api.features import resolve_features
-from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.api.workloads import decode_pod_spec
 from qoslint.k8s.eviction.ranking import exceeds_request, rank_for_eviction
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal
 from tests.builders import build_container, build_containers, build_memory_container, build_pod_spec
+from tests.eviction.builders import CRITICAL, make_candidate
 
 MI = 2**20
 GI = 2**30
-CRITICAL = 2_000_000_000
-
-
-def make_candidate(lo, hi, request="0", priority=0):
-    return EvictionCandidate(
-        UsageRange(lo, hi), parse_quantity(request), priority, priority >= CRITICAL
-    )
 
 
 def make_candidate_set(pods, signal=Signal.MEMORY):

@@ -29,12 +29,12 @@ from qoslint.eviction.usage import (
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.ranking import get_rank_key_function, rank_for_eviction
 from qoslint.k8s.kubelet.thresholds import Signal
+from tests.eviction.builders import CRITICAL, make_candidate
 
 pytestmark = pytest.mark.slow
 
 BYTES = [Signal.MEMORY, Signal.ALLOCATABLE_MEMORY, Signal.NODEFS]
 SIGNALS = [*BYTES, Signal.IMAGEFS_INODES, Signal.PID]
-CRITICAL = 2_000_000_000
 BOUND_SELECTORS = {
     RankBoundKind.EARLIEST: (False, 0),
     RankBoundKind.LATEST: (False, 1),
@@ -270,12 +270,6 @@ def test_fenwick_sweep_matches_sorted_costs(signal, pods, spare):
     for index, result in count_max_preceding(curves, counted, pressure_range).items():
         key = curves[index].key_at(curves[index].lo)
         assert result == len(list(take_cheapest(curves, counted, key, spare))) - 1
-
-
-def make_candidate(lo, hi, request="0", priority=0):
-    return EvictionCandidate(
-        UsageRange(lo, hi), parse_quantity(request), priority, priority >= CRITICAL
-    )
 
 
 def test_earliest_witness_is_one_byte_over_request():

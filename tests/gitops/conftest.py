@@ -19,7 +19,7 @@ from qoslint.gitops.repository import LocalRepository
 from qoslint.renderers.helm.renderers import find_helm_renderer
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Document, Source, parse_documents
-from tests.gitops.resolution import resolve_argocd, resolve_documents
+from tests.gitops.builders import resolve_argocd, resolve_documents
 
 ORIGIN = "https://github.com/acme/deploy"
 ENGINE = GoTemplateEngine(cache(lambda: find_helm_renderer("auto", Path("/nowhere"))))

@@ -10,7 +10,7 @@ from qoslint.gitops.doubts import SUSPENDED
 from qoslint.gitops.repository import LocalRepository
 from qoslint.renderers.helm.values import merge_layers
 from qoslint.source.document import RenderInfo, Source, parse_documents
-from tests.gitops.resolution import resolve_argocd, resolve_documents
+from tests.gitops.builders import resolve_argocd, resolve_documents
 
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n", "charts/web/values.yaml": "a: 1\n"}
 

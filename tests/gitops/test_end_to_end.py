@@ -6,27 +6,16 @@ import json
 
 import pytest
 
+from tests.builders import REQUESTING_POD
+
 pytestmark = pytest.mark.slow
 
 ORIGIN = "https://github.com/acme/deploy"
 ENCRYPTED = "ENC[AES256_GCM,data:AAAA,type:str]"
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata:
-  name: %s
-spec:
-  containers:
-    - name: app
-      image: x
-      resources:
-        requests:
-          memory: %s
-"""
 CHART = {
     "charts/web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
     "charts/web/values.yaml": "memory: 1Mi\n",
-    "charts/web/templates/pod.yaml": POD
+    "charts/web/templates/pod.yaml": REQUESTING_POD
     % ("{{ .Release.Name }}", '{{ .Values.memory | default "9Mi" }}'),
 }
 
@@ -61,7 +50,7 @@ def test_configured_clusters_provide_labels_and_versions(memory):
     name = "{{ .Release.Name }}-{{ .Capabilities.KubeVersion.Minor }}"
     files = {
         **CHART,
-        "charts/web/templates/pod.yaml": POD % (name, "{{ .Values.memory }}"),
+        "charts/web/templates/pod.yaml": REQUESTING_POD % (name, "{{ .Values.memory }}"),
         "set.yaml": make_object(
             "ApplicationSet", {"goTemplate": True, "generators": generators, "template": template}
         ),
@@ -79,8 +68,8 @@ def test_last_source_wins(memory):
     sources = [{"repoURL": ORIGIN, "path": path} for path in ("b", "a")]
     files = {
         "app.yaml": make_object("Application", {"sources": sources}),
-        "a/web.yaml": POD % ("web", "1Gi"),
-        "b/web.yaml": POD % ("web", "2Gi") + "---\n" + POD % ("other", "3Gi"),
+        "a/web.yaml": REQUESTING_POD % ("web", "1Gi"),
+        "b/web.yaml": REQUESTING_POD % ("web", "2Gi") + "---\n" + REQUESTING_POD % ("other", "3Gi"),
     }
     assert memory(files) == [("other", "3Gi"), ("web", "1Gi")]
 
@@ -101,7 +90,7 @@ def test_build_options_are_found_in_helm_values(memory, application):
     files = {
         "app.yaml": application("path: app"),
         "app/kustomization.yaml": "namePrefix: a-\nresources: [../pod.yaml]\n",
-        "pod.yaml": POD % ("web", "1Gi"),
+        "pod.yaml": REQUESTING_POD % ("web", "1Gi"),
     }
     assert memory({**files, "argocd/values.yaml": f"# {option}\n"}) == []
     assert memory({"argocd/values.yaml": f"configs:\n  cm:\n    {option}\n"}) == [("a-web", "1Gi")]
@@ -130,8 +119,8 @@ def test_variable_default_applies_unless_it_may_be_set(memory, kustomization, re
     files = {
         "sync.yaml": kustomization(spec),
         "sops.yaml": f"kind: Secret\nmetadata: {{name: sops}}\ndata:\n  B: {ENCRYPTED}\n",
-        "apps/a.yaml": POD % ("a", "${A:=1Gi}"),
-        "apps/b.yaml": POD % ("b", "${B}"),
+        "apps/a.yaml": REQUESTING_POD % ("a", "${A:=1Gi}"),
+        "apps/b.yaml": REQUESTING_POD % ("b", "${B}"),
     }
     assert memory(files) == [("a", default), ("b", None)]
 
@@ -146,7 +135,7 @@ def test_finding_points_at_the_patch_of_a_kustomization(repository, memory, kust
                 path: /spec/containers/0/resources/requests/memory
                 value: 3Gi
     """
-    pod = POD % ("web", "1Gi") + "        limits: {memory: 2Gi}\n"
+    pod = REQUESTING_POD % ("web", "1Gi") + "        limits: {memory: 2Gi}\n"
     memory({"sync.yaml": kustomization(spec), "apps/pod.yaml": pod})
     (finding,) = (item for item in repository.check().findings if item.rule == "QOS201")
     assert (finding.location.file, finding.location.span.start.line) == ("sync.yaml", 16)
@@ -201,10 +190,10 @@ def test_resource_set_output_determines_types(flux):
 
 @pytest.mark.parametrize("field", ['nodeSelector: {pool: "${POOL}"}', 'nodeName: "${NODE}"'])
 def test_placeholder_in_placement_is_unknown_rather_than_invalid(repository, memory, field):
-    assert memory({"pod.yaml": POD % ("web", "1Gi") + f"  {field}\n"}) == [("web", None)]
+    assert memory({"pod.yaml": REQUESTING_POD % ("web", "1Gi") + f"  {field}\n"}) == [("web", None)]
     assert "QOS213" not in {finding.rule for finding in repository.check().findings}
 
 
 def test_placeholder_in_container_name_is_harmless(memory):
-    pod = (POD % ("web", "1Gi")).replace("name: app", "name: ${APP}")
+    pod = (REQUESTING_POD % ("web", "1Gi")).replace("name: app", "name: ${APP}")
     assert memory({"pod.yaml": pod}) == [("web", "1Gi")]

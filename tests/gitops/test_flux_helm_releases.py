@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from textwrap import indent
-
 import pytest
 
 from qoslint.gitops.flux.helm_release import shorten_release_name
@@ -11,18 +9,9 @@ from qoslint.renderers.helm.values import merge_layers
 from qoslint.renderers.records import ChartSpec, HelmParameter
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import ApplyMethod
+from tests.gitops.builders import make_config_map
 
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n"}
-
-
-def make_config_map(name: str, data: str, namespace: str = "shop") -> str:
-    return f"""\
-apiVersion: v1
-kind: ConfigMap
-metadata: {{name: {name}, namespace: {namespace}}}
-data:
-{indent(data, "  ")}
-"""
 
 
 def test_release_uses_its_namespace_and_skips_tests(flux, release):

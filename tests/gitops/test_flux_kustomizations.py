@@ -3,26 +3,16 @@
 from __future__ import annotations
 
 import base64
-from textwrap import indent
 
 import pytest
 
 from qoslint.core.findings import Notice
 from qoslint.renderers.records import DocumentOrigin, Overlay
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
+from tests.gitops.builders import make_config_map
 
 APPS = {"apps/kustomization.yaml": "resources: []\n"}
 CHART = {"charts/web/Chart.yaml": "name: web\nversion: 1.0.0\n"}
-
-
-def make_config_map(name: str, data: str, namespace: str = "shop") -> str:
-    return f"""\
-apiVersion: v1
-kind: ConfigMap
-metadata: {{name: {name}, namespace: {namespace}}}
-data:
-{indent(data, "  ")}
-"""
 
 
 def _assert_all_targets(resolved):

@@ -12,12 +12,14 @@ from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.locations import locate_refs
 from qoslint.source.worktree import WorkTree
 
-RELEASE = """\
+SOURCE = """\
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
 metadata: {name: me, namespace: flux-system}
 spec: {url: https://github.com/acme/fleet}
 ---
+"""
+RELEASE = """\
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
 metadata: {name: web, namespace: shop}
@@ -55,11 +57,6 @@ spec:
 """,
 }
 KUSTOMIZATION = """\
-apiVersion: source.toolkit.fluxcd.io/v1
-kind: GitRepository
-metadata: {name: me, namespace: flux-system}
-spec: {url: https://github.com/acme/fleet}
----
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata: {name: apps, namespace: flux-system}
@@ -114,7 +111,7 @@ def render_pod(tmp_path):
 
 @pytest.mark.slow
 def test_post_renderer_patches_chart_output(render_pod):
-    resources, locate = render_pod({"web.yaml": RELEASE, **CHART})
+    resources, locate = render_pod({"web.yaml": SOURCE + RELEASE, **CHART})
     assert resources == {"limits": {"memory": "64Mi"}, "requests": {"memory": "32Mi"}}
     assert locate("limits", "memory") == ("web.yaml", 17), "the values of the release"
     assert locate("requests", "memory") == ("web.yaml", 25), "the patch in the release"
@@ -122,6 +119,6 @@ def test_post_renderer_patches_chart_output(render_pod):
 
 @pytest.mark.slow
 def test_substituted_variable_keeps_its_location(render_pod):
-    resources, locate = render_pod({"cluster.yaml": KUSTOMIZATION, "apps/pod.yaml": POD})
+    resources, locate = render_pod({"cluster.yaml": SOURCE + KUSTOMIZATION, "apps/pod.yaml": POD})
     assert resources == {"requests": {"memory": "48Mi"}}
     assert locate("requests", "memory") == ("apps/pod.yaml", 8)

@@ -9,8 +9,9 @@ from hypothesis import strategies as st
 
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import LineIndex, Position
-from qoslint.source.document import Document, Source, load_yaml, parse_documents
+from qoslint.source.document import load_yaml
 from qoslint.source.locations import locate_field, locate_fields
+from tests.source.builders import parse_last_document
 
 MANIFEST = """\
 # a comment
@@ -34,12 +35,6 @@ spec:
   overhead:
 """
 APP = ("spec", "containers", 0)
-
-
-def parse_last_document(text):
-    *_, document = parse_documents(Source("a.yaml", "a.yaml", text))
-    assert isinstance(document, Document), document
-    return document
 
 
 def get_text_at(document, path, part=FieldPart.VALUE):

@@ -4,12 +4,8 @@ import json
 
 import pytest
 
-CONFIG = """\
-clusters:
-  - name: main
-    paths: ["."]
-    nodes: [{name: node, capacity: {memory: 4Gi}, daemons: {memory: 512Mi}}]
-"""
+from tests.cli.builders import RANKING_CONFIG
+
 PODS = """\
 apiVersion: v1
 kind: Pod
@@ -27,7 +23,7 @@ spec:
 
 @pytest.fixture
 def run_rank(qoslint, tmp_path):
-    def run(*arguments, config=CONFIG, usage=""):
+    def run(*arguments, config=RANKING_CONFIG, usage=""):
         (tmp_path / ".qoslint.yaml").write_text(config, "utf-8")
         (tmp_path / "all.yaml").write_text(PODS, "utf-8")
         (tmp_path / "usage.txt").write_text(usage, "utf-8")
@@ -37,7 +33,7 @@ def run_rank(qoslint, tmp_path):
 
 
 def make_config(filesystems, capacity, daemons=""):
-    return CONFIG.replace(
+    return RANKING_CONFIG.replace(
         "capacity: {memory: 4Gi}, daemons: {memory: 512Mi}",
         f"filesystems: {filesystems}, capacity: {{memory: 4Gi, {capacity}}}"
         + (f", daemons: {{{daemons}}}" if daemons else ""),

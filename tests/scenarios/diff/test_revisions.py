@@ -4,17 +4,9 @@ import os
 
 import pytest
 
-API = """
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: api, namespace: shop}
-    spec:
-      containers:
-        - name: app
-          image: registry.example/app:1
-          resources:
-            limits: {cpu: "1", memory: 1Gi}
-"""
+from tests.scenarios.diff.builders import POD
+
+API = POD.replace('        requests: {cpu: "1", memory: 1Gi}\n', "")
 OTHER = API.replace("name: api", "name: other")
 
 

@@ -7,8 +7,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from qoslint.source.document import Document, Source, load_yaml, parse_documents
+from qoslint.source.document import load_yaml
 from qoslint.source.edit.changes import NewValue, is_json_equal
+from tests.source.builders import parse_last_document
 
 pytestmark = pytest.mark.slow
 
@@ -105,12 +106,6 @@ class RandomStyleWriter:
             return ["-", *(f"  {line}" for line in lines)]
         dash = "-" + " " * self.rng.randint(1, 3)
         return [dash + lines[0], *(" " * len(dash) + line for line in lines[1:])]
-
-
-def parse_last_document(text):
-    *_, document = parse_documents(Source("a.yaml", "a.yaml", text))
-    assert isinstance(document, Document), document
-    return document
 
 
 def iter_paths(value, path=()):

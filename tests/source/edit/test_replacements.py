@@ -3,9 +3,10 @@
 import pytest
 
 from qoslint.source import loader
-from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.document import Source, parse_documents
 from qoslint.source.edit.changes import DELETE, NewValue
 from qoslint.source.edit.replacements import compute_replacements
+from tests.source.builders import parse_last_document
 
 MANIFEST = """\
 # a comment
@@ -34,12 +35,6 @@ spec:
     stdin: ~
 """
 APP = ("spec", "containers", 0)
-
-
-def parse_last_document(text):
-    *_, document = parse_documents(Source("a.yaml", "a.yaml", text))
-    assert isinstance(document, Document), document
-    return document
 
 
 def diff_lines(before, after):

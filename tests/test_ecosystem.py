@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import Repository
-from tests.scenarios.inputs.builders import pod
+from tests.scenarios.inputs.builders import sized_pod
 
 SCRIPT = Path(__file__).parent.parent / "bench" / "ecosystem.py"
 
@@ -16,7 +16,9 @@ SCRIPT = Path(__file__).parent.parent / "bench" / "ecosystem.py"
 @pytest.mark.slow
 def test_new_error_fails_until_it_is_reviewed(tmp_path, monkeypatch):
     upstream = Repository(tmp_path / "acme" / "web")
-    upstream.write({"a.yaml": pod("a"), "b.yaml": pod("b", spec="restartPolicy: Maybe")}).commit()
+    upstream.write(
+        {"a.yaml": sized_pod("a"), "b.yaml": sized_pod("b", spec="restartPolicy: Maybe")}
+    ).commit()
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=upstream.root, text=True)
     monkeypatch.setenv("GIT_CONFIG_COUNT", "1")
     monkeypatch.setenv("GIT_CONFIG_KEY_0", f"url.{tmp_path.as_uri()}/.insteadOf")

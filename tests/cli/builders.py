@@ -4,7 +4,7 @@ import json
 
 from qoslint.core.schema import validate_json
 from tests.builders import REQUESTING_POD, format_container, format_memory, format_pod
-from tests.cluster.mutation.builders import workload
+from tests.cluster.mutation.builders import flow_workload
 
 RANKING_CONFIG = """\
 clusters:
@@ -174,7 +174,7 @@ CONFIGURABLE = {
     "QoS class unknown": {
         "ns.yaml": "apiVersion: v1\nkind: Namespace\n"
         "metadata: {name: shop, labels: {istio-injection: enabled}}",
-        "web.yaml": workload("limits: {cpu: 1, memory: 1Gi}"),
+        "web.yaml": flow_workload("limits: {cpu: 1, memory: 1Gi}"),
     },
     "reaches no known pod": {
         "a.yaml": "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: a}\n"

@@ -12,7 +12,7 @@ import pytest
 from tests.builders import pod
 from tests.cli.builders import APPLICATION as PINNED_APPLICATION
 from tests.cli.builders import LIMIT_RANGE, PROW_JOB
-from tests.cluster.mutation.builders import manifest, workload
+from tests.cluster.mutation.builders import flow_object, flow_workload
 from tests.remote.download.builders import chart_files
 from tests.reports.check.builders import APPLICATION
 
@@ -31,10 +31,10 @@ def list_entries(output):
 def test_missing_requests_show_five_entries_by_importance(qoslint, repository):
     files = {f"dev/{name}.yaml": pod(name) for name in "abc"}
     files |= {
-        "dev/db.yaml": workload(kind="StatefulSet"),
+        "dev/db.yaml": flow_workload(kind="StatefulSet"),
         "prod/agent/vendor/install.yaml": pod("agent"),
         "prod/web.yaml": pod("web"),
-        "prod/z-db.yaml": workload(kind="StatefulSet"),
+        "prod/z-db.yaml": flow_workload(kind="StatefulSet"),
     }
     repository.write(files)
     output = qoslint("check").stdout
@@ -104,7 +104,7 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
             "prod/api.yaml": pod("api"),
             "prod/limits.yaml": LIMIT_RANGE,
             "jobs/a.yaml": PROW_JOB,
-            "kiali.yaml": manifest("kiali.io/v1alpha1", "Kiali", ""),
+            "kiali.yaml": flow_object("kiali.io/v1alpha1", "Kiali", ""),
         }
     )
     assert re.findall(r"(?m)^Not checked: (.*?)(?: \(|\. )", qoslint("check").stdout) == [
@@ -123,7 +123,7 @@ def test_long_report_keeps_its_gaps_and_drops_the_excerpts_of_warnings(qoslint, 
             "app.yaml": APPLICATION.replace("NAME", "db"),
             "web.yaml": pod("web", "{limits: {cpu: '${CPU}', memory: 1Gi}}"),
             "jobs/a.yaml": PROW_JOB,
-            "kiali.yaml": manifest("kiali.io/v1alpha1", "Kiali", ""),
+            "kiali.yaml": flow_object("kiali.io/v1alpha1", "Kiali", ""),
         }
     )
     assert qoslint("check").stdout.count(" ^") == 1
@@ -160,7 +160,7 @@ def test_entry_for_a_missing_class_names_it(qoslint, repository):
     "change",
     [
         {"README.md": "Hello"},
-        {"service.yaml": manifest("v1", "Service", "")},
+        {"service.yaml": flow_object("v1", "Service", "")},
         {"a.yaml": pod("a", GUARANTEED.replace("1Gi", "2Gi"))},
     ],
 )
@@ -287,7 +287,7 @@ def test_table_has_no_row_without_pods(qoslint, environments):
 def test_renamed_repository_gets_its_setting_beside_many_gaps(qoslint, repository):
     application = PINNED_APPLICATION.replace("targetRevision", "ref")
     files = {"app.yaml": application, "ok/a.yaml": pod("a", GUARANTEED), "jobs/a.yaml": PROW_JOB}
-    repository.write(files | {"kiali.yaml": manifest("kiali.io/v1alpha1", "Kiali", "")}).commit()
+    repository.write(files | {"kiali.yaml": flow_object("kiali.io/v1alpha1", "Kiali", "")}).commit()
     command = ["git", "remote", "add", "origin", "https://example.com/former"]
     subprocess.run(command, cwd=repository.root, check=True)
     [setting] = re.findall(r"add `(remotes: .*)`", qoslint("check").stdout)

@@ -11,7 +11,7 @@ import pytest
 from qoslint.core.escaping import escape_markdown
 from tests.builders import pod
 from tests.cli.conftest import run_in_process
-from tests.cluster.mutation.builders import manifest, workload
+from tests.cluster.mutation.builders import flow_object, flow_workload
 from tests.remote.download.builders import chart_files
 
 REJECTED = "{requests: {cpu: 2}, limits: {cpu: 1}}"
@@ -116,13 +116,13 @@ def test_advice_about_a_hook_is_a_note_unless_configured(severities):
     ],
 )
 def test_system_class_of_a_third_party(file, image, expected, severities):
-    text = workload(SIZED, extra=SYSTEM_CLASS).replace("image: i", f"image: {image}")
+    text = flow_workload(SIZED, extra=SYSTEM_CLASS).replace("image: i", f"image: {image}")
     assert severities({file: text}) == [("QOS306", severity) for severity in expected]
 
 
 @pytest.mark.slow
 def test_assumed_namespace_decides_no_finding(severities):
-    text = workload(SIZED, extra=SYSTEM_CLASS).replace("shop", "'{{ .Release.Namespace }}'")
+    text = flow_workload(SIZED, extra=SYSTEM_CLASS).replace("shop", "'{{ .Release.Namespace }}'")
     files = {**chart_files(), "web/templates/a.yaml": text}
     assert not severities(files, "--select=QOS306,QOS209,QOS9")
     assert severities({}, "web", "--select=QOS306", "--release-namespace=default")
@@ -139,14 +139,18 @@ def test_assumed_namespace_decides_no_finding(severities):
 def test_memory_volume_is_a_warning_only_if_it_can_fill_the_node(
     name, resources, expected, severities
 ):
-    text = workload(resources, extra=f"volumes: [{{name: {name}, emptyDir: {{medium: Memory}}}}]")
+    text = flow_workload(
+        resources, extra=f"volumes: [{{name: {name}, emptyDir: {{medium: Memory}}}}]"
+    )
     text = text.replace("image: i", f"image: i, volumeMounts: [{{name: {name}, mountPath: /a}}]")
     assert severities({"a.yaml": text}) == [("QOS505", severity) for severity in expected]
 
 
 @pytest.mark.parametrize("fix", [SIZED, "limits: {cpu: 1, memory: 1Gi}"])
 def test_sizing_a_best_effort_pod_raises_no_warning(fix, severities, repository):
-    database = workload(kind="StatefulSet", extra="priorityClassName: high, volumes: [{name: a}]")
+    database = flow_workload(
+        kind="StatefulSet", extra="priorityClassName: high, volumes: [{name: a}]"
+    )
     database = database.replace("image: i", "image: i, volumeMounts: [{name: a, mountPath: /a}]")
     files = {
         "db.yaml": database,
@@ -162,7 +166,7 @@ def test_sizing_a_best_effort_pod_raises_no_warning(fix, severities, repository)
 
 
 def test_missing_namespace_is_one_assumption(qoslint, repository):
-    repository.write({"a.yaml": workload(), "b.yaml": workload(kind="Pod")})
+    repository.write({"a.yaml": flow_workload(), "b.yaml": flow_workload(kind="Pod")})
     assert qoslint("check").stdout.count("Assuming no LimitRange in namespace shop") == 1
     repository.write({"ns.yaml": "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"})
     assert "Assuming no LimitRange" not in qoslint("check", "-v").stdout
@@ -174,8 +178,8 @@ def test_coverage_takes_two_lines_after_the_answer(command, qoslint, repository)
         {
             "a.yaml": pod("a"),
             "b.yaml": pod("b", "{limits: {cpu: '${CPU}'}}"),
-            "c.yaml": manifest("operators.coreos.com/v1alpha1", "Subscription", ""),
-            "d.yaml": manifest("kiali.io/v1alpha1", "Kiali", ""),
+            "c.yaml": flow_object("operators.coreos.com/v1alpha1", "Subscription", ""),
+            "d.yaml": flow_object("kiali.io/v1alpha1", "Kiali", ""),
             "e.yaml": pod("e") + "  runtimeClassName: kata\n",
         }
     )
@@ -200,7 +204,7 @@ def test_limit_policies_select_namespaces(pattern, count, severities):
     scope = {"namespaces": [pattern]}
     options = {"QOS807": {**scope, "cpu-limits": "required"}, "QOS808": scope}
     config = json.dumps({"rules": {"select": list(options), "options": options}})
-    assert len(severities({"a.yaml": workload(), ".qoslint.yaml": config})) == count
+    assert len(severities({"a.yaml": flow_workload(), ".qoslint.yaml": config})) == count
 
 
 def test_quiet_report_prints_nothing(qoslint, repository):
@@ -228,8 +232,8 @@ def test_explain_states_only_the_assumptions_of_its_workload(qoslint, repository
 
 
 def test_markdown_diff_shows_a_direct_edit_once(qoslint, repository):
-    repository.write({"a.yaml": workload(SIZED)}).commit()
-    repository.write({"a.yaml": workload("requests: {memory: 2Gi}")})
+    repository.write({"a.yaml": flow_workload(SIZED)}).commit()
+    repository.write({"a.yaml": flow_workload("requests: {memory: 2Gi}")})
     output = qoslint("diff", "-o", "markdown").stdout
     assert "1Gi → 2Gi" in output
     assert "Causes" not in output

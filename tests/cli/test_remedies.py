@@ -22,7 +22,7 @@ from tests.cli.builders import (
     VALUES,
     WEB,
 )
-from tests.cluster.mutation.builders import manifest, workload
+from tests.cluster.mutation.builders import flow_object, flow_workload
 
 pytestmark = pytest.mark.slow
 
@@ -158,7 +158,7 @@ def test_printed_remote_confirms_the_assumed_repository(repository, qoslint):
 
 
 def test_context_settles_the_assumed_limit_range(repository, qoslint, tmp_path_factory):
-    repository.write({"web.yaml": workload()}).commit()
+    repository.write({"web.yaml": flow_workload()}).commit()
     assert "Pass one with --context" in qoslint("check").stdout
     platform = tmp_path_factory.mktemp("platform") / "limits.yaml"
     platform.write_text(LIMIT_RANGE)
@@ -301,9 +301,9 @@ def test_exclusion_is_not_offered_for_what_an_application_deploys(repository, qo
 
 def test_unlisted_service_is_no_gap(repository, qoslint):
     files = {"a/kustomization.yaml": "resources: [web.yaml]", "a/web.yaml": WEB}
-    repository.write(files | {"a/old.yaml": manifest("v1", "Service", "")})
+    repository.write(files | {"a/old.yaml": flow_object("v1", "Service", "")})
     assert "Not checked" not in qoslint("check").stdout
-    repository.write({"a/old.yaml": manifest("serving.knative.dev/v1", "Service", "")})
+    repository.write({"a/old.yaml": flow_object("serving.knative.dev/v1", "Service", "")})
     assert "Not checked: a/old.yaml (not listed" in qoslint("check").stdout
 
 

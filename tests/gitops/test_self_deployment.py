@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from tests.scenarios.inputs.builders import flux, pod
+from tests.scenarios.inputs.builders import flux, sized_pod
 
 RELEASE = """\
 apiVersion: helm.toolkit.fluxcd.io/v2
@@ -45,13 +45,13 @@ def test_stored_plan_completes_a_chart_that_renders_its_source(repository, monke
         "apps/kustomization.yaml": "resources: [apps.yaml]",
         "apps/apps.yaml": flux("instance", "apps/instance") + flux("web", "apps/web"),
         "apps/instance/release.yaml": RELEASE,
-        "apps/web/pod.yaml": pod("web"),
+        "apps/web/pod.yaml": sized_pod("web"),
         "vendor/instance/Chart.yaml": "apiVersion: v2\nname: instance\nversion: 1.0.0\n",
         "vendor/instance/templates/source.yaml": template,
     }
     repository.write(files).commit()
     check()
-    repository.write({"apps/web/pod.yaml": pod("web", "1Gi")})
+    repository.write({"apps/web/pod.yaml": sized_pod("web", "1Gi")})
 
     report = check("--since=HEAD")
 

@@ -12,7 +12,7 @@ URL = "https://git.example/deploy"
 FLUX_SOURCE = {"kind": "GitRepository", "name": "flux-system", "namespace": "flux-system"}
 
 
-def manifest(api_version, kind, name, namespace, **fields):
+def dump_object(api_version, kind, name, namespace, **fields):
     return json.dumps(build_object(kind, name, namespace, api_version, **fields), indent=1) + "\n"
 
 
@@ -20,7 +20,7 @@ def size(memory):
     return {"resources": {"limits": {"cpu": "1", "memory": memory}}}
 
 
-def deployment(name, memory="256Mi", namespace="shop"):
+def json_deployment(name, memory="256Mi", namespace="shop"):
     workload = build_workload(
         name, build_container(image="app:1", **size(memory)), namespace=namespace
     )
@@ -32,17 +32,17 @@ def deployment(name, memory="256Mi", namespace="shop"):
 def autoscaler(name):
     target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}
     spec = {"scaleTargetRef": target, "maxReplicas": 3}
-    return manifest("autoscaling/v2", "HorizontalPodAutoscaler", name, "shop", spec=spec)
+    return dump_object("autoscaling/v2", "HorizontalPodAutoscaler", name, "shop", spec=spec)
 
 
 def disruption_budget(name):
     spec = {"selector": {"matchLabels": {"team": "shop", "app": name}}, "maxUnavailable": 1}
-    return manifest("policy/v1", "PodDisruptionBudget", name, "shop", spec=spec)
+    return dump_object("policy/v1", "PodDisruptionBudget", name, "shop", spec=spec)
 
 
 def limit_range(maximum):
     spec = {"limits": [{"type": "Container", "max": {"memory": maximum}}]}
-    return manifest("v1", "LimitRange", "limits", "shop", spec=spec)
+    return dump_object("v1", "LimitRange", "limits", "shop", spec=spec)
 
 
 def application(name, path, **options):
@@ -50,12 +50,12 @@ def application(name, path, **options):
         "source": {"repoURL": URL, "path": path, **options},
         "destination": {"name": "in-cluster", "namespace": "shop"},
     }
-    return manifest("argoproj.io/v1alpha1", "Application", name, "argocd", spec=spec)
+    return dump_object("argoproj.io/v1alpha1", "Application", name, "argocd", spec=spec)
 
 
 def flux_kustomization(name, path, **fields):
     spec = {"path": path, "sourceRef": FLUX_SOURCE, **fields}
-    return manifest(
+    return dump_object(
         "kustomize.toolkit.fluxcd.io/v1", "Kustomization", name, "flux-system", spec=spec
     )
 
@@ -63,17 +63,17 @@ def flux_kustomization(name, path, **fields):
 def helm_release(name, memory="256Mi", **fields):
     chart = {"spec": {"chart": "charts/web", "sourceRef": FLUX_SOURCE}}
     spec = {"chart": chart, **({"values": size(memory)} if memory else {}), **fields}
-    return manifest("helm.toolkit.fluxcd.io/v2", "HelmRelease", name, "shop", spec=spec)
+    return dump_object("helm.toolkit.fluxcd.io/v2", "HelmRelease", name, "shop", spec=spec)
 
 
-GIT_REPOSITORY = manifest(
+GIT_REPOSITORY = dump_object(
     "source.toolkit.fluxcd.io/v1", "GitRepository", "flux-system", "flux-system", spec={"url": URL}
 )
 
 
 def chart(directory):
     """Return a chart with one Deployment, which is named after the release."""
-    template = deployment("{{ .Release.Name }}", "{{ .Values.resources.limits.memory }}")
+    template = json_deployment("{{ .Release.Name }}", "{{ .Values.resources.limits.memory }}")
     return {
         f"{directory}/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
         f"{directory}/values.yaml": "resources: {limits: {memory: 128Mi}}\n",
@@ -117,7 +117,7 @@ def format_values(memory):
 
 
 def format_config_map(name, namespace, data):
-    return manifest("v1", "ConfigMap", name, namespace, data=data)
+    return dump_object("v1", "ConfigMap", name, namespace, data=data)
 
 
 def format_application_set(generator, path):
@@ -125,13 +125,13 @@ def format_application_set(generator, path):
     template = {"metadata": {"name": "{{path.basename}}"}, "spec": spec}
     content = {"generators": [{"git": {"repoURL": URL, **generator}}], "template": template}
     name = next(iter(generator))
-    return manifest("argoproj.io/v1alpha1", "ApplicationSet", name, "argocd", spec=content)
+    return dump_object("argoproj.io/v1alpha1", "ApplicationSet", name, "argocd", spec=content)
 
 
 def build_plain():
     variable = {
-        "apps/prod/web.yaml": lambda memory: deployment("web", memory),
-        "apps/dev/web.yaml": lambda memory: deployment("web", memory),
+        "apps/prod/web.yaml": lambda memory: json_deployment("web", memory),
+        "apps/dev/web.yaml": lambda memory: json_deployment("web", memory),
         "limits.yaml": limit_range,
     }
     absent = {
@@ -147,7 +147,7 @@ def build_helm():
     fixed = chart("web") | {"web/templates/extra.yaml": '{{ .Files.Get "files/a.yaml" }}'}
     variable = {"web/values-prod.yaml": format_values, "limits.yaml": limit_range}
     absent = {
-        "web/files/a.yaml": lambda memory: deployment("extra", memory),
+        "web/files/a.yaml": lambda memory: json_deployment("extra", memory),
         "web/values-dev.yaml": format_values,
         "env/qa/values.yaml": format_values,
         "web/templates/limits.yaml": limit_range,
@@ -163,13 +163,13 @@ def build_kustomize():
         "overlays/prod/kustomization.yaml": "resources: [../../base, late.yaml]\n",
     }
     variable = {
-        "base/web.yaml": lambda memory: deployment("web", memory),
+        "base/web.yaml": lambda memory: json_deployment("web", memory),
         "limits.yaml": limit_range,
     }
     absent = {
-        "overlays/prod/late.yaml": lambda memory: deployment("late", memory),
+        "overlays/prod/late.yaml": lambda memory: json_deployment("late", memory),
         "overlays/dev/kustomization.yaml": lambda _: "resources: [../../base]\nnamespace: lab\n",
-        "base/unlisted.yaml": lambda memory: deployment("unlisted", memory),
+        "base/unlisted.yaml": lambda memory: json_deployment("unlisted", memory),
     }
     return fixed, variable, absent
 
@@ -196,9 +196,9 @@ def build_argocd():
         "charts/web/.argocd-source-b.yaml": lambda memory: json.dumps(
             {"helm": {"valuesObject": size(memory)}}
         ),
-        "teams/new/web.yaml": lambda memory: deployment("new", memory),
+        "teams/new/web.yaml": lambda memory: json_deployment("new", memory),
         "teams/platform/kustomization.yaml": lambda _: "resources: []\n",
-        "argocd/direct.yaml": lambda memory: deployment("direct", memory),
+        "argocd/direct.yaml": lambda memory: json_deployment("direct", memory),
     }
     return fixed, variable, absent
 
@@ -210,7 +210,7 @@ def build_flux():
         "clusters/prod/source.yaml": GIT_REPOSITORY,
         "clusters/prod/apps.yaml": flux_kustomization("apps", "apps", postBuild=settings),
         "apps/from.yaml": helm_release("from", None, valuesFrom=values_from),
-        "apps/web.yaml": deployment("web", "${MEMORY:=64Mi}"),
+        "apps/web.yaml": json_deployment("web", "${MEMORY:=64Mi}"),
     }
     variable = {
         "apps/release.yaml": lambda memory: helm_release("inline", memory),
@@ -235,11 +235,11 @@ def format_limits(namespace):
 
 def build_computed():
     """No text states the kind of the Application `child`, or the namespace of any workload."""
-    in_team = deployment("web", namespace="{{ include `web.namespace` . }}")
+    in_team = json_deployment("web", namespace="{{ include `web.namespace` . }}")
     child = application("child", "child").replace("Application", "{{ .Values.type }}")
     source = {"name": "web", "fieldPath": "metadata.labels.to"}
     target = {"select": {"name": "web"}, "fieldPaths": ["metadata.namespace"]}
-    moved = json.loads(deployment("web"))
+    moved = json.loads(json_deployment("web"))
     moved["metadata"]["labels"] = {"to": "moved"}
     fixed = chart("web") | {
         "web/templates/deployment.yaml": in_team,
@@ -256,7 +256,7 @@ def build_computed():
     }
     for name in ("web", "apps", "overlay", "policy"):
         fixed[f"argocd/{name}.yaml"] = application(name, name)
-    variable = {"child/web.yaml": lambda memory: deployment("child", memory, "lab")}
+    variable = {"child/web.yaml": lambda memory: json_deployment("child", memory, "lab")}
     absent = {f"policy/{name}.yaml": format_limits(name) for name in ("web-a", "moved", "lab")}
     return fixed, variable, absent
 
@@ -273,10 +273,10 @@ def build_odd_files():
         "teams/a/deploy/late.yaml": Path("../../../docs/late.md"),
         "teams/a/deploy/limits.yaml": limit_range("1Gi"),
     }
-    variable = {"docs/web.md": lambda memory: deployment("linked", memory)}
+    variable = {"docs/web.md": lambda memory: json_deployment("linked", memory)}
     absent = {
         "envs/values.yaml.prod": format_values,
-        "docs/late.md": lambda memory: deployment("late", memory),
+        "docs/late.md": lambda memory: json_deployment("late", memory),
         "teams/new/README.md": str,
     }
     return fixed, variable, absent
@@ -284,7 +284,7 @@ def build_odd_files():
 
 INSTANCE_CHART = {
     "instance/Chart.yaml": "{apiVersion: v2, name: instance, version: 1.0.0}",
-    "instance/templates/instance.yaml": manifest(
+    "instance/templates/instance.yaml": dump_object(
         "fluxcd.controlplane.io/v1",
         "FluxInstance",
         "flux",
@@ -310,7 +310,7 @@ def build_own_source(url="https://charts.example", config=None):
     fixed |= {
         ".qoslint.yaml": json.dumps(config),
         "cluster/apps.yaml": flux_kustomization("apps", "apps"),
-        "apps/charts.yaml": manifest(
+        "apps/charts.yaml": dump_object(
             "source.toolkit.fluxcd.io/v1", "HelmRepository", "charts", "shop", spec={"url": url}
         ),
     }

@@ -53,7 +53,7 @@ def generate_plain(count, memory):
     files = {"platform/limits.yaml": builders.limit_range("1Gi")}
     for name in list_names(count):
         own = memory if name == "app002" else "256Mi"
-        files[f"apps/{name}/deployment.yaml"] = builders.deployment(name, own)
+        files[f"apps/{name}/deployment.yaml"] = builders.json_deployment(name, own)
         files[f"apps/{name}/autoscaler.yaml"] = builders.autoscaler(name)
         files[f"apps/{name}/budget.yaml"] = builders.disruption_budget(name)
     return files
@@ -185,7 +185,7 @@ def test_edit_to_a_file_that_a_nested_dependency_reads_is_checked(repository):
         "web/Chart.yaml": f"apiVersion: v2\nname: web\nversion: 1.0.0\n{dependency}",
         "web/sub/Chart.yaml": "apiVersion: v2\nname: sub\nversion: 1.0.0\n",
         "web/sub/templates/all.yaml": '{{ .Files.Get "text.yaml" | replace "KIND" "kind" }}',
-        "web/sub/text.yaml": builders.deployment("web").replace("kind", "KIND"),
+        "web/sub/text.yaml": builders.json_deployment("web").replace("kind", "KIND"),
     }
     edit = {"web/sub/text.yaml": files["web/sub/text.yaml"].replace("256Mi", "512Mi")}
     _, report = check_edit(repository, files, edit)
@@ -196,7 +196,7 @@ def test_edit_in_one_environment_selects_no_other(repository):
     files = {}
     for name in ("dev", "staging", "prod"):
         files[f"root-{name}.yaml"] = builders.application(f"root-{name}", f"web/{name}")
-        files[f"web/{name}/web.yaml"] = builders.deployment("web")
+        files[f"web/{name}/web.yaml"] = builders.json_deployment("web")
         files[f"web/{name}/limits.yaml"] = builders.limit_range("1Gi")
     _, report = check_edit(repository, files, {"web/dev/limits.yaml": builders.limit_range("2Gi")})
     assert [pod["cluster"] for pod in report["pods"]] == ["dev"]
@@ -206,9 +206,9 @@ def test_edit_in_one_environment_selects_no_other(repository):
 def test_neighbors_under_a_quota_are_loaded_at_both_revisions(repository, is_added):
     quota = {"hard": {"requests.memory": "100Gi"}}
     files = {
-        "quota.yaml": builders.manifest("v1", "ResourceQuota", "q", "shop", spec=quota),
-        "old.yaml": builders.deployment("old", "100m"),
-        "web.yaml": builders.deployment("web"),
+        "quota.yaml": builders.dump_object("v1", "ResourceQuota", "q", "shop", spec=quota),
+        "old.yaml": builders.json_deployment("old", "100m"),
+        "web.yaml": builders.json_deployment("web"),
     }
     without = files | {"web.yaml": ""}
     repository.write(without if is_added else files).commit()
@@ -221,16 +221,16 @@ def test_neighbors_under_a_quota_are_loaded_at_both_revisions(repository, is_add
 @pytest.mark.parametrize("extra", [{}, {"kustomization.yaml": "resources: [web.yaml, env.yaml]"}])
 def test_edit_to_a_config_map_selects_only_the_workload_that_reads_it(repository, extra):
     def format_heap(size):
-        return builders.manifest(
+        return builders.dump_object(
             "v1", "ConfigMap", "env", "shop", data={"JAVA_OPTS": f"-Xmx{size}"}
         )
 
-    web = json.loads(builders.deployment("web"))
+    web = json.loads(builders.json_deployment("web"))
     web["spec"]["template"]["spec"]["containers"][0]["envFrom"] = [
         {"configMapRef": {"name": "env"}}
     ]
     files = {"web.yaml": json.dumps(web), "env.yaml": format_heap("64m"), **extra}
-    files["other/other.yaml"] = builders.deployment("other")
+    files["other/other.yaml"] = builders.json_deployment("other")
     _, report = check_edit(repository, files, {"env.yaml": format_heap("1g")})
     assert [pod["name"] for pod in report["pods"]] == ["web"]
     assert [finding["rule"] for finding in report["findings"]] == ["QOS504"]
@@ -238,9 +238,11 @@ def test_edit_to_a_config_map_selects_only_the_workload_that_reads_it(repository
 
 def test_policy_that_generates_no_quota_selects_no_neighbors(repository):
     spec = {"rules": [{"name": "signed", "verifyImages": [{"imageReferences": ["*"]}]}]}
-    files = {name: builders.deployment(name[0]) for name in ("a.yaml", "b.yaml")}
-    files["policy.yaml"] = builders.manifest("kyverno.io/v1", "ClusterPolicy", "p", "", spec=spec)
-    _, report = check_edit(repository, files, {"a.yaml": builders.deployment("a", "1Gi")})
+    files = {name: builders.json_deployment(name[0]) for name in ("a.yaml", "b.yaml")}
+    files["policy.yaml"] = builders.dump_object(
+        "kyverno.io/v1", "ClusterPolicy", "p", "", spec=spec
+    )
+    _, report = check_edit(repository, files, {"a.yaml": builders.json_deployment("a", "1Gi")})
     assert [pod["name"] for pod in report["pods"]] == ["a"]
 
 
@@ -248,8 +250,8 @@ def generate_environments():
     files = {}
     for name in ("dev", "prod"):
         files[f"root-{name}.yaml"] = builders.application(f"root-{name}", f"web/{name}")
-        files[f"web/{name}/web.yaml"] = builders.deployment("web")
-        files[f"web/{name}/other.yaml"] = builders.deployment("other")
+        files[f"web/{name}/web.yaml"] = builders.json_deployment("web")
+        files[f"web/{name}/other.yaml"] = builders.json_deployment("other")
     return files
 
 
@@ -265,11 +267,11 @@ def generate_environments():
 def test_only_a_new_rank_selects_the_cluster_of_a_preempting_job(
     repository, cluster, edit, expected
 ):
-    web = json.loads(builders.deployment("web"))
+    web = json.loads(builders.json_deployment("web"))
     web["spec"]["template"]["spec"] |= edit
-    template = json.loads(builders.deployment("job"))["spec"]["template"]
+    template = json.loads(builders.json_deployment("job"))["spec"]["template"]
     template["spec"] |= {"priorityClassName": "system-node-critical", "restartPolicy": "Never"}
-    job = builders.manifest("batch/v1", "Job", "job", "shop", spec={"template": template})
+    job = builders.dump_object("batch/v1", "Job", "job", "shop", spec={"template": template})
     files = generate_environments() | {f"web/{cluster}/job.yaml": job}
     _, report = check_edit(repository, files, {"web/dev/web.yaml": json.dumps(web)})
     assert sorted(pod["name"] for pod in report["pods"] if pod["name"] != "job") == expected
@@ -282,7 +284,7 @@ def test_undeployed_webhook_selects_no_cluster(repository):
         "operations": ["CREATE"],
         "resources": ["pods"],
     }
-    webhook = builders.manifest(
+    webhook = builders.dump_object(
         "admissionregistration.k8s.io/v1",
         "MutatingWebhookConfiguration",
         "injector",
@@ -313,7 +315,7 @@ def generate_api_testers(version):
     for name, group in (("queue", "example.com"), ("other", "example.org")):
         test = f'.Capabilities.APIVersions.Has "{group}/v1"'
         memory = f"{{{{ if {test} }}}}{REJECTED}{{{{ else }}}}256Mi{{{{ end }}}}"
-        template = builders.deployment(name, "MEMORY").replace("MEMORY", memory)
+        template = builders.json_deployment(name, "MEMORY").replace("MEMORY", memory)
         files |= builders.chart(f"charts/{name}")
         files[f"charts/{name}/templates/deployment.yaml"] = template
         files[f"argocd/{name}.yaml"] = builders.application(name, f"charts/{name}")
@@ -363,7 +365,7 @@ expect: [{pods: {namespace: shop}, protected: true}]
 def generate_unsized_releases(count, memory):
     """Return releases of one build. All but app002 are BestEffort, and so are not protected."""
     files = builders.chart("charts/web")
-    template = json.loads(builders.deployment("{{ .Release.Name }}"))
+    template = json.loads(builders.json_deployment("{{ .Release.Name }}"))
     pod = template["spec"]["template"]["spec"]
     pod["containers"][0]["resources"] = "RESOURCES"
     text = json.dumps(template).replace('"RESOURCES"', "{{ toJson .Values.resources }}")

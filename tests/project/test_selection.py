@@ -16,7 +16,7 @@ from tests.scenarios.inputs.builders import (
     app,
     chart,
     flux,
-    pod,
+    sized_pod,
 )
 from tests.scenarios.operators.builders import make, make_prometheus_operator
 
@@ -40,9 +40,9 @@ def check(repository, monkeypatch):
     [("apps/db", "db"), ("apps/db/a.yaml", "db"), ("apps/web", "web"), ("clusters", "db web")],
 )
 def test_path_selects_a_part_of_a_build(repository, check, path, names):
-    files = {"clusters/prod/a.yaml": flux("apps", "apps"), **chart(pod("web"))}
+    files = {"clusters/prod/a.yaml": flux("apps", "apps"), **chart(sized_pod("web"))}
     repository.write(
-        files | overlay("apps/db", pod("db")) | overlay("apps/web", RELEASE_FROM_GIT)
+        files | overlay("apps/db", sized_pod("db")) | overlay("apps/web", RELEASE_FROM_GIT)
     ).commit()
     pods = json.loads(check(path, "-o", "json").stdout)["pods"]
     assert " ".join(item["name"] for item in pods) == names
@@ -51,7 +51,7 @@ def test_path_selects_a_part_of_a_build(repository, check, path, names):
 
 @pytest.mark.parametrize("file", ["kustomization.yaml", "app.env"])
 def test_input_of_a_generator_selects_what_its_kustomization_includes(repository, check, file):
-    files = overlay("apps/db", pod("db")) | overlay("apps/web", pod("web"))
+    files = overlay("apps/db", sized_pod("db")) | overlay("apps/web", sized_pod("web"))
     files["apps/kustomization.yaml"] = "resources: [db, web]"
     files["apps/db/kustomization.yaml"] += "\nconfigMapGenerator: [{name: db, envs: [app.env]}]"
     repository.write(files | {"apps/db/app.env": "A=1"}).commit()
@@ -60,28 +60,34 @@ def test_input_of_a_generator_selects_what_its_kustomization_includes(repository
 
 
 def test_change_selects_a_part_of_a_build(repository, check):
-    files = overlay("apps/db", pod("db").replace("shop", "bank")) | overlay("apps/web", pod("web"))
+    files = overlay("apps/db", sized_pod("db").replace("shop", "bank")) | overlay(
+        "apps/web", sized_pod("web")
+    )
     repository.write(files | {"apps/kustomization.yaml": "resources: [db, web]"}).commit()
-    repository.write({"apps/web/a.yaml": pod("web", "1Gi")})
+    repository.write({"apps/web/a.yaml": sized_pod("web", "1Gi")})
     pods = json.loads(check("--since=HEAD", "-o", "json").stdout)["pods"]
     assert [item["name"] for item in pods] == ["web"]
 
 
 def test_paths_select_plain_manifests_and_a_build_of_another_cluster(repository, check):
     config = json.dumps({"clusters": [{"name": name, "paths": [name]} for name in "abc"]})
-    files = {".qoslint.yaml": config, "a/pod.yaml": pod("db"), "c/pod.yaml": pod("other")}
-    repository.write(files | overlay("b", pod("web"))).commit()
+    files = {
+        ".qoslint.yaml": config,
+        "a/pod.yaml": sized_pod("db"),
+        "c/pod.yaml": sized_pod("other"),
+    }
+    repository.write(files | overlay("b", sized_pod("web"))).commit()
     pods = json.loads(check("a", "b", "-o", "json").stdout)["pods"]
     assert [item["name"] for item in pods] == ["db", "web"]
 
 
 @pytest.mark.parametrize("selection", ["web", "--since=HEAD"])
 def test_unrelated_target_is_not_rendered(repository, check, selection):
-    other = overlay("other", pod("other").replace("shop", "bank"))
+    other = overlay("other", sized_pod("other").replace("shop", "bank"))
     repository.write(
-        overlay("web", pod("web", "1Gi")) | overlay("platform", LIMITS) | other
+        overlay("web", sized_pod("web", "1Gi")) | overlay("platform", LIMITS) | other
     ).commit()
-    repository.write({"web/a.yaml": pod("web")})
+    repository.write({"web/a.yaml": sized_pod("web")})
     result = check(selection, "--debug")
     assert "QOS203" in result.stdout
     assert "skipped other" in result.stderr
@@ -110,12 +116,12 @@ def test_other_charts_of_a_collection_are_not_rendered(repository, check, select
 @pytest.mark.parametrize("files", [{"quota.yaml": QUOTA}, overlay("platform", QUOTA)])
 def test_charts_of_a_collection_share_a_quota(repository, check, files):
     pods = {
-        f"{name}/templates/pod.yaml": pod(name).replace("shop", "default")
+        f"{name}/templates/pod.yaml": sized_pod(name).replace("shop", "default")
         for name in ("web", "api")
     }
     repository.write(CHARTS | pods | files).commit()
     assert "QOS803" in check("web", "--no-cache").stdout
-    repository.write({"web/templates/pod.yaml": pod("web", "1Gi").replace("shop", "default")})
+    repository.write({"web/templates/pod.yaml": sized_pod("web", "1Gi").replace("shop", "default")})
     assert "2 pods" in check("--since=HEAD", "--no-cache").stdout
 
 
@@ -154,7 +160,7 @@ def test_webhook_stays_in_its_chart(repository, check):
 @pytest.mark.parametrize(("group", "is_loaded"), [('""', True), ("example.com", False)])
 def test_webhook_is_loaded_if_it_sees_pods(repository, check, group, is_loaded):
     webhook = WEBHOOK.replace('[""]', f"[{group}]")
-    repository.write(overlay("web", pod("web")) | overlay("platform", webhook)).commit()
+    repository.write(overlay("web", sized_pod("web")) | overlay("platform", webhook)).commit()
     assert ("inject" in check("-v").stdout) is is_loaded  # This caches the exact summary.
     result = check("web", "-v", "--debug")
     assert ("inject" in result.stdout) is is_loaded
@@ -166,13 +172,13 @@ def test_operator_settings_are_loaded_for_its_pods(repository, check, path, is_l
     operator = make_prometheus_operator("--config-reloader-memory-request=77Mi")
     repository.write(
         overlay("operator", operator.replace("shop", "operators"))
-        | overlay("web", pod("web").replace("shop", "bank"))
+        | overlay("web", sized_pod("web").replace("shop", "bank"))
         | overlay("metrics", make("Prometheus", "{}"))
     ).commit()
     assert ("skipped operator" not in check(path, "--debug").stderr) is is_loaded
 
 
-PRIORITY_CLASS = builders.manifest("scheduling.k8s.io/v1", "PriorityClass", "batch", "", value=5)
+PRIORITY_CLASS = builders.dump_object("scheduling.k8s.io/v1", "PriorityClass", "batch", "", value=5)
 TEMPLATE = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}], %s}}"
 
 
@@ -214,10 +220,10 @@ def test_preempting_job_is_loaded_for_its_class(repository, check, path, is_repo
     assert ("skipped jobs" not in result.stderr) is is_reported
 
 
-@pytest.mark.parametrize(("text", "is_context"), [(LIMITS, True), (pod("x"), False)])
+@pytest.mark.parametrize(("text", "is_context"), [(LIMITS, True), (sized_pod("x"), False)])
 def test_broken_file_outside_the_selection(repository, check, text, is_context):
     repository.write(
-        {"web/a.yaml": pod("web"), "other/a.yaml": text.replace("spec:", "spec: [")}
+        {"web/a.yaml": sized_pod("web"), "other/a.yaml": text.replace("spec:", "spec: [")}
     ).commit()
     result = check("web")
     assert result.return_value == 0
@@ -228,7 +234,7 @@ def test_broken_file_outside_the_selection(repository, check, text, is_context):
 
 @pytest.mark.parametrize(("variant", "status"), [("prod", 1), ("dev", 0)])
 def test_broken_context_matters_only_in_its_variant(repository, check, variant, status):
-    files = {f"web/{name}/a.yaml": pod("web") for name in ("dev", "prod")}
+    files = {f"web/{name}/a.yaml": sized_pod("web") for name in ("dev", "prod")}
     files[f"platform/{variant}/a.yaml"] = LIMITS.replace("spec:", "spec: [")
     repository.write(files).commit()
     assert check("web/prod", "--require-complete").return_value == status
@@ -238,23 +244,25 @@ def test_any_user_of_a_quota_selects_its_finding(repository, check):
     quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: shop}, spec: %s}"
     files = {"quota.yaml": quota % "{hard: {limits.memory: 2Gi}}"}
     repository.write(
-        files | overlay("big", pod("big")) | overlay("small", pod("small", "1Gi"))
+        files | overlay("big", sized_pod("big")) | overlay("small", sized_pod("small", "1Gi"))
     ).commit()
     assert "QOS803" in check("small").stdout
 
 
 def test_rival_definition_does_not_exempt_a_change(repository, check):
     repository.write({"platform/limits.yaml": LIMITS}).commit()
-    repository.write({"web/a.yaml": pod("web"), "decoy/limits.yaml": LIMITS.replace("1Gi", "9Gi")})
+    repository.write(
+        {"web/a.yaml": sized_pod("web"), "decoy/limits.yaml": LIMITS.replace("1Gi", "9Gi")}
+    )
     assert "QOS216" in check().stdout
     assert "error QOS203" in check("--since=HEAD").stdout
 
 
 def test_program_in_the_repository_renders_no_revision(repository, check, monkeypatch):
     marker = repository.root / "ran"
-    repository.write({**chart(pod("web")), "bin/helm": f"#!/bin/sh\n: > {marker}\n"})
+    repository.write({**chart(sized_pod("web")), "bin/helm": f"#!/bin/sh\n: > {marker}\n"})
     (repository.root / "bin/helm").chmod(0o755)
-    repository.commit().write(chart(pod("new")))
+    repository.commit().write(chart(sized_pod("new")))
     monkeypatch.setenv("QOSLINT_RENDERER_PATH", os.fspath(repository.root / "bin"))
     monkeypatch.setenv("QOSLINT_CONFINEMENT", "off")
     assert check("--since=HEAD").return_value == 0
@@ -265,19 +273,22 @@ def test_program_in_the_repository_renders_no_revision(repository, check, monkey
     ("files", "status"),
     [
         (chart("{{ end }}"), 1),
-        (chart(pod("x")) | {"chart/values.yaml": "a: [b"}, 1),
+        (chart(sized_pod("x")) | {"chart/values.yaml": "a: [b"}, 1),
         (chart('{{ include "generated" . }}'), 0),
         ({"k/kustomization.yaml": "resources: [gone.yaml]"}, 0),
         ({"prod/kustomization.yaml": "resources: [gone.yaml]"}, 1),
         ({"k/kustomization.yaml": "patches: [{path: p.yaml}]", "k/p.yaml": "a: [b"}, 1),
-        ({"k/kustomization.yaml": "patches: [{path: p.yaml}]", "k/p.yaml": pod("x")}, 0),
-        ({"prod/kustomization.yaml": "patches: [{path: p.yaml}]", "prod/p.yaml": pod("x")}, 1),
+        ({"k/kustomization.yaml": "patches: [{path: p.yaml}]", "k/p.yaml": sized_pod("x")}, 0),
+        (
+            {"prod/kustomization.yaml": "patches: [{path: p.yaml}]", "prod/p.yaml": sized_pod("x")},
+            1,
+        ),
     ],
 )
 def test_standalone_failure_is_an_error_if_plainly_broken_or_named(
     repository, check, files, status
 ):
-    repository.write(overlay("web", pod("web")) | files).commit()
+    repository.write(overlay("web", sized_pod("web")) | files).commit()
     assert check().return_value == status
     assert check(min(files).partition("/")[0]).return_value == 1
 
@@ -293,20 +304,22 @@ BROKEN_ROOT = {
 }
 
 
-@pytest.mark.parametrize("files", [overlay("web", pod("web")), {"web/a.yaml": pod("web")}])
+@pytest.mark.parametrize(
+    "files", [overlay("web", sized_pod("web")), {"web/a.yaml": sized_pod("web")}]
+)
 def test_edit_of_a_withheld_target_is_a_gap(repository, check, files):
     repository.write(THIS_REPOSITORY | BROKEN_ROOT | files).commit()
     repository.write({"README.md": "Unrelated."})
     assert check("--since=HEAD", "--require-complete").return_value == 0
 
-    repository.write({"web/a.yaml": pod("web", "1Gi")})
+    repository.write({"web/a.yaml": sized_pod("web", "1Gi")})
     result = check("--since=HEAD", "--require-complete")
     assert "argocd/web (part of a chart or kustomization that does not render)" in result.stdout
     assert result.return_value == 1
 
 
 def test_withheld_target_points_at_the_failure(repository, check):
-    repository.write(THIS_REPOSITORY | BROKEN_ROOT | overlay("web", pod("web"))).commit()
+    repository.write(THIS_REPOSITORY | BROKEN_ROOT | overlay("web", sized_pod("web"))).commit()
     assert "Fix what `qoslint check root.yaml` reports" in check("web").stdout
     assert "gone.yaml does not exist" in check("root.yaml").stdout
     repository.write({"argo/kustomization.yaml": "resources: [web.yaml]"})
@@ -315,7 +328,7 @@ def test_withheld_target_points_at_the_failure(repository, check):
 
 def test_broken_deployer_may_affect_a_standalone_target(repository, check):
     files = {"root.yaml": app("root", "chart"), **chart(app("web", "web") + "{{ end }}")}
-    repository.write(THIS_REPOSITORY | files | overlay("web", pod("web"))).commit()
+    repository.write(THIS_REPOSITORY | files | overlay("web", sized_pod("web"))).commit()
     result = check("web", "--require-complete")
     assert "may affect the selected pods" in result.stdout
     assert result.return_value == 1
@@ -323,7 +336,7 @@ def test_broken_deployer_may_affect_a_standalone_target(repository, check):
 
 def test_missing_directory_is_not_context(repository, check):
     files = {"web.yaml": app("web", "web"), "gone.yaml": app("gone", "gone")}
-    repository.write(THIS_REPOSITORY | files | overlay("web", pod("web"))).commit()
+    repository.write(THIS_REPOSITORY | files | overlay("web", sized_pod("web"))).commit()
     assert "error QOS901" in check().stdout
     assert "QOS901" not in check("web").stdout
 
@@ -334,7 +347,7 @@ def test_deleting_an_input_of_an_application_is_an_error(repository, check, dele
         "web.yaml": app("web", "chart", source="helm: {valueFiles: [prod.yaml]}"),
         "chart/prod.yaml": "a: 1",
     }
-    repository.write(THIS_REPOSITORY | files | chart(pod("web"))).commit()
+    repository.write(THIS_REPOSITORY | files | chart(sized_pod("web"))).commit()
     (repository.root / deleted).unlink()
     assert "error QOS901" in check().stdout
     result = check("--since=HEAD")
@@ -345,7 +358,9 @@ def test_deleting_an_input_of_an_application_is_an_error(repository, check, dele
 
 
 def test_change_without_workloads_says_so(repository, check):
-    repository.write(overlay("web", pod("web")) | overlay("platform", PRIORITY_CLASS)).commit()
+    repository.write(
+        overlay("web", sized_pod("web")) | overlay("platform", PRIORITY_CLASS)
+    ).commit()
     repository.write({"README.md": "Unrelated."})
     result = check("--since=HEAD", "--debug")
     assert "the change affects no selected workload" in result.stdout
@@ -374,7 +389,7 @@ def test_equal_values_select_a_release_if_a_finding_may_differ(repository, check
     assert [item["name"] for item in pods] == names
 
 
-DEPLOYED_POD = {"argo/web.yaml": app("web", "web", "name: prod"), "web/a.yaml": pod("web")}
+DEPLOYED_POD = {"argo/web.yaml": app("web", "web", "name: prod"), "web/a.yaml": sized_pod("web")}
 
 
 def test_standalone_context_is_loaded_for_a_cluster(repository, check):
@@ -383,7 +398,7 @@ def test_standalone_context_is_loaded_for_a_cluster(repository, check):
 
 
 def test_named_context_is_loaded_from_another_variant(repository, check):
-    files = {"web/prod/a.yaml": pod("web"), "web/dev/a.yaml": pod("web")}
+    files = {"web/prod/a.yaml": sized_pod("web"), "web/dev/a.yaml": sized_pod("web")}
     repository.write(files | overlay("platform/dev", WEBHOOK)).commit()
     assert "inject" in check("web/prod", "--context=platform/dev", "-v").stdout
 
@@ -391,7 +406,7 @@ def test_named_context_is_loaded_from_another_variant(repository, check):
 def test_path_selects_what_a_cached_hub_deploys_to_the_cluster(repository, check):
     edge = builders.application("web", "web").replace("in-cluster", "edge")
     files = {"root.yaml": builders.application("root", "apps"), ".qoslint.yaml": "{}"}
-    repository.write(files | overlay("apps", edge) | overlay("web", pod("web"))).commit()
+    repository.write(files | overlay("apps", edge) | overlay("web", sized_pod("web"))).commit()
     check()
     pods = json.loads(check("apps/kustomization.yaml", "--cluster=edge", "-o", "json").stdout)[
         "pods"

@@ -18,7 +18,7 @@ from qoslint.cli.main import cli
 from tests.builders import build_pod, build_workload
 from tests.plugin.builders import CHECK, PAGE
 from tests.plugin.conftest import Installation
-from tests.project.builders import manifest
+from tests.project.builders import dump_object
 from tests.usage.snapshot.builders import PEAK, snapshot
 
 pytestmark = pytest.mark.slow
@@ -29,7 +29,7 @@ URL = "https://git.example/deploy"
 SEEDS = range(4)
 
 
-NOTES = manifest("v1", "Service", "notes", "shop")
+NOTES = dump_object("v1", "Service", "notes", "shop")
 
 
 def draw_workload(rng, name, namespace):
@@ -46,15 +46,15 @@ def context_object(rng, name):
     limits = [{"type": "Container", "max": {"memory": memory, "cpu": "2"}}]
     return rng.choice(
         [
-            manifest(
+            dump_object(
                 "v1",
                 "LimitRange",
                 "limits",
                 rng.choice([namespace] * 3 + [""]),
                 spec={"limits": limits},
             ),
-            manifest("v1", "ResourceQuota", name, namespace, spec={"hard": {"pods": "3"}}),
-            manifest("scheduling.k8s.io/v1", "PriorityClass", "high", "", value=100),
+            dump_object("v1", "ResourceQuota", name, namespace, spec={"hard": {"pods": "3"}}),
+            dump_object("scheduling.k8s.io/v1", "PriorityClass", "high", "", value=100),
         ]
     )
 
@@ -74,7 +74,7 @@ def application_set(environment):
         "destination": {"name": environment, "namespace": "shop"},
     }
     template = {"metadata": {"name": "{{path.basename}}"}, "spec": spec}
-    return manifest(
+    return dump_object(
         "argoproj.io/v1alpha1",
         "ApplicationSet",
         environment,
@@ -88,7 +88,7 @@ def application(path, cluster):
         "source": {"repoURL": URL, "path": path},
         "destination": {"name": cluster, "namespace": "shop"},
     }
-    return manifest("argoproj.io/v1alpha1", "Application", path, "argocd", spec=spec)
+    return dump_object("argoproj.io/v1alpha1", "Application", path, "argocd", spec=spec)
 
 
 def generate(rng, *, has_gitops):
@@ -153,7 +153,7 @@ def add_snapshot(outside, _):
 
 def add_context(outside, _):
     spec = {"hard": {"pods": "1"}}
-    quotas = (manifest("v1", "ResourceQuota", "outside", name, spec=spec) for name in NAMESPACES)
+    quotas = (dump_object("v1", "ResourceQuota", "outside", name, spec=spec) for name in NAMESPACES)
     (outside / "quotas.yaml").write_text("\n---\n".join(quotas))
     return (f"--context={outside}",)
 
@@ -229,7 +229,7 @@ def test_change_selects_every_result_that_it_alters(repository, check, seed):
     # Without a remote, the URL is guessed. A change keeps the base's guess, unlike a full run.
     subprocess.run(["git", "remote", "add", "origin", URL], check=True, cwd=repository.root)
     edited = next(file for file in files if file.startswith(directories[9]) and "a.yaml" in file)
-    quota = manifest("v1", "ResourceQuota", "new", "shop", spec={"hard": {"limits.cpu": "1"}})
+    quota = dump_object("v1", "ResourceQuota", "new", "shop", spec={"hard": {"limits.cpu": "1"}})
     changes = {
         "edit a workload": lambda: repository.write({edited: draw_workload(rng, "t9", "shop")}),
         "turn a plain file into context": lambda: repository.write(
@@ -269,7 +269,7 @@ def test_unrelated_target_changes_nothing(repository, check, seed):
     rng = random.Random(seed)
     repository.write(generate(rng, has_gitops=seed % 2)[0]).commit()
     before = check()["pods"]
-    default = manifest(
+    default = dump_object(
         "scheduling.k8s.io/v1", "PriorityClass", "x", "", value=9, globalDefault=True
     )
     repository.write(

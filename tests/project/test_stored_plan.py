@@ -218,11 +218,11 @@ def test_plan_is_rebuilt_if_a_stored_object_has_another_kind(staged, repository,
 def test_store_holds_no_document_data(repository, monkeypatch):
     fixed, variable, _ = build_flux()
     data = {"values.yaml": f"token: {CANARY}\n"}
-    patches = [{"patch": builders.deployment("web").replace("app:1", CANARY)}]
+    patches = [{"patch": builders.json_deployment("web").replace("app:1", CANARY)}]
     files = fixed | {file: write("1Gi") for file, write in variable.items()}
     files |= {
         "apps/values.yaml": format_config_map("values", "shop", data),
-        "apps/secret.yaml": builders.manifest("v1", "Secret", "s", "shop", stringData=data),
+        "apps/secret.yaml": builders.dump_object("v1", "Secret", "s", "shop", stringData=data),
         "apps/release.yaml": builders.helm_release("inline", None, values={"token": CANARY}),
         "clusters/prod/settings.yaml": format_config_map("settings", "flux-system", {"A": CANARY}),
         "clusters/prod/patched.yaml": builders.flux_kustomization(

@@ -13,15 +13,15 @@ from qoslint.core.schema import validate_json
 from tests.cluster.mutation.builders import (
     GUARANTEED,
     admission_policy,
+    flow_object,
+    flow_workload,
     join,
     kyverno,
-    manifest,
     resource_rules,
-    workload,
 )
 
-LIMITS = manifest("v1", "LimitRange", "limits: [{type: Container, default: {memory: 512Mi}}]")
-TOO_LARGE = workload("requests: {memory: 1Gi}")
+LIMITS = flow_object("v1", "LimitRange", "limits: [{type: Container, default: {memory: 512Mi}}]")
+TOO_LARGE = flow_workload("requests: {memory: 1Gi}")
 UNKNOWN = {"QOS152": "note", "QOS202": "warning"}
 REJECTED = {"QOS202": "error"}
 
@@ -36,7 +36,7 @@ def webhooks(*names):
 
 def autoscaler(name="p", mode="Recreate"):
     spec = f"targetRef: {{kind: Deployment, name: {name}}}, updatePolicy: {{updateMode: '{mode}'}}"
-    return manifest("autoscaling.k8s.io/v1", "VerticalPodAutoscaler", spec)
+    return flow_object("autoscaling.k8s.io/v1", "VerticalPodAutoscaler", spec)
 
 
 @pytest.fixture
@@ -128,12 +128,12 @@ def test_many_dummy_webhooks_do_not_hide_an_error(check):
     ],
 )
 def test_cel_policy_counts_only_if_it_names_a_relevant_field(expression, classes, check):
-    (pod,) = check(workload(GUARANTEED), admission_policy("pods", expression=expression)).pods
+    (pod,) = check(flow_workload(GUARANTEED), admission_policy("pods", expression=expression)).pods
     assert len(pod.classes or [pod.status]) == classes
 
 
 def test_injector_can_be_configured_as_printed_or_ignored(check):
-    meshed = workload(GUARANTEED).replace("app: web", "sidecar.istio.io/inject: 'true'")
+    meshed = flow_workload(GUARANTEED).replace("app: web", "sidecar.istio.io/inject: 'true'")
     setting = get_printed_setting(check(meshed))
     assert setting == "injectors: [istio]"
     assert check(meshed, config=setting).coverage.pods == {"Burstable": 1}
@@ -151,13 +151,13 @@ def test_injector_can_be_configured_as_printed_or_ignored(check):
 )
 def test_rejection_is_a_warning_if_it_depends_on_operator_defaults(resources, expected, check):
     spec = f"template: {{spec: {{containers: [{{image: i, resources: {{{resources}}}}}]}}}}"
-    service = manifest("serving.knative.dev/v1", "Service", spec)
-    quota = manifest("v1", "ResourceQuota", "hard: {limits.cpu: 8}")
+    service = flow_object("serving.knative.dev/v1", "Service", spec)
+    quota = flow_object("v1", "ResourceQuota", "hard: {limits.cpu: 8}")
     assert get_severities(check(service, quota)) == expected
 
 
 def test_severity_override_applies_even_if_it_equals_the_default(check):
-    pod = workload(GUARANTEED, extra="priorityClassName: missing")
+    pod = flow_workload(GUARANTEED, extra="priorityClassName: missing")
     assert get_severities(check(pod)) == {"QOS301": "warning"}
     report = check(pod, config="rules: {severity: {QOS301: error}}")
     assert get_severities(report) == {"QOS301": "error"}
@@ -177,11 +177,11 @@ def test_severity_override_applies_even_if_it_equals_the_default(check):
     ],
 )
 def test_argocd_skips_hooks_without_a_phase(annotations, is_applied, wrapper, repository):
-    pod = manifest(
+    pod = flow_object(
         "v1", "Pod", "containers: [{name: a, image: i}]", f"annotations: {{{annotations}}}"
     )
     spec = "source: {repoURL: 'https://example.com/a', path: web}, destination: {name: in-cluster}"
-    application = manifest("argoproj.io/v1alpha1", "Application", spec)
+    application = flow_object("argoproj.io/v1alpha1", "Application", spec)
     report = repository.write({"app.yaml": application, "web/pod.yaml": wrapper % pod}).check()
     assert bool(report.pods) is is_applied
     assert not report.coverage.gaps

@@ -53,7 +53,7 @@ def item(text):
     return "- " + indent(text)[2:]
 
 
-def manifest(api_version, kind, spec):
+def nest_in_object(api_version, kind, spec):
     head = f"apiVersion: {api_version}\nkind: {kind}\nmetadata: {{name: web, namespace: shop}}\n"
     return head + nest("spec", spec)
 
@@ -63,16 +63,16 @@ def pod_spec(container=CONTAINER):
     return nest("spec", "securityContext:\n  fsGroup: 1\n" + containers + PRIORITY)
 
 
-def deployment(template, api_version="apps/v1", kind="Deployment"):
+def nest_in_workload(template, api_version="apps/v1", kind="Deployment"):
     template = nest("template", "metadata:\n  labels: {app: web}\n" + template)
-    return manifest(api_version, kind, "selector:\n  matchLabels: {app: web}\n" + template)
+    return nest_in_object(api_version, kind, "selector:\n  matchLabels: {app: web}\n" + template)
 
 
 MANIFESTS = {
-    "Deployment": deployment(pod_spec()),
-    "Rollout": deployment(pod_spec(), "argoproj.io/v1alpha1", "Rollout"),
-    "unknown kind": deployment(pod_spec(), "example.com/v1", "Widget"),
-    "Elasticsearch": manifest(
+    "Deployment": nest_in_workload(pod_spec()),
+    "Rollout": nest_in_workload(pod_spec(), "argoproj.io/v1alpha1", "Rollout"),
+    "unknown kind": nest_in_workload(pod_spec(), "example.com/v1", "Widget"),
+    "Elasticsearch": nest_in_object(
         "elasticsearch.k8s.elastic.co/v1",
         "Elasticsearch",
         nest(
@@ -82,34 +82,34 @@ MANIFESTS = {
             ),
         ),
     ),
-    "Grafana": manifest(
+    "Grafana": nest_in_object(
         "grafana.integreatly.org/v1beta1",
         "Grafana",
         nest("deployment.spec.template", pod_spec("- name: grafana\n")),
     ),
-    "Prometheus": manifest(
+    "Prometheus": nest_in_object(
         "monitoring.coreos.com/v1",
         "Prometheus",
         "podMetadata:\n  labels: {a: b}\n" + RESOURCES + PRIORITY,
     ),
-    "CloudNativePG": manifest(
+    "CloudNativePG": nest_in_object(
         "postgresql.cnpg.io/v1", "Cluster", "storage:\n  size: 1Gi\n" + RESOURCES + PRIORITY
     ),
-    "Kafka": manifest(
+    "Kafka": nest_in_object(
         "kafka.strimzi.io/v1beta2",
         "Kafka",
         nest(
             "kafka", "replicas: 1\nconfig:\n  a: b\n" + RESOURCES + nest("template.pod", PRIORITY)
         ),
     ),
-    "Workflow": manifest(
+    "Workflow": nest_in_object(
         "argoproj.io/v1alpha1",
         "Workflow",
         nest(
             "templates", item("name: a\n" + nest("container", "image: a\n" + RESOURCES) + PRIORITY)
         ),
     ),
-    "Rook": manifest(
+    "Rook": nest_in_object(
         "ceph.rook.io/v1", "CephCluster", nest("resources", RESOURCES.replace("resources", "mon"))
     ),
 }
@@ -121,7 +121,7 @@ for kind in ("Deployment", "Rollout", "unknown kind", "Elasticsearch", "Grafana"
 CHART = {
     "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
     "web/values.yaml": "server: {resources: {}}\n",
-    "web/templates/web.yaml": deployment(
+    "web/templates/web.yaml": nest_in_workload(
         nest(
             "spec",
             nest("containers", CONTAINER + "  resources: {{ toJson .Values.server.resources }}\n")
@@ -132,9 +132,9 @@ CHART = {
 VALUES = nest("server", "image:\n  tag: a\n" + RESOURCES + PRIORITY)
 OVERLAY = {
     "web/kustomization.yaml": "resources: [web.yaml]\npatches: [{path: patch.yaml}]\n",
-    "web/web.yaml": deployment(nest("spec.containers", CONTAINER)),
+    "web/web.yaml": nest_in_workload(nest("spec.containers", CONTAINER)),
 }
-PATCH = manifest("apps/v1", "Deployment", nest("template", pod_spec("- name: app\n")))
+PATCH = nest_in_object("apps/v1", "Deployment", nest("template", pod_spec("- name: app\n")))
 
 
 def iter_mistakes(text):

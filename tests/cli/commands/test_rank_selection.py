@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.scenarios.inputs.builders import pod
+from tests.scenarios.inputs.builders import sized_pod
 
 
 @pytest.fixture
@@ -22,11 +22,13 @@ def list_ranks(document):
 
 @pytest.fixture
 def two_pods(repository):
-    low = pod("a", "1Gi", "priorityClassName: low")
+    low = sized_pod("a", "1Gi", "priorityClassName: low")
     low += (
         "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: low}, value: -1}"
     )
-    repository.write({".qoslint.yaml": "{}", "a/pod.yaml": low, "b/pod.yaml": pod("b", "1Gi")})
+    repository.write(
+        {".qoslint.yaml": "{}", "a/pod.yaml": low, "b/pod.yaml": sized_pod("b", "1Gi")}
+    )
 
 
 @pytest.mark.usefixtures("two_pods")
@@ -44,6 +46,6 @@ def test_path_changes_no_simulation_or_explanation(run, command):
 
 
 def test_variant_is_ranked_with_the_targets_that_have_none(run, repository):
-    files = {f"envs/{name}/pod.yaml": pod(name, "1Gi") for name in ("dev", "prod")}
-    repository.write({**files, "platform/pod.yaml": pod("agent", "1Gi")})
+    files = {f"envs/{name}/pod.yaml": sized_pod(name, "1Gi") for name in ("dev", "prod")}
+    repository.write({**files, "platform/pod.yaml": sized_pod("agent", "1Gi")})
     assert list_ranks(run("rank", "--cluster=prod")).keys() == {"agent", "prod"}

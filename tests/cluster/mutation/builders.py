@@ -9,14 +9,14 @@ SET_PRIORITY = "Object{spec: Object.spec{priorityClassName: params.name}}"
 GUARANTEED = "limits: {cpu: 1, memory: 1Gi}"
 
 
-def manifest(api_version, kind, spec, metadata=""):
+def flow_object(api_version, kind, spec, metadata=""):
     return (
         f"{{apiVersion: {api_version}, kind: {kind}, "
         f"metadata: {{name: p, namespace: shop, {metadata}}}, spec: {{{spec}}}}}"
     )
 
 
-QUOTA = manifest("v1", "ResourceQuota", "hard: {cpu: 8}")
+QUOTA = flow_object("v1", "ResourceQuota", "hard: {cpu: 8}")
 
 
 def join(*documents):
@@ -26,12 +26,12 @@ def join(*documents):
     return "\n---\n".join((namespace, *documents)) + "\n"
 
 
-def workload(resources="", kind="Deployment", extra=""):
+def flow_workload(resources="", kind="Deployment", extra=""):
     pod = f"containers: [{{name: app, image: i, resources: {{{resources}}}}}], {extra}"
     if kind == "Pod":
-        return manifest("v1", kind, pod)
+        return flow_object("v1", kind, pod)
     fields = f"metadata: {{labels: {{app: web}}}}, spec: {{{pod}}}"
-    return manifest(
+    return flow_object(
         "apps/v1", kind, f"selector: {{matchLabels: {{app: web}}}}, template: {{{fields}}}"
     )
 
@@ -42,14 +42,14 @@ def patch(container=f"(name): '*', {DEFAULT_CPU}"):
 
 def kyverno(mutate="", extra="", metadata=""):
     rule = f"match: {{resources: {{kinds: [Pod]}}}}, mutate: {{{mutate or patch()}}}, {extra}"
-    return manifest("kyverno.io/v1", "ClusterPolicy", f"rules: [{{name: r, {rule}}}]", metadata)
+    return flow_object("kyverno.io/v1", "ClusterPolicy", f"rules: [{{name: r, {rule}}}]", metadata)
 
 
 def generate(kind, source, extra=""):
     target = "name: generated, namespace: '{{ request.object.metadata.name }}'"
     match = "match: {resources: {kinds: [Namespace]}}"
     rule = f"{match}, generate: {{kind: {kind}, {target}, {source}}}, {extra}"
-    return manifest("kyverno.io/v1", "ClusterPolicy", f"rules: [{{name: r, {rule}}}]")
+    return flow_object("kyverno.io/v1", "ClusterPolicy", f"rules: [{{name: r, {rule}}}]")
 
 
 def resource_rules(resource):
@@ -64,8 +64,8 @@ def admission_policy(resource, binding="", expression=SET_PRIORITY):
     version, kind = "admissionregistration.k8s.io/v1", "MutatingAdmissionPolicy"
     constraints = f"matchConstraints: {{resourceRules: {resource_rules(resource)}}}"
     constraints += f", {cel_mutation(expression)}"
-    bound = manifest(version, f"{kind}Binding", f"policyName: p, matchResources: {{{binding}}}")
-    return f"{manifest(version, kind, constraints)}\n---\n{bound}"
+    bound = flow_object(version, f"{kind}Binding", f"policyName: p, matchResources: {{{binding}}}")
+    return f"{flow_object(version, kind, constraints)}\n---\n{bound}"
 
 
 def template(obj):

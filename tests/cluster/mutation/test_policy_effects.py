@@ -15,14 +15,14 @@ from tests.cluster.mutation.builders import (
     GUARANTEED,
     QUOTA,
     admission_policy,
+    flow_object,
+    flow_workload,
     generate,
     join,
     kyverno,
-    manifest,
     patch,
     resource_rules,
     template,
-    workload,
 )
 from tests.cluster.mutation.conftest import INJECTORS
 
@@ -68,7 +68,7 @@ def describe(evaluated):
     ],
 )
 def test_kyverno_container_patch(container, expected, admit):
-    assert describe(admit(kyverno(patch(container)), workload())) == expected
+    assert describe(admit(kyverno(patch(container)), flow_workload())) == expected
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,7 @@ def test_kyverno_container_patch(container, expected, admit):
 )
 def test_kyverno_changes_templates_before_defaulting(kind, autogen, request_, admit):
     annotation = f"annotations: {{pod-policies.kyverno.io/autogen-controllers: {autogen}}}"
-    evaluated = admit(kyverno(metadata=annotation), workload("limits: {cpu: 1}", kind))
+    evaluated = admit(kyverno(metadata=annotation), flow_workload("limits: {cpu: 1}", kind))
     assert describe(evaluated) == f"cpu={request_} / cpu=1"
 
 
@@ -99,7 +99,7 @@ def test_kyverno_changes_templates_before_defaulting(kind, autogen, request_, ad
     ],
 )
 def test_kyverno_exclusions_and_preconditions(extra, expected, admit):
-    assert describe(admit(kyverno(extra=extra), workload())) == expected
+    assert describe(admit(kyverno(extra=extra), flow_workload())) == expected
 
 
 def condition(path, operator, value):
@@ -136,7 +136,7 @@ HAS_OWNER = condition("ownerReferences[0].kind", "Equals", "Job")
 )
 def test_kyverno_preconditions_on_metadata(preconditions, expected, admit):
     policy = kyverno(extra=f"preconditions: {preconditions}")
-    assert describe(admit(policy, workload())) == expected
+    assert describe(admit(policy, flow_workload())) == expected
 
 
 @pytest.mark.parametrize(("namespace", "expected"), [("shop", UNKNOWN), ("other", UNCHANGED)])
@@ -147,8 +147,8 @@ def test_unknown_generation_affects_only_the_namespaces_of_its_rule(namespace, e
         "preconditions": [json.loads(HAS_OWNER)],
         "generate": {"kind": "LimitRange", "namespace": "{{request.namespace}}"},
     }
-    policy = manifest("kyverno.io/v1", "ClusterPolicy", f"rules: [{json.dumps(rule)}]")
-    assert describe(admit(policy, workload())) == expected
+    policy = flow_object("kyverno.io/v1", "ClusterPolicy", f"rules: [{json.dumps(rule)}]")
+    assert describe(admit(policy, flow_workload())) == expected
 
 
 PODS = "resourceRules: [{apiGroups: [''], operations: [CREATE], resources: [pods]}]"
@@ -173,8 +173,8 @@ CEL_VALIDATION = (
     ],
 )
 def test_validating_policy_is_an_assumption(repository, api_version, kind, spec, field, is_named):
-    policy = manifest(api_version, kind, spec.replace("FIELD", field))
-    repository.write_documents("all.yaml", join(policy, workload()))
+    policy = flow_object(api_version, kind, spec.replace("FIELD", field))
+    repository.write_documents("all.yaml", join(policy, flow_workload()))
 
     clusters, _ = repository.assemble(ClusterSpec(complete=False))
     evaluated = evaluate_cluster(clusters["default"])
@@ -195,30 +195,32 @@ def test_validating_policy_is_an_assumption(repository, api_version, kind, spec,
 def test_kyverno_foreach(source, expected, admit):
     body = patch(f"(name): '{{{{ element.name }}}}', {DEFAULT_CPU}")
     loop = f"foreach: [{{list: 'request.object.spec.{source}', {body}}}]"
-    assert describe(admit(kyverno(loop), workload())) == expected
+    assert describe(admit(kyverno(loop), flow_workload())) == expected
 
 
 def test_policy_exception_makes_result_unknown(admit):
     spec = "exceptions: [{policyName: p}], match: {any: [{resources: {namespaces: [shop]}}]}"
-    exception = manifest("kyverno.io/v2", "PolicyException", spec)
-    assert describe(admit(kyverno(), exception, workload())) == UNKNOWN
-    assert describe(admit(kyverno(), exception.replace("[shop]", "[b]"), workload())) == DEFAULTED
+    exception = flow_object("kyverno.io/v2", "PolicyException", spec)
+    assert describe(admit(kyverno(), exception, flow_workload())) == UNKNOWN
+    assert (
+        describe(admit(kyverno(), exception.replace("[shop]", "[b]"), flow_workload())) == DEFAULTED
+    )
 
 
 def test_priority_class_can_be_set_only_before_the_priority_plugin(admit):
     policy = kyverno("patchStrategicMerge: {spec: {+(priorityClassName): system-node-critical}}")
-    assert admit(policy, workload()).effective.pod.priority == 2_000_001_000
-    (rejection,) = admit(policy, workload(kind="Pod")).rejections
+    assert admit(policy, flow_workload()).effective.pod.priority == 2_000_001_000
+    (rejection,) = admit(policy, flow_workload(kind="Pod")).rejections
     assert "integer value of priority (0)" in rejection.message
     policy = kyverno(
         "patchesJson6902: '[{op: remove, path: /spec/priority}, "
         "{op: add, path: /spec/priorityClassName, value: system-node-critical}]'"
     )
-    assert admit(policy, workload(kind="Pod")).effective.pod.priority == 2_000_001_000
+    assert admit(policy, flow_workload(kind="Pod")).effective.pod.priority == 2_000_001_000
 
 
 def test_policy_can_repair_an_invalid_template(admit):
-    invalid = workload("requests: {cpu: 2}, limits: {cpu: 1}")
+    invalid = flow_workload("requests: {cpu: 2}, limits: {cpu: 1}")
     policy = kyverno(patch("(name): '*', resources: {limits: {cpu: 4}}"))
     assert describe(admit(policy, invalid)) == "cpu=2 / cpu=4"
     assert describe(admit(kyverno(), invalid)) == REJECTED
@@ -231,7 +233,7 @@ def assign(field="requests.cpu", value="50m", condition="", match=""):
         f"applyTo: [{{groups: [''], versions: [v1], kinds: [Pod]}}], match: {{{match}}}, "
         f"location: {location}, parameters: {{assign: {{value: {value}}}, pathTests: [{tests}]}}"
     )
-    return manifest("mutations.gatekeeper.sh/v1", "Assign", spec)
+    return flow_object("mutations.gatekeeper.sh/v1", "Assign", spec)
 
 
 @pytest.mark.parametrize(
@@ -249,7 +251,7 @@ def assign(field="requests.cpu", value="50m", condition="", match=""):
     ],
 )
 def test_gatekeeper_assign(options, expected, admit):
-    assert describe(admit(assign(**options), workload("limits: {cpu: 1}"))) == expected
+    assert describe(admit(assign(**options), flow_workload("limits: {cpu: 1}"))) == expected
 
 
 @pytest.mark.parametrize(
@@ -267,13 +269,13 @@ def test_gatekeeper_assign(options, expected, admit):
 )
 def test_gatekeeper_kind_matching(old, new, expected, admit):
     """ApplyTo.Matches and kindsMatch in Gatekeeper's pkg/mutation/match."""
-    assert describe(admit(assign().replace(old, new), workload())) == expected
+    assert describe(admit(assign().replace(old, new), flow_workload())) == expected
 
 
 def test_order_dependent_result_is_unknown(admit):
-    assert describe(admit(assign(), assign(), workload())) == DEFAULTED
-    assert describe(admit(assign(), assign(value="1"), workload())) == UNKNOWN
-    meshed = workload().replace("app: web", "sidecar.istio.io/inject: 'true'")
+    assert describe(admit(assign(), assign(), flow_workload())) == DEFAULTED
+    assert describe(admit(assign(), assign(value="1"), flow_workload())) == UNKNOWN
+    meshed = flow_workload().replace("app: web", "sidecar.istio.io/inject: 'true'")
     assert describe(admit(assign(), meshed, injectors=(INJECTORS["istio"],))) == UNKNOWN
     assert describe(admit(kyverno(), meshed, injectors=(INJECTORS["istio"],))) == DEFAULTED
 
@@ -290,9 +292,9 @@ def test_resource_override_rounds_and_respects_limit_ranges(bounds, expected, ad
         "podResourceOverride: {spec: {memoryRequestToLimitPercent: 50, "
         "cpuRequestToLimitPercent: 25, limitCPUToMemoryPercent: 200}}"
     )
-    override = manifest("operator.autoscaling.openshift.io/v1", "ClusterResourceOverride", spec)
-    limits = manifest("v1", "LimitRange", f"limits: [{{type: Container, {bounds}}}]")
-    assert describe(admit(override, limits, workload("limits: {memory: 1001Mi}"))) == expected
+    override = flow_object("operator.autoscaling.openshift.io/v1", "ClusterResourceOverride", spec)
+    limits = flow_object("v1", "LimitRange", f"limits: [{{type: Container, {bounds}}}]")
+    assert describe(admit(override, limits, flow_workload("limits: {memory: 1001Mi}"))) == expected
 
 
 LIMITS = "limits: [{type: Container, defaultRequest: {cpu: 50m}}]"
@@ -312,9 +314,9 @@ DATA = f"data: {{spec: {{{LIMITS}}}}}"
     ],
 )
 def test_generated_limit_range_satisfies_quota(source, extra, expected, admit):
-    base = manifest("v1", "LimitRange", LIMITS).replace("shop", "base")
+    base = flow_object("v1", "LimitRange", LIMITS).replace("shop", "base")
     policy = generate("LimitRange", source, extra)
-    assert describe(admit(policy, base, QUOTA, workload())) == expected
+    assert describe(admit(policy, base, QUOTA, flow_workload())) == expected
 
 
 @pytest.mark.parametrize(
@@ -323,14 +325,14 @@ def test_generated_limit_range_satisfies_quota(source, extra, expected, admit):
 )
 def test_generated_quota_is_enforced_or_reported(value, expected, notice, admit):
     policy = generate("ResourceQuota", f"data: {{spec: {{hard: {{cpu: {value}}}}}}}")
-    assert describe(admit(policy, workload())) == expected
+    assert describe(admit(policy, flow_workload())) == expected
     assert [notice in item.message for item in admit.notices] == ([True] if notice else [])
 
 
 def test_profile_quota_applies_in_the_namespace_of_its_name(admit):
-    profile = manifest("kubeflow.org/v1", "Profile", "resourceQuotaSpec: {hard: {cpu: 1}}")
-    assert admit(profile, workload()).admitted
-    assert admit(profile.replace("name: p", "name: shop"), workload()).admitted is False
+    profile = flow_object("kubeflow.org/v1", "Profile", "resourceQuotaSpec: {hard: {cpu: 1}}")
+    assert admit(profile, flow_workload()).admitted
+    assert admit(profile.replace("name: p", "name: shop"), flow_workload()).admitted is False
 
 
 @pytest.mark.parametrize(
@@ -347,7 +349,7 @@ def test_profile_quota_applies_in_the_namespace_of_its_name(admit):
     ],
 )
 def test_admission_policy_and_binding_must_both_match(resource, binding, expected, admit):
-    assert describe(admit(admission_policy(resource, binding), workload())) == expected
+    assert describe(admit(admission_policy(resource, binding), flow_workload())) == expected
 
 
 @pytest.mark.parametrize(
@@ -376,7 +378,7 @@ def test_admission_policy_and_binding_must_both_match(resource, binding, expecte
     ],
 )
 def test_autopilot_defaults(kind, resources, expected, admit):
-    evaluated = admit(workload(resources, kind), autopilot=True)
+    evaluated = admit(flow_workload(resources, kind), autopilot=True)
     assert describe(evaluated).replace("ephemeral-storage", "disk") == expected
 
 
@@ -384,11 +386,11 @@ def test_autopilot_defaults(kind, resources, expected, admit):
     ("value", "expected"), [("${N}m", DEFAULTED), ("${{N}}", "cpu=50 /"), ("${OTHER}", UNKNOWN)]
 )
 def test_template_parameters_use_their_defaults(value, expected, admit):
-    assert describe(admit(template(workload(f"requests: {{cpu: '{value}'}}")))) == expected
+    assert describe(admit(template(flow_workload(f"requests: {{cpu: '{value}'}}")))) == expected
 
 
 def test_too_many_assignments_are_unknown(admit):
     values = ", ".join(f"a.io/r{number}: 1" for number in range(30))
     policy = kyverno(patch(f"(name): '*', resources: {{limits: {{{values}}}}}"))
-    assert admit(policy, workload()).admitted
-    assert describe(admit(*[policy] * 7, workload())) == UNKNOWN
+    assert admit(policy, flow_workload()).admitted
+    assert describe(admit(*[policy] * 7, flow_workload())) == UNKNOWN

@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from tests.builders import pod
-from tests.project.builders import manifest
+from tests.project.builders import dump_object
 from tests.remote.download.builders import GUARANTEED, application, chart
 from tests.remote.download.servers import FLUX_TYPES, digest, pack
 
@@ -152,7 +152,7 @@ def test_the_lock_keeps_what_a_template_may_need_if_helm_is_not_installed(projec
     template = {"metadata": {"name": "a"}, "spec": {"source": source}}
     generators = [{"list": {"elements": [{"name": "WEB"}]}}]
     spec = {"goTemplate": True, "generators": generators, "template": template}
-    text = manifest("argoproj.io/v1alpha1", "ApplicationSet", "a", "argocd", spec=spec)
+    text = dump_object("argoproj.io/v1alpha1", "ApplicationSet", "a", "argocd", spec=spec)
     project.write({"a.yaml": text, ".qoslint.yaml": "helmVersion: 3.99.0"})
 
     result = project.run("fetch", "--lock", f"--mirror=conda-forge={server.url}")

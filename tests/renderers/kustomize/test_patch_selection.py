@@ -10,6 +10,7 @@ import pytest
 from qoslint.renderers.kustomize.build import build_overlay
 from qoslint.renderers.kustomize.renderers import find_kustomize_renderer
 from qoslint.renderers.records import Overlay
+from tests.builders import build_object, build_pod_spec
 
 pytestmark = pytest.mark.slow
 
@@ -19,21 +20,18 @@ GIT = {".git/config": f'[remote "origin"]\n\turl = {URL}\n'}
 CONTAINERS = "/spec/template/spec/containers"
 
 
-def workload(api_version, kind, name, namespace=None):
-    metadata = {"name": name, "labels": {"app": name}, "annotations": {"team": name}}
-    container = {"name": "app", "image": "app", "resources": {"requests": {"memory": "64Mi"}}}
-    return {
-        "apiVersion": api_version,
-        "kind": kind,
-        "metadata": metadata | ({"namespace": namespace} if namespace else {}),
-        "spec": {"template": {"spec": {"containers": [container]}}},
-    }
+def labeled_workload(api_version, kind, name, namespace=None):
+    """Return an object that a patch can select by its label and by its annotation."""
+    template = {"spec": build_pod_spec(requests={"memory": "64Mi"})}
+    obj = build_object(kind, name, namespace, api_version, spec={"template": template})
+    obj["metadata"].update(labels={"app": name}, annotations={"team": name})
+    return obj
 
 
 OBJECTS = [
-    workload("apps/v1", "Deployment", "web"),
-    workload("apps/v1", "StatefulSet", "db", "data"),
-    workload("batch/v1", "Job", "migrate"),
+    labeled_workload("apps/v1", "Deployment", "web"),
+    labeled_workload("apps/v1", "StatefulSet", "db", "data"),
+    labeled_workload("batch/v1", "Job", "migrate"),
 ]
 MANIFESTS = "\n---\n".join(map(json.dumps, OBJECTS))
 CHOICES = {
@@ -241,7 +239,7 @@ BY_NEW_NAME = {"name": "shop"}
         (operate("replace", "/metadata/name", "shop"), BY_NEW_NAME, [False, True]),
         (operate("replace", "/metadata/labels", {"app": "shop"}), BY_LABEL, [True, False]),
         (operate("replace", "/metadata/annotations", {}), BY_LABEL, [True, True]),
-        (operate("replace", "", workload("apps/v1", "Job", "x")), BY_LABEL, [True, False]),
+        (operate("replace", "", labeled_workload("apps/v1", "Job", "x")), BY_LABEL, [True, False]),
         (deletion(), BY_LABEL, [True, False]),
         (deletion(target=BY_LABEL), BY_NEW_NAME, [False, False]),
         (

@@ -5,7 +5,7 @@ def container(name, resources="{}", fields=""):
     return f"{{name: {name}, image: x, {fields} resources: {resources}}}"
 
 
-def deployment(*containers, spec="", metadata="", name="web", replicas=1):
+def web_deployment(*containers, spec="", metadata="", name="web", replicas=1):
     return f"""
 apiVersion: apps/v1
 kind: Deployment
@@ -22,7 +22,7 @@ spec:
 
 
 def app(resources, fields="", **options):
-    return deployment(container("app", resources, fields), **options)
+    return web_deployment(container("app", resources, fields), **options)
 
 
 def beside(kind, spec, version="v1", name="a"):

@@ -17,7 +17,7 @@ from tests.scenarios.checks.builders import (
     app,
     beside,
     container,
-    deployment,
+    web_deployment,
 )
 
 
@@ -125,7 +125,7 @@ CASES = [
     ),
     Case(
         "QOS103",
-        deployment(container("proxy"), container("web")),
+        web_deployment(container("proxy"), container("web")),
         "Give each container a memory request",
         ("resources: {}", f"resources: {MEMORY}"),
         "Burstable proxy 0/0 1Gi/0 web 0/0 1Gi/0",
@@ -160,7 +160,7 @@ CASES = [
     ),
     Case(
         "QOS111",
-        deployment(container("proxy", MEMORY), container("web"), container("logs")),
+        web_deployment(container("proxy", MEMORY), container("web"), container("logs")),
         "Give each container a memory request",
         ("resources: {}", f"resources: {MEMORY}"),
         "Burstable proxy 0/0 1Gi/0 web 0/0 1Gi/0 logs 0/0 1Gi/0",
@@ -329,7 +329,7 @@ CASES = [
     ),
     Case(
         "QOS501",
-        deployment(
+        web_deployment(
             container("web", "{limits: {memory: 4Gi}}"), container("envoy", PROXY_RESOURCES)
         ),
         r"an init container with `(restartPolicy: Always)`",
@@ -529,7 +529,7 @@ CASES = [
     ),
     Case(
         "QOS810",
-        deployment(container("web", MEMORY), container("proxy", MEMORY)) + AUTOSCALER,
+        web_deployment(container("web", MEMORY), container("proxy", MEMORY)) + AUTOSCALER,
         r"Set requests\.(\w+) on each container",
         ("{memory", r"{\1: 1, memory"),
         "Burstable web 1/0 1Gi/0 proxy 1/0 1Gi/0",
@@ -799,7 +799,7 @@ def test_advice_about_values_gives_the_intended_pod(repository, rule, values, ad
 @pytest.mark.slow
 @pytest.mark.parametrize(("rule", "init"), [("QOS103", "{}"), ("QOS111", MEMORY)])
 def test_helm_values_in_the_advice_size_every_container(repository, rule, init):
-    template = deployment(
+    template = web_deployment(
         container("reloader", "{{ toJson .Values.reloader.resources }}"),
         container("wiki", "{{ toJson .Values.resources }}"),
         spec=f"initContainers: [{container('init', init)}]",

@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.core.findings import Severity
 from tests.builders import build_container, build_object, build_workload
-from tests.scenarios.inputs.builders import chart, dump, flux, list_rules, make_release, pod
+from tests.scenarios.inputs.builders import chart, dump, flux, list_rules, make_release, sized_pod
 
 slow = pytest.mark.slow
 
@@ -61,7 +61,7 @@ def test_env_value_must_be_a_string(repository, value, errors):
 @slow
 @pytest.mark.parametrize(("values", "errors"), [("{}", []), ("db: {port: 0}", ["QOS213"])])
 def test_env_value_computed_from_a_placeholder(repository, values, errors):
-    template = pod("web").replace(
+    template = sized_pod("web").replace(
         "image: x", "image: x, env: [{name: A, value: {{ int .Values.db.port }} }]"
     )
     repository.write({**chart(template), "chart/values.yaml": values})
@@ -72,7 +72,7 @@ def test_env_value_computed_from_a_placeholder(repository, values, errors):
     ("name", "errors"), [("system-high", ["QOS301"]), ("high", []), ("system-node-critical", [])]
 )
 def test_reserved_class_cannot_exist_elsewhere(repository, name, errors):
-    repository.write({"a.yaml": pod("web", spec=f"priorityClassName: {name}")})
+    repository.write({"a.yaml": sized_pod("web", spec=f"priorityClassName: {name}")})
     assert list_rules(repository) == errors
 
 

@@ -13,7 +13,7 @@ from tests.scenarios.checks.builders import (
     app,
     beside,
     container,
-    deployment,
+    web_deployment,
 )
 
 JOB = """
@@ -59,12 +59,14 @@ def check(repository):
 def test_main_container(check, name, annotated, severity):
     metadata = f"annotations: {{kubectl.kubernetes.io/default-container: '{annotated}'}}"
     containers = container("proxy", MEMORY), container("server")
-    assert check(deployment(*containers, name=name, metadata=metadata)) == [f"{severity} QOS111"]
+    assert check(web_deployment(*containers, name=name, metadata=metadata)) == [
+        f"{severity} QOS111"
+    ]
 
 
 def test_identical_pods_can_have_different_main_containers(repository):
     containers = container("a"), container("b")
-    files = {f"{name}.yaml": deployment(*containers, name=name) for name in "ab"}
+    files = {f"{name}.yaml": web_deployment(*containers, name=name) for name in "ab"}
     fields = [item.field for item in repository.write(files).check().findings]
     assert fields == [f"spec.template.spec.containers[{index}].resources" for index in (0, 1)]
 

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from tests.builders import pod
-from tests.cluster.mutation.builders import admission_policy, manifest
+from tests.cluster.mutation.builders import admission_policy, flow_object
 from tests.remote.download.builders import GUARANTEED, chart_files
 
 WEB = {"web/a.yaml": pod("a", GUARANTEED), "web/b.yaml": pod("b", GUARANTEED)}
@@ -16,7 +16,7 @@ WEB = {"web/a.yaml": pod("a", GUARANTEED), "web/b.yaml": pod("b", GUARANTEED)}
 def application(cluster, path="web"):
     spec = f"source: {{repoURL: 'https://git.example/a', path: {path}}}, "
     spec += f"destination: {{name: {cluster}, namespace: shop}}"
-    return manifest("argoproj.io/v1alpha1", "Application", spec).replace(
+    return flow_object("argoproj.io/v1alpha1", "Application", spec).replace(
         "name: p,", f"name: {cluster},"
     )
 
@@ -56,7 +56,7 @@ def test_deleted_entry_point(files, history, list_losses):
 
 def test_moved_flux_entry_point(history, list_losses):
     spec = "path: ./web, sourceRef: {kind: GitRepository, name: flux-system}"
-    entry = manifest("kustomize.toolkit.fluxcd.io/v1", "Kustomization", spec)
+    entry = flow_object("kustomize.toolkit.fluxcd.io/v1", "Kustomization", spec)
     history.commit({**WEB, "clusters/prod/web.yaml": entry, "clusters/dev/web.yaml": entry})
     history.commit({"clusters/dev/other.yaml": entry}, "clusters/prod/web.yaml")
     (message,) = list_losses()

@@ -38,7 +38,7 @@ def chart(version, *templates, values="{}"):
 
 def release(name="a", **values):
     spec = {"chart": {"spec": {"chart": "vendor/db", "sourceRef": builders.FLUX_SOURCE}}}
-    text = builders.manifest(
+    text = builders.dump_object(
         "helm.toolkit.fluxcd.io/v2", "HelmRelease", name, "shop", spec={**spec, "values": values}
     )
     return {f"apps/{name}.yaml": text}
@@ -153,7 +153,7 @@ def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
         files = chart(version, release_workload("web", {"app": {"limits": {"memory": memory}}}))
         charts = "helmGlobals: {chartHome: vendor}\nhelmCharts: [{name: db, releaseName: a}]\n"
         files["kustomization.yaml"] = f"resources: [own.yaml]\n{charts}"
-        files["own.yaml"] = builders.deployment("own", memory)
+        files["own.yaml"] = builders.json_deployment("own", memory)
         return {f"prod/{name}": text for name, text in files.items()}
 
     history.commit(build("1.0.0", "1Gi")).commit(build("2.0.0", "512Mi"))

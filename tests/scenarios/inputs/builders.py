@@ -90,7 +90,7 @@ spec: {limits: [{type: Container, max: {memory: 1Gi}}]}
 """
 
 
-def pod(name, memory="2Gi", spec=""):
+def sized_pod(name, memory="2Gi", spec=""):
     container = format_container(format_resources(limits=f'cpu: 1, memory: "{memory}"'), "c")
     return format_pod(name, container, namespace="shop", spec=spec) + "---\n"
 
@@ -144,7 +144,7 @@ def list_rules(repository, *paths, severity=Severity.ERROR):
     return sorted({finding.rule for finding in report.findings if finding.severity is severity})
 
 
-PODS = {"a/pod.yaml": pod("a"), "b/pod.yaml": pod("b", "1Gi") + LIMITS}
+PODS = {"a/pod.yaml": sized_pod("a"), "b/pod.yaml": sized_pod("b", "1Gi") + LIMITS}
 """Pod a is rejected if it shares a cluster with b."""
 RELEASE_FROM_GIT = """\
 apiVersion: helm.toolkit.fluxcd.io/v2

@@ -17,14 +17,14 @@ from tests.scenarios.inputs.builders import (
     list_notices,
     list_pods,
     list_rules,
-    pod,
+    sized_pod,
 )
 
 slow = pytest.mark.slow
 
-GOOD = {"k8s/web.yaml": pod("web"), ".qoslint.yaml": "{}"}
-BAD = pod("bad", spec="restartPolicy: Sometimes")
-ABOVE_LIMIT = pod("bad", spec="resources: {requests: {cpu: 2}, limits: {cpu: 1}}")
+GOOD = {"k8s/web.yaml": sized_pod("web"), ".qoslint.yaml": "{}"}
+BAD = sized_pod("bad", spec="restartPolicy: Sometimes")
+ABOVE_LIMIT = sized_pod("bad", spec="resources: {requests: {cpu: 2}, limits: {cpu: 1}}")
 
 
 @pytest.mark.parametrize("directory", ["test", "src/test/golden", "e2e", "_test"])
@@ -46,11 +46,11 @@ def test_error_in_example_is_a_warning_unless_a_path_enters_it(repository, direc
 @pytest.mark.parametrize(
     "files",
     [
-        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/prod/web.yaml": pod("web")},
-        {"deploy/demo/bad.yaml": ABOVE_LIMIT, "deploy/dev/web.yaml": pod("web")},
-        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/Production/db.yaml": pod("db")},
-        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/live/db.yaml": pod("db")},
-        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/bases/db.yaml": pod("db")},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/prod/web.yaml": sized_pod("web")},
+        {"deploy/demo/bad.yaml": ABOVE_LIMIT, "deploy/dev/web.yaml": sized_pod("web")},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/Production/db.yaml": sized_pod("db")},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/live/db.yaml": sized_pod("db")},
+        {"deploy/test/bad.yaml": ABOVE_LIMIT, "deploy/bases/db.yaml": sized_pod("db")},
         {"env/test/bad.yaml": ABOVE_LIMIT},
         {"stages/test/bad.yaml": ABOVE_LIMIT},
         {"overlays/e2e/bad.yaml": ABOVE_LIMIT},
@@ -72,7 +72,7 @@ def test_directory_in_use_is_checked(repository, files):
 
 
 def test_hook_names_the_edited_fixture(history):
-    history.commit({**GOOD, "test/a.yaml": pod("a"), "test/b.yaml": pod("b")})
+    history.commit({**GOOD, "test/a.yaml": sized_pod("a"), "test/b.yaml": sized_pod("b")})
     history.repository.write({"test/a.yaml": BAD})
     history.git("add", "--all")
     output = history.run("check", "--staged", "--quiet").output

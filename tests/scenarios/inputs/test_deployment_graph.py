@@ -20,7 +20,7 @@ from tests.scenarios.inputs.builders import (
     flux,
     list_pods,
     list_rules,
-    pod,
+    sized_pod,
 )
 from tests.usage.snapshot.builders import snapshot
 
@@ -137,7 +137,7 @@ def test_shared_tenant_is_in_each_cluster_and_disabled_one_in_none(repository):
             **PODS,
             "clusters/east/tenants.yaml": flux("tenants", "tenants"),
             "clusters/west/tenants.yaml": flux("tenants", "tenants"),
-            "clusters/west/pod.yaml": pod("c"),
+            "clusters/west/pod.yaml": sized_pod("c"),
             "tenants/kustomization.yaml": "resources: [a/sync.yaml]",
             "tenants/a/sync.yaml": flux("a", "a"),
             "tenants/b/sync.yaml": flux("b", "b"),
@@ -147,7 +147,9 @@ def test_shared_tenant_is_in_each_cluster_and_disabled_one_in_none(repository):
 
 
 def test_standalone_targets_share_context_only_with_each_other(repository):
-    repository.write({**FLEET, "old/all.yaml": LIMITS + pod("old"), "new/pod.yaml": pod("new")})
+    repository.write(
+        {**FLEET, "old/all.yaml": LIMITS + sized_pod("old"), "new/pod.yaml": sized_pod("new")}
+    )
     pods = (pod for cluster in repository.facts()["clusters"] for pod in cluster["pods"])
     assert [pod["name"] for pod in pods if pod["admitted"] is False] == ["new", "old"]
 
@@ -199,18 +201,18 @@ def test_misspelled_cluster_is_reported(repository):
     [
         {
             "x/kustomization.yaml": "resources: [pod.yaml, missing]",
-            "x/pod.yaml": pod("x", "SIZE"),
+            "x/pod.yaml": sized_pod("x", "SIZE"),
         },
         {
-            **chart(pod("x", "SIZE")),
+            **chart(sized_pod("x", "SIZE")),
             "app.yaml": app("x", "chart", source="helm: {valueFiles: [missing.yaml]}"),
         },
         {
             "clusters/prod/apps.yaml": flux("apps", "apps", "patches: [{patch: nonsense}]"),
             "apps/x/kustomization.yaml": "resources: [pod.yaml]",
-            "apps/x/pod.yaml": pod("x", "SIZE"),
+            "apps/x/pod.yaml": sized_pod("x", "SIZE"),
             "apps/y.yaml": flux("y", "y"),
-            "y/pod.yaml": pod("y", "SIZE"),
+            "y/pod.yaml": sized_pod("y", "SIZE"),
         },
     ],
     ids=["overlay", "release", "parent"],
@@ -223,7 +225,11 @@ def test_inputs_of_failed_target_are_not_checked(repository, files):
 def test_failed_target_may_define_the_missing_class(repository):
     config = "clusters: [{name: east}, {name: west}]"
     repository.write(
-        {**FLEET, ".qoslint.yaml": config, "a/pod.yaml": pod("a", spec="priorityClassName: x")}
+        {
+            **FLEET,
+            ".qoslint.yaml": config,
+            "a/pod.yaml": sized_pod("a", spec="priorityClassName: x"),
+        }
     )
     repository.write({"c/kustomization.yaml": BROKEN, "argo/c.yaml": app("c", "c", "name: west")})
     assert list_rules(repository) == ["QOS301", "QOS901"]
@@ -259,7 +265,7 @@ def test_partial_apply(repository, spec, option, annotation, expected):
 
 def test_whole_object_is_validated_despite_server_side_apply(repository):
     application = app("x", "x", spec="syncPolicy: {syncOptions: [ServerSideApply=true]}")
-    repository.write({"app.yaml": application, "x/x.yaml": pod("x") + LIMITS})
+    repository.write({"app.yaml": application, "x/x.yaml": sized_pod("x") + LIMITS})
     assert list_rules(repository) == ["QOS203"]
 
 
@@ -282,7 +288,7 @@ def test_test_hook_gets_only_admission_findings(repository, hook, resources, exp
 
 
 def test_fixtures_are_skipped_unless_named_included_or_deployed(repository):
-    repository.write({"tests/pod.yaml": pod("a"), "envs/test/pod.yaml": pod("b")})
+    repository.write({"tests/pod.yaml": sized_pod("a"), "envs/test/pod.yaml": sized_pod("b")})
     assert list_pods(repository) == {"test": "b"}
     assert list_pods(repository, "tests") == {"default": "a"}
     assert list_pods(repository.write({".qoslint.yaml": "exclude: ['!tests/']"})) == {
@@ -293,8 +299,8 @@ def test_fixtures_are_skipped_unless_named_included_or_deployed(repository):
     assert list_pods(repository)["in-cluster"] == "a"
 
 
-OPTIONAL = pod("x", "{{ .Values.memory | default `1Gi` }}")
-REQUIRED = pod("x", "{{ required `set memory` .Values.memory }}")
+OPTIONAL = sized_pod("x", "{{ .Values.memory | default `1Gi` }}")
+REQUIRED = sized_pod("x", "{{ required `set memory` .Values.memory }}")
 
 
 @slow
@@ -332,7 +338,7 @@ def test_values_files_of_standalone_chart(repository, files, clusters):
 )
 def test_chart_gets_the_version_of_its_cluster(repository, files):
     config = "clusters: [{name: east, kubernetes: '1.33'}, {name: west, kubernetes: '1.35'}]"
-    template = pod("x", "{{ .Capabilities.KubeVersion.Minor }}Mi")
+    template = sized_pod("x", "{{ .Capabilities.KubeVersion.Minor }}Mi")
     clusters = repository.write({**chart(template), **files, ".qoslint.yaml": config}).facts()
     memory = {item["name"]: item["pods"][0]["requests"]["memory"] for item in clusters["clusters"]}
     assert (memory["east"], memory["west"]) == ("33Mi", "35Mi")
@@ -340,7 +346,7 @@ def test_chart_gets_the_version_of_its_cluster(repository, files):
 
 def test_clusters_command(run_command):
     plugin = app("c", "a", "name: east", "plugin: {name: vault}")
-    files = {**FLEET, "argo/c.yaml": plugin, "old/pod.yaml": pod("old")}
+    files = {**FLEET, "argo/c.yaml": plugin, "old/pod.yaml": sized_pod("old")}
     assert run_command("clusters", files).splitlines()[:6] == [
         "CLUSTER     WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
         "east                1        2           1  destination of Application argocd/a",
@@ -358,9 +364,9 @@ def test_clusters_command(run_command):
 @pytest.mark.parametrize(
     ("file", "text", "errors"),
     [
-        ("old/x.yaml", pod("x", spec="{"), []),
+        ("old/x.yaml", sized_pod("x", spec="{"), []),
         ("examples/app.yaml", app("x", "a", spec="{"), []),
-        ("a/x.yaml", pod("x", spec="{"), ["QOS901"]),
+        ("a/x.yaml", sized_pod("x", spec="{"), ["QOS901"]),
         ("root.yaml", app("x", "a", spec="{"), ["QOS901"]),
     ],
 )
@@ -372,7 +378,10 @@ def test_invalid_yaml_is_an_error_only_if_it_may_be_deployed(repository, file, t
 
 def test_unused_component_is_a_gap_in_a_fleet_only_if_it_sizes_pods(repository):
     component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
-    files = {"c/kustomization.yaml": component + "patches: [{path: p.yaml}]", "c/p.yaml": pod("a")}
+    files = {
+        "c/kustomization.yaml": component + "patches: [{path: p.yaml}]",
+        "c/p.yaml": sized_pod("a"),
+    }
     assert repository.write(files).check().coverage.gaps
     [group] = repository.write(FLEET).check().coverage.unchecked
     assert group.names == ("c/p.yaml",)
@@ -385,7 +394,7 @@ def test_inputs_of_failed_target_are_not_listed_separately(repository):
     files = {
         "prod/kustomization.yaml": "resources: [../a, missing.yaml]",
         "a/kustomization.yaml": "resources: [pod.yaml]",
-        "a/pod.yaml": pod("a"),
+        "a/pod.yaml": sized_pod("a"),
     }
     assert [group.names for group in repository.write(files).check().coverage.unchecked] == [
         ("prod",)
@@ -394,9 +403,13 @@ def test_inputs_of_failed_target_are_not_listed_separately(repository):
 
 @pytest.mark.parametrize("path", ["a", "limits", "other"])
 def test_first_application_does_not_exempt_a_change(history, path):
-    history.commit({"a/pod.yaml": pod("a", "1Gi"), "limits/all.yaml": LIMITS})
+    history.commit({"a/pod.yaml": sized_pod("a", "1Gi"), "limits/all.yaml": LIMITS})
     history.commit(
-        {"a/pod.yaml": pod("a"), "other/pod.yaml": pod("o", "1Gi"), "app.yaml": app("x", path)}
+        {
+            "a/pod.yaml": sized_pod("a"),
+            "other/pod.yaml": sized_pod("o", "1Gi"),
+            "app.yaml": app("x", path),
+        }
     )
     assert history.status("check", "--since", "HEAD~1", "--select", "QOS203") == 1
 
@@ -416,9 +429,9 @@ def test_exported_application_counts_only_without_an_original(repository):
 
 def test_environment_without_conflicts_is_still_separate(repository):
     files = {
-        "web/overlays/dev/pod.yaml": pod("web"),
-        "web/overlays/prod/pod.yaml": pod("web", "3Gi"),
-        "lab/overlays/edu/all.yaml": LIMITS + pod("lab", "1Gi"),
+        "web/overlays/dev/pod.yaml": sized_pod("web"),
+        "web/overlays/prod/pod.yaml": sized_pod("web", "3Gi"),
+        "lab/overlays/edu/all.yaml": LIMITS + sized_pod("lab", "1Gi"),
     }
     assert list_pods(repository.write(files)) == {"dev": "web", "edu": "lab", "prod": "web"}
     assert list_rules(repository) == []
@@ -435,7 +448,7 @@ def test_skipped_values_file_is_reported(repository):
 
 
 def test_other_revision_has_its_own_advice(repository):
-    files = {"a/pod.yaml": pod("a"), "app.yaml": app("a", "a", source="targetRevision: v1")}
+    files = {"a/pod.yaml": sized_pod("a"), "app.yaml": app("a", "a", source="targetRevision: v1")}
     (finding,) = repository.write(files).check().findings
     assert finding.message.startswith("Application argocd/a deploys revision 'v1'")
     assert "`revisions: ['v1']`" in finding.help
@@ -464,9 +477,9 @@ spec:
 @pytest.mark.parametrize("source", [OCI_SOURCE, "kind: ExternalArtifact, name: a"])
 def test_artifact_built_from_a_subdirectory(repository, source):
     entry = flux("a", "apps/a").replace("kind: GitRepository, name: flux-system", source)
-    files = {"k8s/clusters/east/a.yaml": entry + GENERATOR, "k8s/apps/a/pod.yaml": pod("a")}
+    files = {"k8s/clusters/east/a.yaml": entry + GENERATOR, "k8s/apps/a/pod.yaml": sized_pod("a")}
     assert list_pods(repository.write(files)) == {"east": "a"}
-    assert list_pods(repository.write({"other/apps/a/pod.yaml": pod("b")}))["east"] == ""
+    assert list_pods(repository.write({"other/apps/a/pod.yaml": sized_pod("b")}))["east"] == ""
 
 
 @pytest.mark.parametrize(
@@ -486,8 +499,10 @@ def test_mirror_or_former_url(history, url, is_mirror):
 @slow
 def test_resource_set_in_a_standalone_kustomization(repository):
     header = "apiVersion: fluxcd.controlplane.io/v1\nkind: ResourceSet\nmetadata: {name: s}\n"
-    text = f"{header}spec: {{resourcesTemplate: {json.dumps(pod('a'))}}}"
-    repository.write({"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": pod("b") + text})
+    text = f"{header}spec: {{resourcesTemplate: {json.dumps(sized_pod('a'))}}}"
+    repository.write(
+        {"x/kustomization.yaml": "resources: [s.yaml]", "x/s.yaml": sized_pod("b") + text}
+    )
     assert sorted(list_pods(repository)["default"].split()) == ["a", "b"]
     assert all(
         group.cause is not GapCause.NESTED_TOO_DEEP
@@ -499,9 +514,9 @@ def test_resource_set_in_a_standalone_kustomization(repository):
 def test_flux_entry_point_may_load_files_outside_its_directory(repository):
     files = {
         "clusters/east/kustomization.yaml": "resources: [../../sync/all.yaml]",
-        "sync/all.yaml": pod("x"),
+        "sync/all.yaml": sized_pod("x"),
         "a/kustomization.yaml": "resources: [../shared/pod.yaml]",
-        "shared/pod.yaml": pod("a"),
+        "shared/pod.yaml": sized_pod("a"),
     }
     (repository.root / ".git").mkdir()
     assert list_rules(repository.write(files), "a", severity=Severity.WARNING) == ["QOS901"]
@@ -512,11 +527,11 @@ def test_flux_entry_point_may_load_files_outside_its_directory(repository):
 
 def test_limit_range_with_a_placeholder_name_is_valid_and_applies(repository):
     limits = LIMITS.replace("name: limits", 'name: "${PROJECT}-limits"')
-    assert list_rules(repository.write({"all.yaml": limits + pod("a")})) == ["QOS203"]
+    assert list_rules(repository.write({"all.yaml": limits + sized_pod("a")})) == ["QOS203"]
 
 
 def test_vault_placeholder_is_unknown(repository):
-    report = repository.write({"pod.yaml": pod("a", "<path:shop/sizes#memory>")}).check()
+    report = repository.write({"pod.yaml": sized_pod("a", "<path:shop/sizes#memory>")}).check()
     assert report.coverage.pods == {"unknown": 1}
 
 
@@ -536,7 +551,7 @@ def test_application_that_deploys_the_rest_of_its_own_kustomization(repository):
         "argo/kustomization.yaml": "resources: [root.yaml, apps.yaml]\n",
         "argo/root.yaml": app("root", "argo", source="directory: {exclude: root.yaml}"),
         "argo/unlisted.yaml": app("c", "c"),
-        "c/pod.yaml": pod("c"),
+        "c/pod.yaml": sized_pod("c"),
     }
     report = repository.write(FLEET | files).check()
     assert all(group.cause is not GapCause.NESTED_TOO_DEEP for group in report.coverage.unchecked)
@@ -548,20 +563,20 @@ def test_bootstrap_that_an_application_installs_states_the_cluster(repository, r
     files = {
         "k8s/main/ks.yaml": flux("apps", "k8s/apps"),
         "k8s/apps/flux.yaml": flux("flux-system", "k8s/main"),
-        "k8s/apps/pod.yaml": pod("a"),
+        "k8s/apps/pod.yaml": sized_pod("a"),
     }
     assert run_clusters(repository.write(files)) == {"main": False}
 
 
 @slow
 def test_numbered_cluster_is_named_with_its_parent(repository):
-    sync = flux("flux-system", "clusters/prod/01") + pod("a")
+    sync = flux("flux-system", "clusters/prod/01") + sized_pod("a")
     assert list_pods(repository.write({"clusters/prod/01/sync.yaml": sync})) == {"prod/01": "a"}
 
 
 @slow
 def test_invalid_output_is_an_error_only_if_deployed(repository):
-    repository.write(FLEET | chart(pod("x", spec="hostname: a: b")))
+    repository.write(FLEET | chart(sized_pod("x", spec="hostname: a: b")))
     report = repository.check()
     assert "QOS901" not in {finding.rule for finding in report.findings}
     assert [gap.cause for gap in report.coverage.gaps] == [GapCause.INVALID_OUTPUT]
@@ -573,14 +588,14 @@ def test_invalid_output_is_an_error_only_if_deployed(repository):
     [("", "", 1), ("status: {}", "", 0), ("status: {}", app("a", "a"), 1)],
 )
 def test_only_undeployed_pod_with_status_is_an_export(history, status, deployer, exit_status):
-    text = pod("a").replace("metadata: {", f"{status}\nmetadata: {{uid: abc, ")
+    text = sized_pod("a").replace("metadata: {", f"{status}\nmetadata: {{uid: abc, ")
     history.repository.write({"a/all.yaml": LIMITS + text, "app.yaml": deployer})
     assert history.status("check") == exit_status
 
 
 def test_context_option_reaches_configured_clusters(history):
     config = {".qoslint.yaml": "clusters: [{name: east, paths: [a]}]"}
-    history.repository.write({**config, "a/pod.yaml": pod("a"), "live/limits.yaml": LIMITS})
+    history.repository.write({**config, "a/pod.yaml": sized_pod("a"), "live/limits.yaml": LIMITS})
     assert history.status("check", "a", "--context", ".") == 0
     assert history.status("check", "a", "--context", "live") == 1
 
@@ -599,7 +614,7 @@ spec:
     metadata: {{name: a}}
     spec: {{source: {{repoURL: {URL}, path: a}}, destination: {{{LOCAL}}}}}
 """
-    report = repository.write({"a/pod.yaml": pod("a"), "set.yaml": application_set}).check()
+    report = repository.write({"a/pod.yaml": sized_pod("a"), "set.yaml": application_set}).check()
     assert sum("argocd/s deploys revision" in item.message for item in report.findings) == count
 
 
@@ -683,7 +698,10 @@ def test_flux_failure_is_an_error_only_on_its_branch(repository, monkeypatch, de
 )
 def test_ci_names_the_checked_revision(repository, monkeypatch, variable, value, is_checked):
     monkeypatch.setenv(variable, value)
-    files = {"a/pod.yaml": pod("a"), "app.yaml": app("a", "a", source="targetRevision: env/dev")}
+    files = {
+        "a/pod.yaml": sized_pod("a"),
+        "app.yaml": app("a", "a", source="targetRevision: env/dev"),
+    }
     assert len(repository.write(files).check().findings) == (0 if is_checked else 1)
 
 
@@ -693,13 +711,13 @@ def test_branch_name_of_a_pull_request_is_not_trusted(history, monkeypatch, targ
     monkeypatch.setenv(target, "main")
     for variable in ("GITHUB_HEAD_REF", "CI_COMMIT_REF_NAME"):
         monkeypatch.setenv(variable, "v2")
-    files = {"a/pod.yaml": pod("a"), "app.yaml": app("a", "a", source="targetRevision: v2")}
+    files = {"a/pod.yaml": sized_pod("a"), "app.yaml": app("a", "a", source="targetRevision: v2")}
     (finding,) = history.repository.write(files).check().findings
     assert "revision 'v2'" in finding.message
 
 
 def environment_roots(pattern="root-{}.yaml", names=("dev", "prod"), memory="512Mi"):
-    files = {**PODS, "a/web.yaml": pod("web", "1Gi"), "b/web.yaml": pod("web", memory)}
+    files = {**PODS, "a/web.yaml": sized_pod("web", "1Gi"), "b/web.yaml": sized_pod("web", memory)}
     for name, path in zip(names, "ab", strict=True):
         files[pattern.format(name)] = app(f"root-{name}", f"apps/{name}")
         files[f"apps/{name}/web.yaml"] = app(f"web-{name}", path)
@@ -708,7 +726,7 @@ def environment_roots(pattern="root-{}.yaml", names=("dev", "prod"), memory="512
 
 @pytest.mark.parametrize("pattern", ["root-{}.yaml", "bootstrap/{}/root.yaml"])
 def test_conflicting_environments_are_separate_clusters(repository, pattern):
-    shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": pod("c", "1Gi")}
+    shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": sized_pod("c", "1Gi")}
     repository.write(environment_roots(pattern) | shared)
     assert list_pods(repository) == {"dev": "a web", "prod": "b web", "in-cluster": "c"}
     assert list_rules(repository) == []
@@ -720,7 +738,7 @@ def test_roots_for_other_clusters_do_not_split_the_hub(repository):
 
 
 def test_snapshot_of_the_hub_does_not_merge_the_environments(history):
-    shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": pod("c", "1Gi")}
+    shared = {"infra.yaml": app("infra", "c"), "c/pod.yaml": sized_pod("c", "1Gi")}
     history.repository.write(environment_roots() | shared)
     before = history.run("clusters").stdout
     assert "root-prod.yaml" in before
@@ -753,7 +771,7 @@ def test_one_of_the_conflicting_environments_can_be_selected(history):
 @pytest.mark.parametrize("kind", ["CustomResourceDefinition", "ConfigMap"])
 @pytest.mark.parametrize("is_chart", [False, pytest.param(True, marks=slow)])
 def test_items_of_any_kind_are_checked(repository, kind, is_chart):
-    item = pod("x", "512m").removesuffix("---\n").replace("\n", "\n  ")
+    item = sized_pod("x", "512m").removesuffix("---\n").replace("\n", "\n  ")
     text = f"apiVersion: v1\nkind: {kind}\ndata: {{a: b}}\nitems:\n- {item}"
     assert list_rules(repository.write(chart(text) if is_chart else {"a.yaml": text})) == ["QOS701"]
 
@@ -774,7 +792,7 @@ def test_unused_kustomization_of_its_own_directory_is_not_a_cluster(repository):
 
 @pytest.mark.parametrize(("directory", "errors"), [("old", []), ("a", ["QOS213"])])
 def test_unused_patch_is_not_validated(repository, directory, errors):
-    repository.write({**FLEET, f"{directory}/patch.yaml": pod("x").replace("image: x,", "")})
+    repository.write({**FLEET, f"{directory}/patch.yaml": sized_pod("x").replace("image: x,", "")})
     assert list_rules(repository) == errors
 
 
@@ -797,7 +815,7 @@ def test_placeholder_in_job_name(repository, name, policy, errors):
 def test_substitution_failure_names_its_cause(repository, value, line, message):
     files = {
         "clusters/east/all.yaml": flux("a", "a", "postBuild: {substitute: {A: b}}"),
-        "a/pod.yaml": pod("a", spec=f"hostname: {value}"),
+        "a/pod.yaml": sized_pod("a", spec=f"hostname: {value}"),
     }
     (finding,) = repository.write(files).check().findings
     assert (finding.location.file, finding.location.span.start.line) == ("a/pod.yaml", line)
@@ -831,16 +849,16 @@ def qoslint(repository, monkeypatch):
 @pytest.mark.parametrize(
     ("files", "expected"),
     [
-        ({"apps/b.yaml": pod("b") + pod("a")}, ("apps/b.yaml", 9)),
+        ({"apps/b.yaml": sized_pod("b") + sized_pod("a")}, ("apps/b.yaml", 9)),
         (
-            {"apps/b/kustomization.yaml": "resources: [a.yaml]", "apps/b/a.yaml": pod("a")},
+            {"apps/b/kustomization.yaml": "resources: [a.yaml]", "apps/b/a.yaml": sized_pod("a")},
             ("apps/b/kustomization.yaml", 1),
         ),
     ],
 )
 def test_error_in_generated_kustomization_points_at_its_resource(repository, files, expected):
     entry = {"clusters/prod/apps.yaml": flux("apps", "apps")}
-    repository.write({**entry, "apps/a.yaml": pod("a"), **files})
+    repository.write({**entry, "apps/a.yaml": sized_pod("a"), **files})
     (location,) = (item.location for item in repository.check().findings if item.rule == "QOS901")
     assert (location.file, location.span.start.line) == expected
 
@@ -936,8 +954,8 @@ def test_change_that_breaks_standalone_target_is_an_error(
 ):
     files = {
         **FLEET,
-        **chart(pod("d")),
-        "c/pod.yaml": pod("c"),
+        **chart(sized_pod("d")),
+        "c/pod.yaml": sized_pod("c"),
         "c/kustomization.yaml": f"resources:\n- pod.yaml\n{resources}",
     }
     repository.write(files)
@@ -966,7 +984,9 @@ def test_change_that_breaks_standalone_target_is_an_error(
 )
 def test_change_that_reassigns_an_entry_point_is_a_gap(repository, qoslint, change, is_gap):
     roots = {"dev/root.yaml": app("a", "a"), "infra/root.yaml": app("b", "b")}
-    repository.write({**PODS, **roots, "a/pod.yaml": pod("a", "1Gi"), "c/pod.yaml": pod("c")})
+    repository.write(
+        {**PODS, **roots, "a/pod.yaml": sized_pod("a", "1Gi"), "c/pod.yaml": sized_pod("c")}
+    )
     repository.commit()
     repository.write(change)
     result = qoslint(*GATE)
@@ -976,7 +996,7 @@ def test_change_that_reassigns_an_entry_point_is_a_gap(repository, qoslint, chan
 
 def test_pod_of_a_removed_entry_point_is_a_gap(repository, qoslint):
     roots = {"dev/root.yaml": app("a", "a"), "infra/root.yaml": app("b", "b")}
-    repository.write({**PODS, **roots, "a/pod.yaml": pod("a", "1Gi")}).commit()
+    repository.write({**PODS, **roots, "a/pod.yaml": sized_pod("a", "1Gi")}).commit()
     repository.write({"dev/root.yaml": ""})
     result = qoslint(*GATE)
     assert result.return_value == 1
@@ -985,7 +1005,7 @@ def test_pod_of_a_removed_entry_point_is_a_gap(repository, qoslint):
 
 @slow
 def test_only_the_standalone_job_reports_a_broken_standalone_target(repository, qoslint):
-    repository.write({**environment_roots(), **chart(pod("d"))}).commit()
+    repository.write({**environment_roots(), **chart(sized_pod("d"))}).commit()
     repository.write(chart("{{ nope }}"))
     assert "QOS901" in qoslint(*GATE, "--cluster=standalone").stdout
     assert "QOS901" not in qoslint(*GATE, "--cluster=dev").stdout
@@ -1049,8 +1069,8 @@ def test_installations_with_the_same_local_secret_are_split(
 ):
     repository.write(
         {
-            "a/pod.yaml": pod("web"),
-            "b/pod.yaml": pod("web", "1Gi"),
+            "a/pod.yaml": sized_pod("web"),
+            "b/pod.yaml": sized_pod("web", "1Gi"),
             "public-prod/root.yaml": app("a", "a", destination) + LOCAL_SECRET,
             "public-staging/root.yaml": app("b", "b", destination) + LOCAL_SECRET,
             **extra,
@@ -1081,7 +1101,7 @@ def test_rival_application_sets_are_in_separate_clusters(repository, second_name
         "north/set.yaml": application_set("apps", "limits"),
         "south/set.yaml": application_set(second_name, "web"),
         "limits/limits.yaml": LIMITS,
-        "web/pod.yaml": pod("web"),
+        "web/pod.yaml": sized_pod("web"),
     }
     assert list_rules(repository.write(files)) == rules
 
@@ -1094,7 +1114,7 @@ def test_application_below_two_failed_builds_keeps_its_cluster(repository):
         "outer/app.yaml": app("inner", "inner"),
         "inner/kustomization.yaml": "resources: [app.yaml]\nunknownField: 1",
         "inner/app.yaml": app("a", "a", "name: west"),
-        "a/pod.yaml": pod("a"),
+        "a/pod.yaml": sized_pod("a"),
     }
     assert list_pods(repository.write(files))["west"] == "a"
 
@@ -1114,7 +1134,7 @@ def test_bootstrap_decides_which_files_of_its_directory_are_applied(repository):
 def test_standalone_kustomization_excludes_no_file_in_a_fleet(repository):
     files = {
         "tools/kustomization.yaml": "resources: [c.yaml]",
-        "tools/c.yaml": pod("c"),
+        "tools/c.yaml": sized_pod("c"),
         "tools/by-hand/limits.yaml": LIMITS,
     }
     assert list_rules(repository.write(FLEET | files)) == ["QOS203"]
@@ -1123,7 +1143,7 @@ def test_standalone_kustomization_excludes_no_file_in_a_fleet(repository):
 @slow
 def test_selection_finds_a_rendered_flux_kustomization(repository):
     files = chart(flux("a", "a", "postBuild: {substitute: {NAME: web}}"))
-    files |= {"root.yaml": app("root", "chart"), "a/pod.yaml": pod("'${NAME}'")}
+    files |= {"root.yaml": app("root", "chart"), "a/pod.yaml": sized_pod("'${NAME}'")}
     assert list_pods(repository.write(files).commit(), "a") == {"in-cluster": "web"}
 
 
@@ -1138,7 +1158,7 @@ def test_edit_to_a_generated_variable_reaches_its_pod(history):
         "clusters/east/all.yaml": flux("vars", "vars") + flux("a", "a", substitution),
         "vars/kustomization.yaml": generator,
         "vars/sizes.env": "SIZE=1Gi",
-        "a/pod.yaml": pod("a", "${SIZE}") + LIMITS,
+        "a/pod.yaml": sized_pod("a", "${SIZE}") + LIMITS,
     }
     history.commit(files).commit({"vars/sizes.env": "SIZE=2Gi"})
     assert "QOS203" in history.run("check", "--since=HEAD~1").stdout
@@ -1146,7 +1166,7 @@ def test_edit_to_a_generated_variable_reaches_its_pod(history):
 
 @slow
 def test_invalid_expression_is_not_located_in_an_exempt_object(repository):
-    text = pod("%s", spec="hostname: '${a b}'").removesuffix("---\n")
+    text = sized_pod("%s", spec="hostname: '${a b}'").removesuffix("---\n")
     files = {
         "clusters/prod/a.yaml": flux("a", "a", "postBuild: {substitute: {A: b}}"),
         "a/a.yaml": text % "a, annotations: {kustomize.toolkit.fluxcd.io/substitute: disabled}",
@@ -1159,15 +1179,15 @@ def test_invalid_expression_is_not_located_in_an_exempt_object(repository):
 @slow
 def test_lone_kustomization_beside_a_cluster_is_deployed(repository):
     files = {
-        "sites/east/sync.yaml": flux("flux-system", "sites/east") + pod("a"),
-        "sites/west/sync.yaml": flux("sync", "sites/west") + pod("b"),
-        "sites/north/sync.yaml": flux("flux-system", "sites/north") + pod("c"),
+        "sites/east/sync.yaml": flux("flux-system", "sites/east") + sized_pod("a"),
+        "sites/west/sync.yaml": flux("sync", "sites/west") + sized_pod("b"),
+        "sites/north/sync.yaml": flux("flux-system", "sites/north") + sized_pod("c"),
     }
     assert list_pods(repository.write(files)) == {**SPLIT, "north": "c"}
 
 
 def test_remote_component_of_flux_gets_no_advice_to_fetch(repository):
     sync = flux("x", "web", "components: ['https://git.example/a/b//small?ref=v1']")
-    report = repository.write({"clusters/c/x.yaml": sync, "web/pod.yaml": pod("a")}).check()
+    report = repository.write({"clusters/c/x.yaml": sync, "web/pod.yaml": sized_pod("a")}).check()
     [finding] = (item for item in report.findings if item.rule == "QOS902")
     assert finding.help == "qoslint cannot fetch it, so copy it into the repository."

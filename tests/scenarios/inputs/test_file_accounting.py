@@ -8,8 +8,8 @@ from qoslint.renderers.parsing import has_setting
 from tests.project import builders
 
 SIZED = "agent:\n  resources:\n    limits: {memory: 1Gi}\n"
-WEB = builders.deployment("web", "256Mi")
-MINER = builders.deployment("miner", "256Mi")
+WEB = builders.json_deployment("web", "256Mi")
+MINER = builders.json_deployment("miner", "256Mi")
 PLAYBOOK = """\
 - hosts: localhost
   tasks:
@@ -229,7 +229,7 @@ def test_data_is_no_gap(repository, files):
     ("spec", "is_listed"), [(builders.size("1Gi"), True), ({"port": 80}, False)]
 )
 def test_custom_resource_read_as_data_is_listed_if_it_has_settings(repository, spec, is_listed):
-    cache = builders.manifest("example.com/v1", "Cache", "miner", "shop", spec=spec)
+    cache = builders.dump_object("example.com/v1", "Cache", "miner", "shop", spec=spec)
     gaps = list_gaps(repository, {"k8s/kustomization.yaml": GENERATOR, "k8s/miner.yaml": cache})
     assert (gaps.get("k8s/miner.yaml") == GapCause.ONLY_DATA) == is_listed
 
@@ -239,7 +239,7 @@ def test_data_is_listed_only_if_kubectl_could_apply_it(repository):
     spec = "metadata: {name: a}, spec: {containers: [{name: a, image: a}]}"
     files = {
         "kustomization.yaml": GENERATOR.replace("miner", "list.yaml, job.yaml, part.yaml, quota"),
-        "quota.yaml": builders.manifest(
+        "quota.yaml": builders.dump_object(
             "v1", "ResourceQuota", "a", "shop", spec={"hard": {"pods": 1}}
         ),
         "list.yaml": f"{{apiVersion: v1, kind: List, items: [{MINER}]}}",
@@ -250,7 +250,9 @@ def test_data_is_listed_only_if_kubectl_could_apply_it(repository):
 
 
 def config_map(text, name="agent"):
-    return builders.manifest("v1", "ConfigMap", name, "shop", data={"config": text, "port": "80"})
+    return builders.dump_object(
+        "v1", "ConfigMap", name, "shop", data={"config": text, "port": "80"}
+    )
 
 
 @pytest.mark.parametrize(
@@ -309,7 +311,7 @@ def test_key_that_no_release_names_is_listed(repository, key, is_listed):
     data = {"values.yaml": "port: 80", "prod.yaml": SIZED}
     files = builders.chart("charts/web") | {
         "app/release.yaml": builders.helm_release("web", valuesFrom=references),
-        "app/values.yaml": builders.manifest("v1", "ConfigMap", "web", "shop", data=data),
+        "app/values.yaml": builders.dump_object("v1", "ConfigMap", "web", "shop", data=data),
     }
     gaps = list_gaps(repository, files)
     assert ("no `valuesKey` names it" in gaps.values()) == is_listed
@@ -466,7 +468,7 @@ def test_custom_resource_with_pods_is_listed(repository, api_version, kind, spec
 @pytest.mark.usefixtures("cached")
 def test_patch_that_selects_no_object_is_reported(repository, target, patch, is_listed):
     files = {
-        "base/web.yaml": builders.deployment("web", "256Mi").replace("requests:", "limits:"),
+        "base/web.yaml": builders.json_deployment("web", "256Mi").replace("requests:", "limits:"),
         "base/kustomization.yaml": "{resources: [web.yaml], namePrefix: shop-}",
         "prod/patch.yaml": patch,
         "prod/kustomization.yaml": "resources: [../base]\nnameSuffix: -prod\n"

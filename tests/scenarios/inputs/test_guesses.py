@@ -17,7 +17,7 @@ from tests.scenarios.inputs.builders import (
     list_notices,
     list_pods,
     list_rules,
-    pod,
+    sized_pod,
 )
 
 slow = pytest.mark.slow
@@ -47,7 +47,7 @@ def test_table_of_names_follows_its_schema():
     ("file", "name"), [("argo/docs/app.yaml", "site"), ("argo/archive/main.yaml", "web-archive")]
 )
 def test_application_shaped_like_its_siblings_is_deployed(repository, file, name):
-    repository.write({**PLATFORM, file: app(name, "site"), "site/pod.yaml": pod("site")})
+    repository.write({**PLATFORM, file: app(name, "site"), "site/pod.yaml": sized_pod("site")})
     assert list_rules(repository) == ["QOS203"]
     assert list_notices(repository, NoticeKind.HINT) == []
 
@@ -62,7 +62,7 @@ def test_application_shaped_like_its_siblings_is_deployed(repository, file, name
     ],
 )
 def test_sample_entry_point_is_counted_and_named(repository, file, path):
-    repository.write({**PLATFORM, file: app("site", path), "site/pod.yaml": pod("site")})
+    repository.write({**PLATFORM, file: app("site", path), "site/pod.yaml": sized_pod("site")})
     assert list_rules(repository) == []
     [(_, count)] = list_notices(repository, NoticeKind.HINT)
     assert "1 Argo CD or Flux file" in count
@@ -72,7 +72,7 @@ def test_sample_entry_point_is_counted_and_named(repository, file, path):
 
 
 def test_configured_sample_is_deployed(repository):
-    files = {"docs/a/b/app.yaml": app("site", "site"), "site/pod.yaml": pod("site")}
+    files = {"docs/a/b/app.yaml": app("site", "site"), "site/pod.yaml": sized_pod("site")}
     config = "clusters: [{name: prod, paths: [argo, docs/a/b/app.yaml]}]"
     repository.write({**PLATFORM, **files, ".qoslint.yaml": config})
     assert list_rules(repository) == ["QOS203"]
@@ -89,7 +89,7 @@ def test_configured_sample_is_deployed(repository):
     ],
 )
 def test_file_that_a_name_leaves_out_is_counted_and_named(repository, file, text, place):
-    repository.write({"pod.yaml": pod("a"), "tests/other.yaml": "a: 1", file: text})
+    repository.write({"pod.yaml": sized_pod("a"), "tests/other.yaml": "a: 1", file: text})
     [(_, count)] = list_notices(repository, NoticeKind.HINT)
     assert "1 file" in count
     assert "because its path" in dict(list_notices(repository, NoticeKind.ASSUMPTION))[place]
@@ -101,7 +101,7 @@ def test_file_that_a_name_leaves_out_is_counted_and_named(repository, file, text
 @pytest.mark.parametrize("directory", ["k8s/web", "k8s/apps/web"])
 @slow
 def test_components_join_the_only_bootstrap(repository, run_clusters, directory):
-    files = {**component("k8s/tenants", LIMITS), **component(directory, pod("web"))}
+    files = {**component("k8s/tenants", LIMITS), **component(directory, sized_pod("web"))}
     repository.write({**BOOTSTRAP, **files})
     assert list_rules(repository) == ["QOS203"]
     assert run_clusters(repository) == {"flux-system": True}
@@ -110,10 +110,10 @@ def test_components_join_the_only_bootstrap(repository, run_clusters, directory)
 @pytest.mark.parametrize(
     "files",
     [
-        {**BOOTSTRAP, **component("k8s/staging", pod("web"))},
+        {**BOOTSTRAP, **component("k8s/staging", sized_pod("web"))},
         {"clusters/eu/sync.yaml": flux("flux-system", "clusters/eu")}
-        | component("clusters/us", pod("web")),
-        {**BOOTSTRAP, **component("k8s/us", flux("web", "web")), "web/pod.yaml": pod("web")},
+        | component("clusters/us", sized_pod("web")),
+        {**BOOTSTRAP, **component("k8s/us", flux("web", "web")), "web/pod.yaml": sized_pod("web")},
     ],
     ids=["environment", "clusters", "deploys another directory"],
 )
@@ -128,14 +128,26 @@ def test_other_cluster_is_no_component(repository, run_clusters, files):
 @pytest.mark.parametrize(
     ("files", "expected"),
     [
-        ({"a/pod.yaml": pod("a"), "b/pod.yaml": pod("b")}, {"default": False}),
-        ({"prod/pod.yaml": pod("a"), "b/pod.yaml": pod("b")}, {"prod": True, "default": True}),
-        ({"root.yaml": app("a", "a"), "a/pod.yaml": pod("a")}, {"in-cluster": False}),
-        ({"x/a.yaml": app("a", "a", "name: eu"), "a/pod.yaml": pod("a")}, {"eu": False}),
-        ({**PLATFORM, "x/a.yaml": app("a", "a"), "a/pod.yaml": pod("a")}, {"in-cluster": True}),
-        ({"clusters/eu/a.yaml": flux("a", "a"), "a/pod.yaml": pod("a")}, {"eu": True}),
-        ({"prod/a.yaml": pod("a"), ".qoslint.yaml": "clusters: [{name: prod}]"}, {"prod": True}),
-        ({"prod/a.yaml": pod("a"), ".qoslint.yaml": "clusters: [{each: prod}]"}, {"prod": False}),
+        ({"a/pod.yaml": sized_pod("a"), "b/pod.yaml": sized_pod("b")}, {"default": False}),
+        (
+            {"prod/pod.yaml": sized_pod("a"), "b/pod.yaml": sized_pod("b")},
+            {"prod": True, "default": True},
+        ),
+        ({"root.yaml": app("a", "a"), "a/pod.yaml": sized_pod("a")}, {"in-cluster": False}),
+        ({"x/a.yaml": app("a", "a", "name: eu"), "a/pod.yaml": sized_pod("a")}, {"eu": False}),
+        (
+            {**PLATFORM, "x/a.yaml": app("a", "a"), "a/pod.yaml": sized_pod("a")},
+            {"in-cluster": True},
+        ),
+        ({"clusters/eu/a.yaml": flux("a", "a"), "a/pod.yaml": sized_pod("a")}, {"eu": True}),
+        (
+            {"prod/a.yaml": sized_pod("a"), ".qoslint.yaml": "clusters: [{name: prod}]"},
+            {"prod": True},
+        ),
+        (
+            {"prod/a.yaml": sized_pod("a"), ".qoslint.yaml": "clusters: [{each: prod}]"},
+            {"prod": False},
+        ),
     ],
 )
 def test_only_what_rests_on_names_is_marked(repository, run_clusters, files, expected):
@@ -176,7 +188,7 @@ def test_defaults_that_count_as_production_get_warnings(repository, neighbor):
 
 @slow
 def test_defaults_that_are_taken_for_a_base_are_named(repository):
-    repository.write(chart(pod("web"), prod="a: 1"))
+    repository.write(chart(sized_pod("web"), prod="a: 1"))
     message = dict(list_notices(repository, NoticeKind.ASSUMPTION))["chart/Chart.yaml"]
     assert "only its defaults" in message
 
@@ -185,7 +197,7 @@ def test_defaults_that_are_taken_for_a_base_are_named(repository):
 @pytest.mark.parametrize("name", ["helmfile.yaml.gotmpl", "releases.yaml"])
 def test_chart_of_an_unrun_helmfile_has_guessed_values(repository, name):
     helmfile = "releases:\n  - name: web\n    chart: ./chart\n    installed: {{ readFile `x` }}\n"
-    repository.write({**chart(pod("web") + LIMITS), name: helmfile})
+    repository.write({**chart(sized_pod("web") + LIMITS), name: helmfile})
     assert list_rules(repository) == []
     assert "QOS203" in list_rules(repository, severity=Severity.WARNING)
 

@@ -12,7 +12,7 @@ from qoslint.core.schema import validate_json
 BASELINE = "baseline.json"
 
 
-def make_manifest(name="web", containers=("app", "agent"), memory="400", gap=""):
+def tiny_deployment(name="web", containers=("app", "agent"), memory="400", gap=""):
     """Return a Deployment with one QOS701 finding per container."""
     items = "".join(
         f"        - name: {container}\n          image: x\n{gap}"
@@ -82,24 +82,24 @@ WEB = "Deployment shop/web"
 
 
 def test_written_baseline_applies_to_current_and_next_run(run_check, read_baseline):
-    assert run_check({"a.yaml": make_manifest()})[:2] == (1, ["a.yaml:12", "a.yaml:15"])
+    assert run_check({"a.yaml": tiny_deployment()})[:2] == (1, ["a.yaml:12", "a.yaml:15"])
     assert run_check({}, "--write-baseline", BASELINE)[:2] == (0, [])
     assert read_baseline() == {(WEB, memory_field("app")): 1, (WEB, memory_field("agent")): 1}
     assert run_check({}, "--baseline", BASELINE, "--require-current-baseline") == (0, [], "")
 
 
 def test_entry_suppresses_only_its_recorded_count(run_check):
-    run_check({"a.yaml": make_manifest(containers=["app"])}, "--write-baseline", BASELINE)
-    twice = {"a.yaml": make_manifest(containers=["app", "app"])}
+    run_check({"a.yaml": tiny_deployment(containers=["app"])}, "--write-baseline", BASELINE)
+    twice = {"a.yaml": tiny_deployment(containers=["app", "app"])}
     assert run_check(twice, "--baseline", BASELINE)[:2] == (1, ["a.yaml:15"])
 
 
 def test_baseline_is_sorted_with_one_line_per_entry(run_check, repository):
-    files = {"b.yaml": make_manifest("b"), "a.yaml": make_manifest("z", ("v", "u"))}
+    files = {"b.yaml": tiny_deployment("b"), "a.yaml": tiny_deployment("z", ("v", "u"))}
     run_check(files, "--write-baseline", BASELINE)
     text = (repository.root / BASELINE).read_text("utf-8")
     run_check(
-        {"0.yaml": make_manifest("z", ("v", "u")), "a.yaml": "\n"}, "--write-baseline", BASELINE
+        {"0.yaml": tiny_deployment("z", ("v", "u")), "a.yaml": "\n"}, "--write-baseline", BASELINE
     )
     assert (repository.root / BASELINE).read_text("utf-8") == text
     assert text.splitlines()[4:] == [
@@ -121,19 +121,19 @@ def test_baseline_is_sorted_with_one_line_per_entry(run_check, repository):
 @pytest.mark.parametrize(
     ("files", "deleted"),
     [
-        ({"a.yaml": "# one\n# two\n" + make_manifest(gap="\n\n")}, ()),
-        ({"other/b.yaml": make_manifest()}, ("a.yaml",)),
-        ({"a.yaml": make_manifest(containers=("agent", "app"))}, ()),
-        ({"a.yaml": make_manifest(memory="300")}, ()),
+        ({"a.yaml": "# one\n# two\n" + tiny_deployment(gap="\n\n")}, ()),
+        ({"other/b.yaml": tiny_deployment()}, ("a.yaml",)),
+        ({"a.yaml": tiny_deployment(containers=("agent", "app"))}, ()),
+        ({"a.yaml": tiny_deployment(memory="300")}, ()),
     ],
     ids=["lines moved", "file renamed", "containers swapped", "other number"],
 )
 def test_baseline_survives_unrelated_edits(run_check, files, deleted):
-    run_check({"a.yaml": make_manifest()}, "--write-baseline", BASELINE)
+    run_check({"a.yaml": tiny_deployment()}, "--write-baseline", BASELINE)
     assert run_check(files, "--baseline", BASELINE, deleted=deleted) == (0, [], "")
 
 
-BAD, GOOD = (make_manifest(containers=("app",), memory=value) for value in ("400", "4Gi"))
+BAD, GOOD = (tiny_deployment(containers=("app",), memory=value) for value in ("400", "4Gi"))
 
 
 def declare_clusters(**paths):
@@ -171,9 +171,9 @@ def test_added_cluster_uses_only_entries_without_clusters(run_check, repository)
 
 
 def test_renamed_workload_is_new(run_check):
-    run_check({"a.yaml": make_manifest()}, "--write-baseline", BASELINE)
+    run_check({"a.yaml": tiny_deployment()}, "--write-baseline", BASELINE)
     status, locations, notices = run_check(
-        {"a.yaml": make_manifest("shop")}, "--baseline", BASELINE
+        {"a.yaml": tiny_deployment("shop")}, "--baseline", BASELINE
     )
     assert (status, locations) == (1, ["a.yaml:12", "a.yaml:15"])
     assert "2 baseline findings no longer occur, such as QOS701 on" in notices
@@ -182,8 +182,8 @@ def test_renamed_workload_is_new(run_check):
 @pytest.mark.slow
 def test_fixing_some_findings_keeps_the_rest_suppressed(run_check, read_baseline):
     names = [f"c{number}" for number in range(10)]
-    run_check({"a.yaml": make_manifest(containers=names)}, "--write-baseline", BASELINE)
-    text = make_manifest(containers=names)
+    run_check({"a.yaml": tiny_deployment(containers=names)}, "--write-baseline", BASELINE)
+    text = tiny_deployment(containers=names)
     for _ in range(5):
         text = text.replace("memory: 400}", "memory: 400Mi}", 1)
     status, locations, notices = run_check({"a.yaml": text}, "--baseline", BASELINE)
@@ -197,7 +197,7 @@ def test_fixing_some_findings_keeps_the_rest_suppressed(run_check, read_baseline
     assert read_baseline() == {(WEB, memory_field(name)): 1 for name in names[5:]}
     assert run_check({}, "--baseline", BASELINE, "--require-current-baseline")[0] == 0
     # A fixed finding that returns is new.
-    again = {"a.yaml": make_manifest(containers=names)}
+    again = {"a.yaml": tiny_deployment(containers=names)}
     assert run_check(again, "--baseline", BASELINE)[:2] == (
         1,
         [f"a.yaml:{12 + 3 * n}" for n in range(5)],
@@ -205,9 +205,9 @@ def test_fixing_some_findings_keeps_the_rest_suppressed(run_check, read_baseline
 
 
 def test_updating_baseline_adds_no_new_findings(run_check, read_baseline):
-    run_check({"a.yaml": make_manifest()}, "--write-baseline", BASELINE)
+    run_check({"a.yaml": tiny_deployment()}, "--write-baseline", BASELINE)
     before = read_baseline()
-    added = {"b.yaml": make_manifest("new")}
+    added = {"b.yaml": tiny_deployment("new")}
     status, locations, _ = run_check(added, "--baseline", BASELINE, "--write-baseline", BASELINE)
     assert (status, locations) == (1, ["b.yaml:12", "b.yaml:15"])
     assert read_baseline() == before
@@ -219,12 +219,12 @@ def test_second_identical_finding_is_new(run_check, read_baseline):
     files = {
         "a/kustomization.yaml": "resources: [x.yaml]\n",
         "b/kustomization.yaml": "resources: [x.yaml]\n",
-        "a/x.yaml": make_manifest(containers=("app",)),
-        "b/x.yaml": make_manifest(containers=("app",), memory="401Mi"),
+        "a/x.yaml": tiny_deployment(containers=("app",)),
+        "b/x.yaml": tiny_deployment(containers=("app",), memory="401Mi"),
     }
     run_check(files, "--write-baseline", BASELINE)
     assert read_baseline() == {(WEB, memory_field("app")): 1}
-    tiny = {"b/x.yaml": make_manifest(containers=("app",), memory="401")}
+    tiny = {"b/x.yaml": tiny_deployment(containers=("app",), memory="401")}
     assert run_check(tiny, "--baseline", BASELINE)[:2] == (1, ["b/x.yaml:12"])
     run_check({}, "--write-baseline", BASELINE)
     assert read_baseline() == {(WEB, memory_field("app")): 2}
@@ -237,7 +237,7 @@ def test_second_identical_finding_is_new(run_check, read_baseline):
 def test_reports_only_new_object_of_shared_finding(run_check, repository):
     base = {
         "base/kustomization.yaml": "resources: [x.yaml]\n",
-        "base/x.yaml": make_manifest(containers=("app",)),
+        "base/x.yaml": tiny_deployment(containers=("app",)),
         "prod/kustomization.yaml": "resources: [../base]\nnamespace: prod\n",
     }
     run_check(base, "--write-baseline", BASELINE)
@@ -249,11 +249,11 @@ def test_reports_only_new_object_of_shared_finding(run_check, repository):
 
 
 def test_reports_stale_entries_only_for_checked_objects(run_check, read_baseline):
-    files = {"x/a.yaml": make_manifest("a"), "y/b.yaml": make_manifest("b")}
+    files = {"x/a.yaml": tiny_deployment("a"), "y/b.yaml": tiny_deployment("b")}
     run_check(files, "--write-baseline", BASELINE)
     fixed = {
-        "x/a.yaml": make_manifest("a", memory="4Gi"),
-        "y/b.yaml": make_manifest("b", memory="4Gi"),
+        "x/a.yaml": tiny_deployment("a", memory="4Gi"),
+        "y/b.yaml": tiny_deployment("b", memory="4Gi"),
     }
     assert run_check(fixed, "x", "--baseline", BASELINE)[2].count("2 baseline findings") == 1
     assert run_check({}, "x/a.yaml", "--baseline", BASELINE)[2].count("baseline finding") == 0
@@ -267,19 +267,19 @@ def test_reports_stale_entries_only_for_checked_objects(run_check, read_baseline
 
 
 def test_entries_are_not_stale_while_a_file_is_unreadable(run_check):
-    run_check({"a.yaml": make_manifest()}, "--write-baseline", BASELINE)
+    run_check({"a.yaml": tiny_deployment()}, "--write-baseline", BASELINE)
     files = {"z.yaml": "kind: Pod\nspec: [\n"}
     assert "baseline finding" not in run_check(files, "--baseline", BASELINE, deleted=["a.yaml"])[2]
 
 
 def test_omits_findings_suppressed_by_comments(run_check, read_baseline):
-    text = make_manifest().replace("- name: app", "- name: app # qoslint: ignore[QOS701] why")
+    text = tiny_deployment().replace("- name: app", "- name: app # qoslint: ignore[QOS701] why")
     run_check({"a.yaml": text}, "--write-baseline", BASELINE)
     assert read_baseline() == {(WEB, memory_field("agent")): 1}
 
 
 def test_baseline_does_not_cover_strict_rules(run_check, read_baseline):
-    run_check({"a.yaml": make_manifest()}, "--write-baseline", BASELINE)
+    run_check({"a.yaml": tiny_deployment()}, "--write-baseline", BASELINE)
     strict = {".qoslint.yaml": "rules: {select: [QOS701], strict: [QOS7]}\n"}
     assert run_check(strict, "--baseline", BASELINE)[:2] == (1, ["a.yaml:12", "a.yaml:15"])
     assert run_check({**strict}, "--write-baseline", BASELINE)[:2] == (
@@ -289,7 +289,7 @@ def test_baseline_does_not_cover_strict_rules(run_check, read_baseline):
 
 
 def test_baseline_can_cover_unused_suppression(run_check, read_baseline):
-    text = make_manifest(memory="4Gi").replace(
+    text = tiny_deployment(memory="4Gi").replace(
         "- name: app", "- name: app # qoslint: ignore[QOS701] y"
     )
     assert run_check({"a.yaml": text})[:2] == (0, ["a.yaml:10"])
@@ -315,7 +315,7 @@ def test_baseline_can_cover_unused_suppression(run_check, read_baseline):
 )
 def test_invalid_baseline_error_names_line(run_check, text, message):
     status, _, output = run_check(
-        {"a.yaml": make_manifest(), BASELINE: text}, "--baseline", BASELINE
+        {"a.yaml": tiny_deployment(), BASELINE: text}, "--baseline", BASELINE
     )
     assert status == 2
     assert message in output
@@ -333,13 +333,13 @@ def test_invalid_baseline_error_names_line(run_check, text, message):
     ],
 )
 def test_rejects_invalid_options(run_check, arguments, message):
-    status, _, output = run_check({"a.yaml": make_manifest()}, *arguments)
+    status, _, output = run_check({"a.yaml": tiny_deployment()}, *arguments)
     assert status == 2
     assert message in output
 
 
 def test_summary_counts_suppressions_by_kind(run_check, repository):
-    text = make_manifest().replace("- name: app", "- name: app # qoslint: ignore[QOS701] why")
+    text = tiny_deployment().replace("- name: app", "- name: app # qoslint: ignore[QOS701] why")
     run_check({"a.yaml": text}, "--write-baseline", BASELINE)
     result = CliRunner().invoke(cli, ["check", "--baseline", BASELINE, "-v"])
     assert "Suppressed: 1 by baseline; 1 by comment" in result.stdout

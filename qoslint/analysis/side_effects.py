@@ -12,16 +12,23 @@ from qoslint.analysis.quotas import QuotaLoad, QuotaShortfall, compute_quota_loa
 from qoslint.analysis.scheduling import UnschedulableWorkload, find_unschedulable
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.core.measurements import UsageResource
 from qoslint.k8s.admission.resource_quotas import compute_quota_usage
+from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.pod_resources import pod_requests
-from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import ZERO
 from qoslint.usage.sizing import get_amount, index_resources
 
 WorkloadKey: TypeAlias = tuple[str, str, int]
 """The cluster, label and ordinal of a workload, none of which an edit of resources changes."""
+
+_LIMIT_RANGE_REASONS = (
+    RejectionReason.LIMIT_RANGE,
+    RejectionReason.POD_LIMIT_RANGE,
+    RejectionReason.REQUEST_ABOVE_DEFAULT_LIMIT,
+)
 
 
 @dataclass(frozen=True)
@@ -109,12 +116,9 @@ def find_side_effects(
         new = after.workloads.get(key)
         if new is None:
             effects[key] = after.explain_absence(old)
-        elif new.rejections and not old.rejections:
-            rejection = new.rejections[0]
+        elif rejection := _find_new_rejection(old, new):
             judge = rejection.cause_name or "the API server"
             effects[key] = f"{judge} would reject {old.label}: {rejection.message}"
-        elif _may_be_guaranteed(old) and not _may_be_guaranteed(new):
-            effects[key] = f"{old.label} would no longer be Guaranteed"
         elif key in breaches:
             effects[key] = breaches[key]
     for key, unschedulable in after.unschedulable.items():
@@ -128,9 +132,17 @@ def find_side_effects(
     return effects or _blame_quota_excesses(before, after)
 
 
-def _may_be_guaranteed(evaluated: EvaluatedWorkload) -> bool:
-    effective = evaluated.effective
-    return effective is not None and QOSClass.GUARANTEED in effective.possible_classes
+def _find_new_rejection(old: EvaluatedWorkload, new: EvaluatedWorkload) -> WorkloadRejection | None:
+    """If the pod was rejected before, only another conflict with a LimitRange counts.
+
+    Any other rejection is a further mistake in the manifest, which the first one hid.
+    """
+    known = {(item.reason, item.path, item.cause) for item in old.rejections}
+    for item in new.rejections:
+        is_new = (item.reason, item.path, item.cause) not in known
+        if not known or (is_new and item.reason in _LIMIT_RANGE_REASONS):
+            return item
+    return None
 
 
 def _blame_quota_excesses(before: ClusterSizes, after: ClusterSizes) -> dict[WorkloadKey, str]:
@@ -165,8 +177,10 @@ def _measure_growth(
         key, per_pod = after.keys.get(share.evaluated), share.usage.get(name, ZERO).nanos
         if key is None or key not in before.workloads:
             continue
-        if old := before.workloads[key].effective:
+        old, old_per_pod = before.workloads[key].effective, 0
+        if old and old.admitted is not False:
             old_usage = compute_quota_usage(old.pod, old.namespace_scope.scope.features)
-            pods = share.pods + (extra // per_pod if share.evaluated is excess.blocked else 0)
-            growth[key] = pods * (per_pod - old_usage.get(name, ZERO).nanos)
+            old_per_pod = old_usage.get(name, ZERO).nanos
+        pods = share.pods + (extra // per_pod if share.evaluated is excess.blocked else 0)
+        growth[key] = pods * (per_pod - old_per_pod)
     return growth

@@ -153,10 +153,10 @@ def _apply_safe_fixes(draft: _Draft) -> tuple[tuple[Finding, ...], Mapping[Findi
     for _ in range(_MAX_PASSES):
         plan = plan_fixes(
             draft.result.report.findings,
-            draft.state.documents,
+            ProjectSizes(draft.state),
             draft.result.texts,
             draft.editable,
-            lambda texts: draft.try_edits(texts).documents,
+            lambda texts: ProjectSizes(draft.try_edits(texts)),
         )
         changed, applied = apply_fixes(plan.fixable, draft.result.texts)
         if not applied:

@@ -1,21 +1,28 @@
-"""Fixes for rendered objects, made in the values file, patch, base or template.
+"""The choice of the safe fixes to apply.
 
-A fix replaces a literal scalar at its exact source location. It is accepted only if rendering
-again changes the reported fields, and nothing else that qoslint evaluates.
+A rendered object is fixed in its values file, patch, base or template, by replacing a literal
+scalar at its exact source location. That fix is accepted only if rendering again changes the
+reported fields, and nothing else that qoslint evaluates.
+
+Every fix puts an amount in force that was not before, so the pods are admitted again. For example,
+`512m` does not become `512Mi` under a LimitRange whose maximum is 256Mi.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
+from qoslint.analysis.side_effects import find_side_effects
 from qoslint.core.findings import Edit, Finding, Replacement, SetField
+from qoslint.core.grouping import group_by
 from qoslint.core.span import LineIndex, Position, Span, get_at_path
 from qoslint.engine.fixes import apply_fixes, resolve_edit
-from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.fixing.resizing.bounds import VALUE_CARRIERS, ProjectSizes
+from qoslint.fixing.resizing.verification import Readmit
 from qoslint.renderers.parsing import get_kind
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_change_applied
@@ -24,12 +31,9 @@ from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet
 from qoslint.usage.guards import is_generated
 
-Rerender: TypeAlias = Callable[[Mapping[str, str]], DocumentIndex]
-"""A function that loads the project again with new texts for some files."""
-
 _MAX_RENDERS = 20
-VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
-"""Kinds that pass values and patches on to other objects, and so change along with them."""
+_TOO_MANY = "too many edits to verify; run --fix on fewer paths"
+_OTHER_CHANGE = "rendering again did not change exactly the reported fields"
 
 
 class FixPlan(NamedTuple):
@@ -41,13 +45,13 @@ class FixPlan(NamedTuple):
 
 def plan_fixes(
     findings: Iterable[Finding],
-    documents: DocumentIndex,
+    before: ProjectSizes,
     texts: Mapping[str, str],
     editable: PathSet,
-    rerender: Rerender,
+    readmit: Readmit,
 ) -> FixPlan:
     """Decide which proposed edits can be applied to the files under `editable`."""
-    plan = FixPlan([], {})
+    plan, documents = FixPlan([], {}), before.documents
     # Several findings may need the same edit of a shared value.
     candidates: defaultdict[Replacement, list[Finding]] = defaultdict(list)
     for finding in (finding for finding in findings if finding.edits):
@@ -67,12 +71,19 @@ def plan_fixes(
                 plan.skipped[finding] = str(error)
             else:
                 candidates[fix].append(replace(finding, fixes=(fix,)))
-    for group, reason in _verify_groups([*candidates.values()], documents, texts, rerender):
-        if reason:
-            plan.skipped.update(dict.fromkeys(group, reason))
-        else:
-            plan.fixable.extend(group)
-    return plan
+
+    def explain_other_change(batch: Sequence[Finding]) -> str:
+        after = readmit(apply_fixes(batch, texts)[0])
+        return "" if _is_confirmed(batch, documents, after.documents) else _OTHER_CHANGE
+
+    def explain_harm(batch: Sequence[Finding]) -> str:
+        after = readmit(apply_fixes(batch, texts)[0])
+        return next(iter(find_side_effects(before, after, {}).values()), "")
+
+    confirmed = _verify_groups([*candidates.values()], explain_other_change)
+    by_fix = group_by([*plan.fixable, *confirmed.fixable], lambda finding: finding.fixes)
+    harmless = _verify_groups([*by_fix.values()], explain_harm)
+    return FixPlan(harmless.fixable, plan.skipped | confirmed.skipped | harmless.skipped)
 
 
 def _propose_replacement(
@@ -100,12 +111,10 @@ def _propose_replacement(
 
 
 def _verify_groups(
-    groups: list[list[Finding]],
-    documents: DocumentIndex,
-    texts: Mapping[str, str],
-    rerender: Rerender,
-) -> Iterator[tuple[list[Finding], str]]:
-    """Yield (findings, reason to skip them or ""), bisecting batches that fail."""
+    groups: list[list[Finding]], explain_failure: Callable[[Sequence[Finding]], str]
+) -> FixPlan:
+    """Try each batch on top of the accepted fixes, and bisect the batches that fail."""
+    plan = FixPlan([], {})
     batches = [groups] if groups else []
     renders = 0
     while batches:
@@ -113,13 +122,16 @@ def _verify_groups(
         findings = [finding for group in batch for finding in group]
         renders += 1
         if renders > _MAX_RENDERS:
-            yield findings, "too many edits to verify; run --fix on fewer paths"
-        elif _is_confirmed(findings, documents, rerender(apply_fixes(findings, texts)[0])):
-            yield findings, ""
+            plan.skipped.update(dict.fromkeys(findings, _TOO_MANY))
+            continue
+        reason = explain_failure([*plan.fixable, *findings])
+        if not reason:
+            plan.fixable.extend(findings)
         elif len(batch) == 1:
-            yield findings, "rendering again did not change exactly the reported fields"
+            plan.skipped.update(dict.fromkeys(findings, reason))
         else:
             batches += [batch[len(batch) // 2 :], batch[: len(batch) // 2]]
+    return plan
 
 
 def _is_confirmed(findings: Sequence[Finding], before: DocumentIndex, after: DocumentIndex) -> bool:

@@ -20,9 +20,10 @@ from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.targets import TargetStatus
-from qoslint.fixing.source_fixes import VALUE_CARRIERS
+from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod import Resources
+from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
 from qoslint.renderers.parsing import get_kind, get_resource_id
@@ -34,6 +35,8 @@ from qoslint.source.paths import is_under_any
 from qoslint.usage.guards import MEMORY_TARGET_FIXES, Amounts, describe_memory_target, is_autoscaled
 from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
 
+VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
+"""Kinds that pass values and patches on to other objects, and so change along with them."""
 _PROGRAM_INPUTS = frozenset({"command", "args", "env"})
 
 
@@ -189,7 +192,10 @@ class SizeBounds:
         """Return a clause for each workload whose new amounts are out of bounds."""
         breaches = {}
         for key, evaluated in self.sizes.workloads.items():
-            if not self._is_copy(evaluated) and (breach := self._explain_breach(key, after)):
+            edited = after.workloads.get(key, evaluated)
+            if _may_be_guaranteed(evaluated) and not _may_be_guaranteed(edited):
+                breaches[key] = f"{evaluated.label} would no longer be Guaranteed"
+            elif not self._is_copy(evaluated) and (breach := self._explain_breach(key, after)):
                 breaches[key] = f"it would also {breach}"
         return breaches
 
@@ -307,6 +313,11 @@ class SizeBounds:
         measured = self.measured.get((evaluated, name, resource))
         is_live = measured is not None and measured.usage.evidence.is_autoscaled
         return is_live or is_autoscaled(evaluated, name, resource)
+
+
+def _may_be_guaranteed(evaluated: EvaluatedWorkload) -> bool:
+    effective = evaluated.effective
+    return effective is not None and QOSClass.GUARANTEED in effective.possible_classes
 
 
 def _get_deployer(evaluated: EvaluatedWorkload) -> str:

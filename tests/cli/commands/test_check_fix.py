@@ -6,6 +6,8 @@ import subprocess
 
 import pytest
 
+from tests.usage.snapshot.builders import build_object, deployment, limit_range
+
 POD = """\
 apiVersion: v1
 kind: Pod
@@ -55,6 +57,29 @@ def test_rewrites_files_and_lists_fixes(qoslint, app):
     )
     assert result.returncode == 0
     assert "No findings" in result.stdout
+
+
+QUOTA = build_object("ResourceQuota", "total", spec={"hard": {"requests.memory": "600Mi"}})
+
+
+@pytest.mark.parametrize(
+    ("policy", "resources", "reason"),
+    [
+        (limit_range(max={"memory": "256Mi"}), "{limits: {memory: 512m}}", "maximum memory"),
+        (limit_range(default={"memory": "256Mi"}), "{requests: {memory: 512mi}}", "would reject"),
+        (limit_range(min={"cpu": "1"}), "{request: {cpu: 100m}}", "minimum cpu"),
+        # Either fix fits the quota, but not both.
+        (QUOTA, "{requests: {memory: 512m}}", "would need 640Mi"),
+        (QUOTA, "{requests: {memory: 512mi}}", "would need 640Mi"),
+    ],
+)
+def test_a_fix_that_gets_the_pod_rejected_is_held_back(qoslint, app, policy, resources, reason):
+    small, large = deployment("a", "{limits: {memory: 128m}}"), deployment("b", resources)
+    app.write_text(json.dumps(policy) + "\n" + small + large, "utf-8")
+    first_line = qoslint("check", "--fix").stderr.splitlines()[0]
+    assert first_line.startswith("not fixed")
+    assert reason in first_line
+    assert app.read_text("utf-8").endswith(small.replace("128m", "128Mi") + large)
 
 
 def test_a_dry_run_prints_a_diff_and_writes_nothing(qoslint, app):

@@ -78,9 +78,12 @@ def describe_equal_amounts(
             )
         else:
             sentences.append(f"Raise the {name} request {join_truncated(raised)}.")
-            if quotas := list(_iter_limiting_quotas(resource, effective)):
+            bounds = list(_iter_limiting_quotas(resource, effective))
+            if kubelets:  # The room on a node also depends on selectors and on the DaemonSets.
+                bounds.append("the nodes")
+            if bounds:
                 sentences.append(
-                    f"First check with `qoslint explain` that it fits {join_truncated(quotas)}."
+                    f"First check with `qoslint explain` that it fits {join_truncated(bounds)}."
                 )
     if unlimited:
         sentences.append(

@@ -304,8 +304,8 @@ def _try_resize(subject: _Subject, resize: Resize, fixed: Sequence[str]) -> Resi
     if not resize.edits:
         return None
     after = subject.admit(resize.edits)
-    obstacle = _find_harm(subject, after) or _explain_exposure(subject, after, fixed)
-    return ResizeAttempt(resize, after, obstacle)
+    harm = find_harm(subject.member.evaluated, after, subject.cluster)
+    return ResizeAttempt(resize, after, harm or _explain_exposure(subject, after, fixed))
 
 
 def _equalize(
@@ -353,15 +353,23 @@ def _cover_peak(subject: _Subject, blocks: Sequence[_ResourceBlock], resource: s
     return Resize(tuple(edits))
 
 
-def _find_harm(subject: _Subject, after: EvaluatedWorkload) -> str | None:
-    """Return a clause on how the edited workload would be rejected or stay pending, or None."""
-    evaluated, kubelet = subject.member.evaluated, subject.kubelet
-    changed = replace_workload(evaluated, after, subject.cluster)
-    old, new = ClusterSizes([subject.cluster]), ClusterSizes([changed])
-    key = old.keys[evaluated]
-    if effect := find_side_effects(old, new, {}).get(key):
-        return effect
-    population = build_population(subject.cluster, kubelet, (evaluated,))
+def find_harm(
+    evaluated: EvaluatedWorkload, after: EvaluatedWorkload, cluster: EvaluatedCluster
+) -> str | None:
+    """Return a clause on how an edit gets a pod rejected or leaves one pending, or None.
+
+    `after` is the edited workload. A larger DaemonSet can also take the room of another workload.
+    """
+    cluster = cluster.whole or cluster
+    changed = replace_workload(evaluated, after, cluster)
+    old, new = ClusterSizes([cluster]), ClusterSizes([changed])
+    if effects := find_side_effects(old, new, {}):
+        return effects.get(old.keys[evaluated]) or next(iter(effects.values()))
+    member = _build_member(evaluated)
+    if member is None:
+        return None
+    kubelet = _choose_kubelet(member, cluster)
+    population = build_population(cluster, kubelet, (evaluated,))
     if population.known and population.fits:
         population = build_population(changed, kubelet, (after,))
         if not (population.known and population.fits):

@@ -296,6 +296,19 @@ def test_assumed_usage_causes_no_eviction(qoslint, repository, setting):
     assert (document["unrequestedUsage"], document["outcome"]["by"]) == ("31Mi", None)
 
 
+def test_advice_says_that_a_larger_daemon_set_displaces_a_pod(qoslint, repository):
+    resources = "{requests: {cpu: 1, memory: 64Mi}, limits: {cpu: 1, memory: 4Gi}}"
+    pods = deployment("agent", resources, kind="DaemonSet") + deployment("db", memory(5000))
+    repository.write({".qoslint.yaml": NODE, "pods.yaml": pods})
+
+    for_protection, for_guaranteed = qoslint("explain", "agent").stdout.split("For Guaranteed")
+
+    obstacle = "But Deployment shop/db, with 5000Mi of memory, would not fit on node a."
+    assert obstacle in for_protection
+    assert obstacle in for_guaranteed
+    assert "that it fits the nodes" in qoslint("check", "--select=QOS105").stdout
+
+
 def test_qos_class_cannot_be_set(qoslint, repository):
     repository.write({"db.yaml": protected_workload(spec="qosClass: Guaranteed")})
     assert "`qosClass` has no effect" in qoslint("check").stdout

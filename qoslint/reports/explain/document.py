@@ -443,7 +443,7 @@ def _serialize_pod(
     requests = list(iter_measured_requests(alone, measurements, headroom))
     guaranteed = what_if = None
     if created:
-        guaranteed = serialize_guaranteed_edits(evaluated, created, cluster.cluster, requests)
+        guaranteed = serialize_guaranteed_edits(evaluated, created, cluster, requests)
     if assignments:
         what_if = _serialize_what_if(evaluated, cluster, assignments, query)
     protection = find_protection(evaluated, cluster, query.signal, measurements, requests)

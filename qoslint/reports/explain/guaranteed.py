@@ -10,6 +10,8 @@ from itertools import islice
 from typing import NamedTuple, TypedDict
 
 from qoslint.analysis.equal_amounts import plan_equal_amounts
+from qoslint.analysis.protection import find_harm
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
 from qoslint.cluster.assembly.cluster import Cluster
@@ -46,6 +48,8 @@ class ProposalJson(EditSetJson):
     rejections: list[RejectionJson]
     remaining: list[ObstacleJson]
     """Resources that still prevent the Guaranteed class."""
+    obstacle: str | None
+    """Why a quota or the nodes have no room for edits that work; None if they have."""
     cost: CostJson | None
 
 
@@ -85,18 +89,19 @@ class GuaranteedProposal(NamedTuple):
 def serialize_guaranteed_edits(
     evaluated: EvaluatedWorkload,
     effective: EffectivePod,
-    cluster: Cluster,
+    cluster: EvaluatedCluster,
     requests: Sequence[MeasuredRequest],
 ) -> GuaranteedJson:
     """Serialize the edits that make an admitted pod Guaranteed, with their cost."""
-    proposal = propose_guaranteed_edits(evaluated.workload, effective, cluster, requests)
+    proposal = propose_guaranteed_edits(evaluated.workload, effective, cluster.cluster, requests)
+    serialized = _serialize_proposal(proposal, evaluated, effective, cluster) if proposal else None
     conditions = [expectation.condition for expectation in evaluated.expectations]
     return {
         "alreadyGuaranteed": effective.possible_classes == (QOSClass.GUARANTEED,),
         "oomScoreAdj": GUARANTEED_OOM_SCORE_ADJ,
         "injected": list(_iter_injected_blockers(effective)),
         "expected": ExpectQos(QOSClass.GUARANTEED) in conditions,
-        "proposal": _serialize_proposal(proposal, evaluated, effective) if proposal else None,
+        "proposal": serialized,
     }
 
 
@@ -183,13 +188,17 @@ def _iter_injected_blockers(effective: EffectivePod) -> Iterator[str]:
 
 
 def _serialize_proposal(
-    proposal: GuaranteedProposal, evaluated: EvaluatedWorkload, before: EffectivePod
+    proposal: GuaranteedProposal,
+    evaluated: EvaluatedWorkload,
+    before: EffectivePod,
+    cluster: EvaluatedCluster,
 ) -> ProposalJson:
     after, workload = proposal.after.effective, evaluated.workload
     features = before.namespace_scope.scope.features
     remaining = () if after is None else find_guaranteed_obstacles(after.pod, features)
+    obstacle = find_harm(evaluated, proposal.after, cluster) if proposal.works else None
     cost = None
-    if after is not None and proposal.works and not proposal.placeholders:
+    if after is not None and proposal.works and not (proposal.placeholders or obstacle):
         cost = serialize_cost(before.pod, after.pod, workload.replicas, features)
     return {
         **serialize_edit_set(proposal.edits, proposal.placeholders, workload),
@@ -200,6 +209,7 @@ def _serialize_proposal(
             {"container": _get_container_name(obstacle), "resource": obstacle.resource}
             for obstacle in islice(remaining, _MAX_LISTED)
         ],
+        "obstacle": obstacle,
         "cost": cost,
     }
 

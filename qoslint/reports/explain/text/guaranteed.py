@@ -35,6 +35,8 @@ def describe_guaranteed_edits(
     yield from abridge(format_edit_set(pod, proposal), verbose)
     if not proposal["works"]:
         yield f"  {_describe_failure(pod, proposal)}"
+    elif proposal["obstacle"]:
+        yield f"  But {proposal['obstacle']}."
     yield from describe_cost(pod, proposal["cost"], verbose)
     if verbose and proposal["works"]:
         yield from dict.fromkeys(_describe_default_limits(pod, proposal))

@@ -20,6 +20,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
@@ -146,12 +147,14 @@ class FileAccounts:
             yield LeftOut(LeftOutKind.FILE, file, ambiguous[file].reason)
 
     def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
-        """Return the values files and kustomizations in which a duplicate hides a setting."""
+        """Return the values files and kustomizations in which a setting is hidden."""
         inputs = [file for file in files if file in used]
-        kustomizations = [file for file in inputs if file in self.layout.kustomization_files]
         values = [file for file in inputs if "values" in posixpath.basename(file)]
+        layers = chain.from_iterable(status.values_layers for status in self.batch.statuses)
+        cut = {layer.file for layer in layers if layer.is_cut}
+        single = [file for file in inputs if file in cut or file in self.layout.kustomization_files]
         found = self.tree.search_texts("shadowed values", values, _format_key_advice)
-        found += self.tree.search_texts("shadowed patch", kustomizations, format_shadowing_advice)
+        found += self.tree.search_texts("shadowed document", single, format_shadowing_advice)
         return [file for file in found if not self._find_unused_role(file)]
 
     def _name_reason(self, file: str) -> GapCause:
@@ -267,7 +270,7 @@ def _parse_if_shadowing(text: str) -> Sequence[Document]:
 
 
 def _format_document_advice(text: str) -> str:
-    """Kustomize reads only the first document of a kustomization. Helm merges those of values."""
+    """Only the first document counts in a kustomization, and in values that Flux or Fleet read."""
     for document in _parse_if_shadowing(text):
         if document.number and has_setting(document.text):
             return f"Merge the document at line {document.line} into the first"

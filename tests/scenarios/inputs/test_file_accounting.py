@@ -124,6 +124,20 @@ def test_defaults_of_a_library_chart_are_not_listed(repository):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("file", ["values.yaml", "large.yaml"])
+def test_later_document_that_flux_drops_is_listed(repository, file):
+    path = f"charts/web/{file}"
+    chart = {"chart": "charts/web", "sourceRef": builders.FLUX_SOURCE, "valuesFiles": [path]}
+    files = builders.chart("charts/web") | {
+        ".qoslint.yaml": f"remotes: {{'{builders.URL}': .}}",
+        "source.yaml": builders.GIT_REPOSITORY,
+        "release.yaml": builders.helm_release("web", None, chart={"spec": chart}),
+        path: "resources: {limits: {memory: 1Gi}}\n---\nresources: {limits: {memory: 2Gi}}\n",
+    }
+    assert list_gaps(repository, files) == {path: GapCause.SHADOWED}
+
+
+@pytest.mark.slow
 def test_link_to_used_values_is_not_listed(repository):
     repository.write(builders.chart("web") | {"web/values-prod.yaml": SIZED})
     (repository.root / "agent.yaml").symlink_to("web/values-prod.yaml")

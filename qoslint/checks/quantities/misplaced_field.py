@@ -14,10 +14,21 @@ from qoslint.analysis.misplaced_fields import (
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.quantities import AuthoredQuantity, find_requests_above_limits
 from qoslint.core.fields import as_mapping, get_field
-from qoslint.core.findings import OBJECT, Edit, EditValue, FieldPart, Problem, RemoveField, SetField
+from qoslint.core.findings import (
+    OBJECT,
+    Edit,
+    EditValue,
+    FieldPart,
+    Problem,
+    RemoveField,
+    SetField,
+    Severity,
+)
 from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines
 from qoslint.core.text import join_with_and
+from qoslint.gitops.applying import find_apply_method
+from qoslint.source.document import ApplyMethod
 from qoslint.source.locations import locate_field
 
 
@@ -28,10 +39,15 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     for parent, fields in by_parent.items():
         names = join_with_and(f"`{field.path[-1]}`" for field in fields)
         verb = "has" if len(fields) == 1 else "have"
+        message = f"{names} {verb} no effect in {_describe_mapping(parent)} of {OBJECT}."
+        is_rejected = _rejects_unknown_fields(declared, parent)
+        if is_rejected:
+            message += " Server-side apply rejects an object with an unknown field."
         yield Problem(
             obj.field_ref(fields[0].path, FieldPart.PLACEMENT),
-            f"{names} {verb} no effect in {_describe_mapping(parent)} of {OBJECT}.",
+            message,
             help=" ".join(dict.fromkeys(field.remedy for field in fields)),
+            severity=Severity.ERROR if is_rejected else None,
             edits=_build_edits(obj, fields),
         )
     for path in find_duplicate_fields(obj):
@@ -41,6 +57,17 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
             "so the first has no effect.",
             help="Merge the two entries, or remove one.",
         )
+
+
+def _rejects_unknown_fields(declared: DeclaredObject, parent: FieldPath) -> bool:
+    """Return whether Argo CD sends an unknown key of a built-in `resources` to server-side apply.
+
+    Flux applies server-side too, but first drops such keys (fluxcd/pkg ssa/normalize Unstructured).
+    """
+    obj = declared.object
+    is_built_in = any(not workload.is_custom for workload in declared.workloads)
+    is_server_side = find_apply_method(obj.document.source, obj.data) is ApplyMethod.SERVER_SIDE
+    return is_built_in and is_server_side and parent[-1:] == ("resources",)
 
 
 def _describe_mapping(path: FieldPath) -> str:

@@ -52,6 +52,22 @@ def test_argocd_removes_a_null_only_with_client_side_apply(
     assert not any("depends on" in item.help for item in list_findings(repository, "QOS201"))
 
 
+@pytest.mark.parametrize(
+    ("deployer", "severity"),
+    [
+        (dump(make_application("web", spec=sync_with("ServerSideApply=true"))), "ERROR"),
+        (dump(make_application("web")), "WARNING"),
+        (dump(GIT_REPOSITORY, make_kustomization("web")), "WARNING"),
+    ],
+    ids=["server-side", "client-side", "Flux"],
+)
+def test_unknown_key_is_an_error_only_if_it_reaches_server_side_apply(
+    repository, deployer, severity
+):
+    repository.write({"app.yaml": deployer, "web/a.yaml": POD % ("", "{request: {cpu: 1}}")})
+    assert [item.severity.name for item in list_findings(repository, "QOS710")] == [severity]
+
+
 def test_rejection_says_that_it_depends_on_an_unknown_applier(repository):
     (finding,) = list_findings(repository.write({"a.yaml": POD % ("", EMPTY_LIMIT)}), "QOS201")
     assert "depends on how the object is applied" in finding.help

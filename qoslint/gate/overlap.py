@@ -47,9 +47,12 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
         if violation.rule.page.explains:
             for evaluated in _iter_accounted_workloads(violation, compared):
                 causes[evaluated.workload.object.id].append(violation)
+    misplaced = [violation for violation in chain.from_iterable(groups) if violation.meant_keys]
 
     def is_explained(effect: Violation) -> bool:
         if _is_overview(effect) and failing.issuperset(effect.contributors):
+            return True
+        if any(_is_meant_for(cause, effect, compared) for cause in misplaced):
             return True
         # A finding about a workload can be located in another object, such as its autoscaler.
         evaluated = None if effect.group_key else effect.affected.evaluated
@@ -69,6 +72,17 @@ def _is_overview(violation: Violation) -> bool:
     """Return whether a warning or note only lists the workloads that an edit affects."""
     is_about_change = violation.rule.check.kind.requires is Input.CHANGE
     return is_about_change and bool(violation.contributors) and violation.severity < Severity.ERROR
+
+
+def _is_meant_for(cause: Violation, effect: Violation, compared: ComparedRevisions) -> bool:
+    """Return whether a Helm value without effect belongs at the key that `effect` says to set.
+
+    This needs no base, so it also holds for a workload that the change adds.
+    """
+    missing = effect.location.values_key
+    is_at_key = any(missing[: len(key)] == key for key in cause.meant_keys)
+    is_same_target = _has_same_target(cause, effect.affected.evaluated, compared)
+    return is_at_key and is_same_target and may_explain(cause, effect)
 
 
 def _is_other_subject(cause: Violation, effect: Violation) -> bool:

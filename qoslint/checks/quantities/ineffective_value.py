@@ -47,7 +47,14 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
     if is_volume_size(unread.key):
         advice = advice or "Move it to the key that the chart reads for the same volume."
     message = f"{key} has no effect on {OBJECT}{ending}"
-    yield BuiltinProblem(value.ref, message, help=advice, heading=heading, entry_text=entry)
+    yield BuiltinProblem(
+        value.ref,
+        message,
+        help=advice,
+        heading=heading,
+        entry_text=entry,
+        meant_keys=unread.suggestions,
+    )
 
 
 def _suggest_fix(unread: UnreadKey) -> str:

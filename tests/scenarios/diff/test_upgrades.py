@@ -148,6 +148,18 @@ def test_a_moved_key_gives_the_summary_and_the_key(history, upgrade):
 
 
 @slow
+def test_a_misplaced_value_explains_only_the_new_pod_that_it_is_meant_for(upgrade):
+    templates = (workload(name, {name: f"<.Values.{name}.resources>"}) for name in ("web", "cron"))
+    before = chart("1.0.0", *templates, values="web: {resources: {}}\ncron: {resources: {}}\n")
+
+    findings = upgrade(before, release("b", web={"pod": {"resources": SIZED}}))
+
+    objects = {item["rule"]: item["objects"] for item in findings}
+    assert sorted(item["rule"] for item in findings) == ["QOS103", "QOS711"]
+    assert objects["QOS103"] == ["Deployment shop/b-cron"]
+
+
+@slow
 def test_an_upgrade_in_a_build_has_only_the_workloads_of_its_chart(history):
     def build(version, memory):
         files = chart(version, release_workload("web", {"app": {"limits": {"memory": memory}}}))

@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-from tests.usage.snapshot.builders import build_object, deployment, limit_range
+from tests.builders import build_object, deployment
+from tests.usage.snapshot.builders import limit_range
 
 POD = """\
 apiVersion: v1

@@ -149,7 +149,9 @@ def test_a_moved_key_gives_the_summary_and_the_key(history, upgrade):
 
 @slow
 def test_a_misplaced_value_explains_only_the_new_pod_that_it_is_meant_for(upgrade):
-    templates = (workload(name, {name: f"<.Values.{name}.resources>"}) for name in ("web", "cron"))
+    templates = (
+        release_workload(name, {name: f"<.Values.{name}.resources>"}) for name in ("web", "cron")
+    )
     before = chart("1.0.0", *templates, values="web: {resources: {}}\ncron: {resources: {}}\n")
 
     findings = upgrade(before, release("b", web={"pod": {"resources": SIZED}}))

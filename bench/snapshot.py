@@ -18,8 +18,9 @@ from generate import NAMESPACES, generate_plain_files
 from run import write_files
 
 from qoslint.source.document import load_yaml
+from tests.builders import build_object
 from tests.control_plane.servers import APIServer, History, run_control_plane, run_prometheus
-from tests.usage.snapshot.builders import build_object, live_pod
+from tests.usage.snapshot.builders import live_pod
 
 GAUGES = (
     ("container_memory_total_active_file_bytes", {}, [2**20] * 40),

@@ -74,7 +74,6 @@ def test_inversion_without_limit_uses_minimal_excess(check_rule):
         (GOLD, REPORT.replace("limits: {memory: 2Gi}", "limits: {memory: 3Gi}")),  # both can
         (GOLD, REPORT.replace("  containers", "  priorityClassName: gold\n  containers")),
         (GOLD.replace("gold", "low"), REPORT),  # low priority
-        (GOLD.replace("gold", "low"), REPORT.replace("0Mi", "0Mi")),
         (GOLD.replace("gold", "system-node-critical"), REPORT),  # never evicted
         (
             GOLD,

@@ -56,6 +56,8 @@ class Upgrade:
     """The target as a whole."""
     location: Location
     """The line that selects the new version."""
+    is_packaged: bool
+    """Whether the new version is fetched or an archive, so that its own edits are not in sight."""
 
     @property
     def title(self) -> str:

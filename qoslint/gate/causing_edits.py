@@ -15,6 +15,7 @@ that replaces it, or beside its deletion.
 from __future__ import annotations
 
 import posixpath
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property, partial
 from itertools import chain, islice
@@ -38,6 +39,7 @@ from qoslint.engine.kinds import Extent
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions, locate_in_revision
 from qoslint.gate.files import LineEdit, split_words
+from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.parsing import get_resource_id
@@ -54,6 +56,7 @@ _SELECTING_FIELDS = {
     CauseKind.RUNTIME_CLASS: "runtimeClassName",
 }
 """The field of a pod through which a context object acts, if it has one."""
+_VARIABLE = re.compile(r"\$\{(\w+)")
 _SCALING_FIELDS = frozenset({"replicas", "minReplicas", "maxReplicas", "parallelism"})
 
 
@@ -66,6 +69,8 @@ class _Clues(NamedTuple):
     """The names that a responsible line may have, or have had."""
     paths: frozenset[str]
     """The files and directories that a responsible line may refer to."""
+    variables: frozenset[str]
+    """The variables that the finding's lines read."""
 
 
 class _Closeness(NamedTuple):
@@ -75,8 +80,9 @@ class _Closeness(NamedTuple):
     is_input: bool
     shared_path_of_other_file: int
     """For a file that is not an input, the steps that its path shares with the finding's."""
-    removes_subject: bool
-    """Whether it deletes the file, or removes a name that the finding has."""
+    is_not_version_bump: bool
+    changes_subject: bool
+    """Whether it deletes the file, removes a name that the finding has, or sets its variable."""
     negative_input_distance: int
     removed_names: int
     shared_words: int
@@ -162,7 +168,8 @@ class EditFinder:
     def _iter_closest_edits(
         self, violation: Violation, fields: Iterable[FieldChange]
     ) -> Iterator[CausingEdit | None]:
-        ranked = sorted(fields, key=lambda item: _measure_likeness(item, violation), reverse=True)
+        possible = [item for item in fields if not _is_other_resource(item, violation)]
+        ranked = sorted(possible, key=lambda item: _measure_likeness(item, violation), reverse=True)
         for field in ranked[:_MAX_FIELDS]:
             yield self._find_ref_edit(field.ref)
             yield self._find_upgrade_edit(field.ref.ref.object)
@@ -183,11 +190,11 @@ class EditFinder:
             yield self._find_ref_edit(field.ref)
 
     def _find_upgrade_edit(self, obj: ObjectId) -> CausingEdit | None:
-        """Return the edited version of the remote source that an object comes from."""
+        """Return the edited version of the remote source or archive that an object comes from."""
         document = _get_document(obj, self._head)
         name = document and document.source.rendered and document.source.rendered.target
         for upgrade in self._compared.upgrades:
-            if upgrade.target == name:
+            if upgrade.target == name and upgrade.is_packaged:
                 return self._find_head_edit(upgrade.location)
         return None
 
@@ -228,11 +235,16 @@ class EditFinder:
         return fields
 
     def _collect_clues(self, location: Location, violations: Sequence[Violation]) -> _Clues:
-        line = LineIndex(self._head.read_text(location.file) or "").line(location.span.start.line)
-        words, files, targets = set(split_words(line)), [location.file], []
+        line = self._read_line(location)
+        words = {*split_words(line), posixpath.basename(location.file)}
+        variables = set(_VARIABLE.findall(line))
+        files, targets = [location.file], []
         is_failure = False
         for violation in violations:
             words |= _list_key_words(violation.ref.path)
+            words.update(step for step in violation.ref.path if isinstance(step, str))
+            for related in violation.related[:_MAX_FIELDS]:
+                variables.update(_VARIABLE.findall(self._read_line(related.location)))
             for obj in _list_objects(violation):
                 if document := _get_document(obj, self._head):
                     targets.append(name_target(document))
@@ -250,7 +262,7 @@ class EditFinder:
         inputs = dict.fromkeys(files, 0)
         for name in dict.fromkeys(targets):
             for _, status in self._statuses.get(name, ()):
-                words |= split_words(status.failure)
+                words |= _add_parts(split_words(status.failure))
                 files += (*status.files, *status.unread_paths)
                 if status.definition:
                     files.append(status.definition.declared_at.file)
@@ -262,7 +274,10 @@ class EditFinder:
             if config:
                 inputs[config.name] = 1 if is_failure else -1
         paths = {*files, *chain.from_iterable(map(iter_parents, files))} - {""}
-        return _Clues(inputs, frozenset(words), frozenset(paths))
+        return _Clues(inputs, frozenset(words), frozenset(paths), frozenset(variables))
+
+    def _read_line(self, location: Location) -> str:
+        return LineIndex(self._head.read_text(location.file) or "").line(location.span.start.line)
 
     def _collect_inputs(self, name: TargetName) -> dict[str, int]:
         """Return the files of a target at both revisions, and then those of its deployers."""
@@ -313,6 +328,7 @@ class EditFinder:
         is_input = edit.file in clues.inputs
         removed_names = len(edit.removed_words & clues.words) + _refers_to(edit, clues.paths)
         is_deleted = not edit.line and self._base.read_text(edit.file) is not None
+        sets_variable = not edit.words.isdisjoint(clues.variables)
         shared_path = _count_shared_steps(edit.file.split("/"), location.file.split("/"))
         line_distance = 0
         if edit.file == location.file:
@@ -321,10 +337,11 @@ class EditFinder:
             is_not_comment=not edit.is_comment,
             is_input=is_input,
             shared_path_of_other_file=0 if is_input else shared_path,
-            removes_subject=removed_names > 0 or is_deleted,
+            is_not_version_bump=not edit.is_version_bump,
+            changes_subject=removed_names > 0 or is_deleted or sets_variable,
             negative_input_distance=-clues.inputs.get(edit.file, 0),
             removed_names=removed_names,
-            shared_words=len(edit.words & clues.words),
+            shared_words=len(_add_parts(edit.words) & clues.words),
             shared_path=shared_path,
             negative_line_distance=-line_distance,
         )
@@ -402,6 +419,21 @@ def _identify_object(document: Document) -> object:
 def _list_key_words(path: FieldPath) -> frozenset[str]:
     """Return the words of the last key: `requests` and `memory` for a quota's `requests.memory`."""
     return split_words(str(path[-1]).replace(".", " ")) if path else frozenset()
+
+
+def _add_parts(words: frozenset[str]) -> frozenset[str]:
+    """Add `service` and `port` for `service.port`, and `web` for `apps/web`."""
+    parts = set(words)
+    for word in words:
+        parts |= split_words(word.replace(".", " ").replace("/", " "))
+    return frozenset(parts)
+
+
+def _is_other_resource(field: FieldChange, violation: Violation) -> bool:
+    """Return whether a field is a CPU amount and the violation is about memory, or the reverse."""
+    own = _list_key_words(field.ref.ref.path) & {CPU, MEMORY}
+    other = _list_key_words(violation.ref.path) & {CPU, MEMORY}
+    return bool(own and other) and own != other
 
 
 def _measure_likeness(field: FieldChange, violation: Violation) -> tuple[bool, int]:

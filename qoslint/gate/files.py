@@ -22,6 +22,8 @@ _MAX_COMPARED_LINES = 10_000_000
 """Total old lines compared with renamed files; further files count as new."""
 _BLANKS = re.compile(r"[ \t]+")
 _WORD = re.compile(r"[\w./-]*\w")
+_RELEASE_FIELD = re.compile(r"(?:version|[ -]*+(?:image|tag|newTag|digest|appVersion)): .*\w")
+"""Matches a line that names an image, or the version of a chart in its own Chart.yaml."""
 _MAX_LINE_LENGTH = 500
 """The part of a line that is searched for words."""
 
@@ -36,6 +38,8 @@ class LineEdit(NamedTuple):
     removed_words: frozenset[str]
     is_comment: bool = False
     """Whether both texts are only comments or blank."""
+    is_version_bump: bool = False
+    """Whether it only replaces an image or a chart's own version, as most changes do."""
 
 
 class FileEdits(NamedTuple):
@@ -261,7 +265,8 @@ def _build_edit(file: str, line: int, old_texts: Sequence[str], text: str) -> Li
     old_words = frozenset[str]().union(*map(split_words, old_texts))
     removed = old_words - split_words(text.partition("#")[0])
     is_comment = all(item.lstrip()[:1] in ("", "#") for item in (*old_texts, text))
-    return LineEdit(file, line, old_words | split_words(text), removed, is_comment)
+    is_bump = bool(old_texts) and all(map(_RELEASE_FIELD.match, (*old_texts, text)))
+    return LineEdit(file, line, old_words | split_words(text), removed, is_comment, is_bump)
 
 
 def _has_change(changes: ChangedLines, span: Span, margin: int) -> bool:

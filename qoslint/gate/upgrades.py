@@ -47,6 +47,10 @@ class _Source(NamedTuple):
     digest: str = ""
     """Empty unless the source is fetched."""
 
+    @property
+    def is_packaged(self) -> bool:
+        return bool(self.digest) or self.path.endswith(".tgz")
+
     def contains(self, file: str) -> bool:
         return not self.path or f"{file}/".startswith(f"{self.path}/")
 
@@ -189,6 +193,7 @@ def find_upgrades(
             tuple(changes),
             FieldRef(ObjectId(target.document.source.id, 0, ()), ()),
             _locate_version(sources[0].after, target, head),
+            sources[0].after.is_packaged,
         )
         if any(upgrade.summary):
             yield upgrade

@@ -160,6 +160,98 @@ def test_unrelated_edits_do_not_attract_a_finding(history, files, change, rule, 
     assert {read_line(history, item["edit"]) for item in findings if item["rule"] == rule} == {line}
 
 
+def test_a_cpu_amount_does_not_cause_a_finding_about_memory(history):
+    history.commit({"web.yaml": WEB, "quota.yaml": QUOTA})
+    history.commit({"web.yaml": WEB.replace("replicas: 2", "replicas: 9").replace("100m", "110m")})
+    [finding] = check(history)
+    assert read_line(history, finding["edit"]) == "replicas: 9"
+
+
+IMAGE_VALUES = "image:\n  tag: '1.0'\nresources:\n  requests: {memory: 1Gi}\n"
+FLUX_SYNC = """\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: apps, namespace: flux-system}
+spec:
+  path: ./apps
+  sourceRef: {kind: GitRepository, name: flux-system}
+  postBuild:
+    substitute:
+      MEMORY: 1Gi
+"""
+APPLICATION = """\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: web, namespace: argocd}
+spec:
+  destination: {name: prod, namespace: shop}
+  source:
+    repoURL: https://git.example/shop.git
+    path: web
+    helm:
+      releaseName: web
+      valueFiles: [big.yaml]
+"""
+
+
+@slow
+@pytest.mark.parametrize(
+    ("files", "cause", "bump", "rule"),
+    [
+        pytest.param(
+            {
+                "base/kustomization.yaml": "resources: [web.yaml]\n",
+                "base/web.yaml": WEB,
+                "overlays/prod/kustomization.yaml": "resources: [../../base]\n"
+                "patches: [{path: size.yaml}]\nimages:\n  - name: app\n    newTag: v1\n",
+                "overlays/prod/size.yaml": LIMITED,
+            },
+            ("base/web.yaml", "{name: web,", "{name: front,"),
+            ("overlays/prod/kustomization.yaml", "newTag: v1", "newTag: v2"),
+            "QOS901",
+            id="renamed target of a patch",
+        ),
+        pytest.param(
+            {
+                "clusters/prod/sync.yaml": FLUX_SYNC,
+                "apps/web.yaml": LIMITED.replace("1Gi", "${MEMORY}", 1),
+            },
+            ("clusters/prod/sync.yaml", "MEMORY: 1Gi", "MEMORY: 2Gi"),
+            ("apps/web.yaml", "replicas: 2", "minReadySeconds: 5\n  replicas: 2"),
+            "QOS201",
+            id="variable",
+        ),
+        pytest.param(
+            {
+                **CHART,
+                "app.yaml": APPLICATION,
+                "web/values.yaml": IMAGE_VALUES.replace("1Gi", "64Mi"),
+                "web/big.yaml": IMAGE_VALUES,
+            },
+            ("app.yaml", "valueFiles: [big.yaml]", "valueFiles: []"),
+            ("web/big.yaml", "'1.0'", "'1.1'"),
+            "QOS011",
+            id="dropped values file",
+        ),
+        pytest.param(
+            CHART | {"web/values.yaml": IMAGE_VALUES},
+            ("web/values.yaml", "resources:", "resource:"),
+            ("web/Chart.yaml", "1.0.0", "1.1.0"),
+            "QOS711",
+            id="own version of a chart",
+        ),
+    ],
+)
+def test_a_routine_edit_to_the_same_target_is_not_the_cause(history, files, cause, bump, rule):
+    history.commit(files)
+    replace_in(history, *cause)
+    replace_in(history, *bump)
+    [finding] = [item for item in check(history.commit({})) if item["rule"] == rule]
+    file, _, new_text = cause
+    assert finding["edit"]["file"] == file
+    assert new_text in read_line(history, finding["edit"])
+
+
 def test_removed_requests_give_one_finding_beside_the_deletion(history):
     history.commit({"web.yaml": WEB}).commit({"web.yaml": BARE.replace("app:1", "app:2")})
     [finding] = check(history)

@@ -8,18 +8,16 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
 
-from qoslint.analysis.quotas import QuotaLoad, QuotaShortfall, compute_quota_loads, count_pods
+from qoslint.analysis.quotas import QuotaLoad, QuotaShortfall, compute_quota_loads
 from qoslint.analysis.scheduling import UnschedulableWorkload, find_unschedulable
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.rejections import WorkloadRejection
-from qoslint.core.measurements import UsageResource
 from qoslint.k8s.admission.resource_quotas import compute_quota_usage
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.pod import Resources
-from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import ZERO
-from qoslint.usage.sizing import get_amount, index_resources
+from qoslint.usage.sizing import index_resources
 
 WorkloadKey: TypeAlias = tuple[str, str, int]
 """The cluster, label and ordinal of a workload, none of which an edit of resources changes."""
@@ -63,18 +61,6 @@ class ClusterSizes:
     def explain_absence(self, old: EvaluatedWorkload) -> str:
         """Return a clause about a workload that existed only before the edit."""
         return f"{old.label} would no longer render"
-
-    def sum_requests(self, name: str, resource: UsageResource) -> int:
-        """Return the bytes or millicores that all replicas in the named cluster request."""
-        total = 0
-        for cluster in self.clusters:
-            if cluster.cluster.name != name:
-                continue
-            for evaluated in cluster.workloads:
-                if (effective := evaluated.effective) and effective.admitted is not False:
-                    request = get_amount(pod_requests(effective.pod, effective.features), resource)
-                    total += request * count_pods(evaluated, effective.pod, cluster)
-        return total
 
     @cached_property
     def unschedulable(self) -> dict[WorkloadKey, UnschedulableWorkload]:

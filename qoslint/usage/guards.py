@@ -169,15 +169,33 @@ class Guards:
     def _keep_autoscaled_request(self, wanted: Amounts) -> tuple[Amounts, str]:
         current = self.current
         is_in_git = is_autoscaled(self.evaluated, self.container, self.resource)
-        # Without a request the autoscaler does not work, so adding one moves no threshold.
-        if not (is_in_git or self.usage.evidence.is_autoscaled) or not current.request:
+        if not (is_in_git or self.usage.evidence.is_autoscaled):
             return wanted, ""
+        if not current.request:
+            return self._fit_utilization_target(wanted)
         limit = max(wanted.limit, current.limit) if self.risks_oom_kill else current.limit
         reason = _AUTOSCALED
         if self.resource is UsageResource.MEMORY:
             target = describe_memory_target(self.evaluated, self.container)
             reason = f"{target} depends on the request ({MEMORY_TARGET_FIXES})"
         return Amounts(current.request, limit), reason
+
+    def _fit_utilization_target(self, wanted: Amounts) -> tuple[Amounts, str]:
+        """A first request turns the autoscaler on, which adds pods while usage is above target."""
+        if not wanted.request:
+            return wanted, ""
+        targets = _iter_dependent_targets(self.evaluated, self.container, self.resource)
+        percent = min((target.percent for _, target in targets), default=0)
+        if percent > 0:
+            used = self.usage.peak or self.usage.recommended
+            request = max(wanted.request, self.resource.round_up(-(-used * 100 // percent)))
+            limit = max(wanted.limit, request) if wanted.limit else 0
+            reason = f"the usage must stay within the autoscaler's {percent}% utilization target"
+            return Amounts(request, limit), reason
+        if self.resource is UsageResource.CPU:
+            return wanted, ""  # More replicas lower the CPU usage of each, but not the memory.
+        reason = "a request would turn on an autoscaler whose memory utilization target is unknown"
+        return Amounts(0, wanted.limit if self.risks_oom_kill else self.current.limit), reason
 
     def _require_evidence(self, wanted: Amounts) -> tuple[Amounts, str]:
         if reason := self._explain_missing_history() or self._explain_narrow_scope():

@@ -49,6 +49,7 @@ FULL = Case(memory(1000, 1000), CACHE)
 BUSY = Case("{requests: {cpu: 50m}}", CPU)
 GUARANTEED = "{requests: {cpu: 2, memory: 420Mi}, limits: {cpu: 2, memory: 420Mi}}"
 LIVE = {"autoscalers": {"shop/Deployment/web": ["cpu"]}}
+LIVE_MEMORY = {"autoscalers": {"shop/Deployment/web": ["memory"]}}
 
 
 @pytest.mark.parametrize(
@@ -133,6 +134,13 @@ def test_unnamed_snapshot_may_be_of_an_environment_that_fails(resize, sections, 
             Case(memory(None, 420), PEAK, autoscaler("memory")),
             "{limits: {memory: 528Mi}, requests: {memory: 420Mi}}",
         ),
+        # A first request keeps the usage within the target. An unknown one matters only for memory.
+        (Case(BUSY.resources, PEAK, autoscaler("memory")), "{requests: {cpu: 50m, memory: 576Mi}}"),
+        (
+            Case("{requests: {memory: 1Gi}}", CPU, sections=LIVE),
+            "{requests: {memory: 1Gi, cpu: 120m}}",
+        ),
+        (Case(BUSY.resources, PEAK, sections=LIVE_MEMORY), None),
         # These targets do not depend on the request.
         (BUSY._replace(suffix=autoscaler("memory")), "{requests: {cpu: 120m}}"),
         (BUSY._replace(suffix=autoscaler("cpu", "other")), "{requests: {cpu: 120m}}"),
@@ -335,7 +343,7 @@ def test_missing_request_of_an_autoscaled_container_is_added(resize):
     changed, _ = resize(
         {"web.yaml": deployment(), "hpa.yaml": autoscaler("cpu")}, {"shop/web": CPU}
     )
-    assert "cpu: 120m" in changed["web.yaml"]
+    assert "cpu: 150m" in changed["web.yaml"]
 
 
 def test_page_cache_gives_a_note(fix, qoslint):

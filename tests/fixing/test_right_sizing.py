@@ -727,6 +727,12 @@ class TestHelm:
         _, output = resize({}, {"shop/a": PEAK}, "--fail-on=never", cluster="prod")
         assert output == "0 containers resized in 0 files.\n"
 
+        values = "values: {app: {resources: {requests: {cpu: 10m}}}}"
+        files = {"base/a.yaml": release(*chart_spec("*", "GitRepository"), values, name="a")}
+        usage = {"shop/a": {**PEAK, "cpu": "100m"}}
+        _, output = resize(files, usage, "--fail-on=never", cluster="prod")
+        assert "10m" in output, "the patch must keep the values that the base gains"
+
     def test_release_that_kustomize_builds(self, resize):
         files = {**REMOTES, **chart(), "apps/source.yaml": flux_source("GitRepository", URL)}
         files["apps/kustomization.yaml"] = "resources: [source.yaml, a.yaml, b.yaml]\n"

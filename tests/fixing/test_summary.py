@@ -78,8 +78,14 @@ def test_resized_request_is_not_also_held_back(resize, text, usage, note):
     changed, output = resize({"web.yaml": text}, {"shop/web": usage}, "--downsize")
     assert changed
     assert not list_held_back(output)
-    notes = re.findall(r"(?m)^\(1\) Resized only in part, because .*", output)
+    notes = re.findall(r"(?m)^\(1\) Differs from the formula, because .*", output)
     assert [note in line for line in notes] == ([True] if note else [])
+
+
+def test_total_counts_the_minimum_of_an_autoscaler(resize):
+    scaler = autoscaler("cpu").replace('"metrics"', '"minReplicas": 3, "metrics"')
+    _, output = resize({"web.yaml": deployment("web", memory(364)) + scaler}, {"shop/web": PEAK})
+    assert "memory +300Mi" in output
 
 
 def test_unknown_sidecar_does_not_hide_a_container(resize):

@@ -7,10 +7,10 @@ import re
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.analysis.unit_suggestions import KIB, suggest_amounts
 from qoslint.cluster.manifests.quantities import AuthoredQuantity
 from qoslint.plugin import OBJECT, FieldPart, Problem, SetField, parse_quantity
 
-_KIB = parse_quantity("1Ki")
 _NUMBER_AND_UNIT = re.compile(r"\s*([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]{1,3})\s*")
 _UNITS = {
     "ki": "Ki", "mi": "Mi", "gi": "Gi", "ti": "Ti", "pi": "Pi", "ei": "Ei",
@@ -29,7 +29,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
             ref,
             f"{authored.field} of {OBJECT} is "
             f"{_format_value(authored.value)}, which is not a valid quantity.",
-            help=f"Did you mean {suggestion}?" if suggestion else "",
+            help=suggest_amounts(declared, authored, _list_candidates(authored, suggestion)),
             edits=(SetField(ref, suggestion),)
             if suggestion and _is_safe_fix(authored, suggestion)
             else (),
@@ -49,8 +49,18 @@ def _suggest_quantity(value: object) -> str:
     return f"{match[1]}{unit}" if match and unit is not None else ""
 
 
+def _list_candidates(authored: AuthoredQuantity, suggestion: str) -> list[str]:
+    """Put the binary unit first where `8GB` or `1g` may stand for it."""
+    if not suggestion:
+        return []
+    is_decimal = authored.is_bytes and suggestion[-1] in "kMGTPE"
+    if is_decimal and not _is_safe_fix(authored, suggestion):
+        return [f"{suggestion.upper()}i", suggestion]
+    return [suggestion]
+
+
 def _is_safe_fix(authored: AuthoredQuantity, suggestion: str) -> bool:
     """Return whether the fix is unambiguous; `1g` or `8GB` could be decimal or binary."""
     if "".join(str(authored.value).split()) == suggestion:
-        return not authored.is_bytes or parse_quantity(suggestion).nanos >= _KIB.nanos
+        return not authored.is_bytes or parse_quantity(suggestion).nanos >= KIB.nanos
     return authored.is_bytes and suggestion.endswith("i")

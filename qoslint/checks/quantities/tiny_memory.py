@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
+from qoslint.analysis.unit_suggestions import suggest_amounts
 from qoslint.plugin import (
     OBJECT,
     FieldPart,
@@ -20,6 +21,8 @@ from qoslint.plugin import (
 
 # Longer numbers may be real byte counts that a program printed in millibytes.
 _MILLIBYTES = re.compile(r"[1-9][0-9]{0,4}m")
+_MIN_PLAUSIBLE_MEBIBYTES = 32
+"""Few programs run in less, so a smaller number more likely means gibibytes."""
 
 
 def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[Problem]:
@@ -33,15 +36,18 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
         quantity = authored.quantity
         if quantity is not None and 0 < quantity.nanos < floor.nanos:
             ref = declared.ref(*authored.path, part=FieldPart.VALUE)
+            limit = limits.get(authored.path)
             yield Problem(
                 ref,
                 f"{authored.field} of {OBJECT} is {authored.value}, which "
                 f"{_describe_bytes(quantity)}.",
-                help=_suggest_suffix(authored.value),
+                help=suggest_amounts(
+                    declared, authored, _list_candidates(authored.value, limit, floor)
+                ),
                 # With `cpu: 100Mi` in the same block, the two values are probably swapped.
                 edits=()
                 if authored.path[:-1] in swapped
-                else tuple(_build_edits(ref, authored.value, floor, limits.get(authored.path))),
+                else tuple(_build_edits(ref, authored.value, floor, limit)),
             )
 
 
@@ -67,7 +73,14 @@ def _describe_bytes(quantity: Quantity) -> str:
     return f"{verb} {format_count(rounded, 'byte')}"
 
 
-def _suggest_suffix(value: object) -> str:
-    """Suggest `Mi` for an integer with no suffix or with `m`; otherwise return ""."""
+def _list_candidates(value: object, limit: Quantity | None, floor: Quantity) -> list[str]:
+    """Return the likely meanings of an integer with no suffix or with `m`, the likeliest first."""
     digits = str(value).removesuffix("m")
-    return f"Did you mean {digits}Mi?" if digits.isdecimal() else ""
+    if not digits.isdecimal():
+        return []
+    largest = parse_quantity(digits).value()
+    if limit is not None and limit.nanos < floor.nanos:  # Both lack a unit, probably the same one.
+        largest = max(largest, limit.value())
+    if digits == str(value) and largest < _MIN_PLAUSIBLE_MEBIBYTES:
+        return [f"{digits}Gi", f"{digits}Mi"]
+    return [f"{digits}Mi"]

@@ -10,6 +10,7 @@ from contextlib import suppress
 from itertools import product
 from typing import NamedTuple
 
+from qoslint.analysis.quotas import count_pods
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_names import build_pod_owner
@@ -18,11 +19,13 @@ from qoslint.cluster.manifests.objects import iter_authored_containers
 from qoslint.core.findings import OBJECT, FieldRef
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
+from qoslint.diff.upgrades import count_replicas
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod import Resources
+from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
@@ -33,7 +36,13 @@ from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import Document
 from qoslint.source.paths import is_under_any
 from qoslint.usage.guards import MEMORY_TARGET_FIXES, Amounts, describe_memory_target, is_autoscaled
-from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
+from qoslint.usage.sizing import (
+    SIZED_RESOURCES,
+    MeasuredRequest,
+    get_amount,
+    get_amounts,
+    iter_resources,
+)
 
 VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
 """Kinds that pass values and patches on to other objects, and so change along with them."""
@@ -66,6 +75,21 @@ class ProjectSizes(ClusterSizes):
                 file = failure.file or failure.source.name or failure.source.path
                 return f"{file} would no longer render with these amounts ({message})"
         return super().explain_absence(old)
+
+    def sum_requests(self, name: str, resource: UsageResource) -> int:
+        """Return the bytes or millicores that all replicas in the named cluster request."""
+        total = 0
+        for cluster in self.clusters:
+            if cluster.cluster.name != name:
+                continue
+            for evaluated in cluster.workloads:
+                if (effective := evaluated.effective) and effective.admitted is not False:
+                    request = get_amount(pod_requests(effective.pod, effective.features), resource)
+                    if evaluated.scalers:
+                        total += request * (count_replicas(evaluated) or 0)
+                    else:
+                        total += request * count_pods(evaluated, effective.pod, cluster)
+        return total
 
     def _iter_copies(self, graph: DeploymentGraph) -> Iterator[tuple[Document, Document]]:
         for item in self.clusters:

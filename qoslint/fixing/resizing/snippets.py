@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, get_field
+from qoslint.core.fields import as_mapping, get_field, get_str
 from qoslint.core.findings import Location
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
@@ -262,18 +262,35 @@ def _is_own_file(
 
 
 def _format_patch(query: LocationQuery, block: Json, selector: Selector) -> tuple[str, ...]:
-    """Format a JSON patch, which unlike a strategic merge patch works for every kind."""
-    path, value = query.path, block
-    while get_at_path(query.data, path[:-1]) is None:
-        path, value = path[:-1], {path[-1]: value}
+    """Format a JSON patch, or a merge patch if `add` would replace a parent that a base gains."""
+    has_parent = get_at_path(query.data, query.path[:-1]) is not None
+    # A merge patch would replace a whole list of a custom resource.
+    if not has_parent and all(isinstance(step, str) for step in query.path):
+        header: Json = {
+            "apiVersion": get_str(query.data, "apiVersion"),
+            "kind": selector.kind,
+            "metadata": {"name": selector.name},
+        }
+        lines = [*format_block(header, 0, 2), *_format_values({query.path: block})]
+    else:
+        lines = _format_operations(query, block)
     return (
         "patches:",
         f"  - target: {format_flow(selector.to_fields())}",
         "    patch: |-",
-        "      - op: add",
-        f"        path: {format_pointer(path)}",
-        *format_block({"value": value}, 8, 2),
+        *(f"      {line}" for line in lines),
     )
+
+
+def _format_operations(query: LocationQuery, block: Json) -> list[str]:
+    """Format a JSON patch. If it adds a parent, it fails rather than replace one added later."""
+    path, value = query.path, block
+    while get_at_path(query.data, path[:-1]) is None:
+        path, value = path[:-1], {path[-1]: value}
+    pointer, lines = format_pointer(path), []
+    if path != query.path:
+        lines += ["- op: test", f"  path: {pointer}", "  value: null"]
+    return [*lines, "- op: add", f"  path: {pointer}", *format_block({"value": value}, 2, 2)]
 
 
 def _format_values(values: Mapping[FieldPath, Json]) -> Iterator[str]:

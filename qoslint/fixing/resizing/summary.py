@@ -101,7 +101,7 @@ def summarize_resizes(
                 _, reason = reasons.pop(subject, (None, ""))
                 note = _SHARED
                 if subject in applied:
-                    note = reason and f"Resized only in part, because {reason}"
+                    note = reason and f"Differs from the formula, because {reason}"
                 changes.append(ResizedAmounts(evaluated, name, resource, old, new, usage, note))
     totals = {}
     for cluster in sorted({change.evaluated.cluster for change in changes}):

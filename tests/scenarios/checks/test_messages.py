@@ -35,9 +35,9 @@ def collect_messages(repository, text, rule):
     [
         ('"100 m"', " help: Did you mean 100m?"),
         ("5 Gi", " help: Did you mean 5Gi?"),
-        ("8GB", " help: Did you mean 8G?"),
+        ("8GB", " help: Did you mean 8Gi or 8G?"),
         ("512mi", " help: Did you mean 512Mi?"),
-        ("1K", " help: Did you mean 1k?"),
+        ("1K", " help: Did you mean 1Ki or 1k?"),
         ("much", ""),
         ('" "', ""),
         ("{a: b}", ""),
@@ -62,6 +62,23 @@ def test_tiny_memory_is_quoted_as_written(repository, quantity, expected):
     (message,) = collect_messages(repository, text, "QOS701")
     hint = " help: Did you mean 500Mi?" if quantity == "500m" else ""
     assert message == f"requests.memory of Pod default/p {expected}{hint}"
+
+
+@pytest.mark.parametrize(
+    ("rule", "requested", "limit", "hints"),
+    [
+        ("QOS701", "4", "8", ["4Gi or 4Mi?", "8Gi or 8Mi?"]),
+        ("QOS701", "16", "128", ["16Mi?", "128Mi?"]),
+        ("QOS701", "512Mi", "2", ["2Gi?"]),
+        ("QOS702", "1Gi", "1GB", ["1Gi?"]),
+        ("QOS702", "1GB", "1G", ["1G?"]),
+        ("QOS702", "2Gi", "1gi", ["1Gi? The limit must then be raised to the request."]),
+    ],
+)
+def test_suggested_unit_keeps_request_within_limit(repository, rule, requested, limit, hints):
+    resources = f"{{requests: {{memory: {requested}}}, limits: {{memory: {limit}}}}}"
+    messages = collect_messages(repository, POD.format(resources=resources), rule)
+    assert [message.partition("Did you mean ")[2] for message in messages] == hints
 
 
 def test_larger_extended_resource_default_is_not_reported_as_lower(repository):

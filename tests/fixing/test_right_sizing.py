@@ -733,6 +733,17 @@ class TestHelm:
         _, output = resize(files, usage, "--fail-on=never", cluster="prod")
         assert "10m" in output, "the patch must keep the values that the base gains"
 
+    def test_json_patch_of_a_release_does_not_get_all_values(self, resize):
+        files = {**REMOTES, **chart(), "base/source.yaml": flux_source("GitRepository", URL)}
+        files["base/a.yaml"] = release(*chart_spec("*", "GitRepository"), name="a")
+        files["base/kustomization.yaml"] = "resources: [source.yaml, a.yaml]\n"
+        files["overlays/dev/kustomization.yaml"] = base = "resources: [../../base]\n"
+        files[PROD] = base + "patches: [{path: patch.yaml, target: {kind: HelmRelease, name: a}}]\n"
+        files["overlays/prod/patch.yaml"] = "- {op: add, path: /spec/timeout, value: 5m}\n"
+        changed, output = resize(files, {"shop/a": PEAK}, cluster="prod")
+        assert not changed
+        assert "values:" in read_snippet(output, PROD)
+
     def test_release_that_kustomize_builds(self, resize):
         files = {**REMOTES, **chart(), "apps/source.yaml": flux_source("GitRepository", URL)}
         files["apps/kustomization.yaml"] = "resources: [source.yaml, a.yaml, b.yaml]\n"

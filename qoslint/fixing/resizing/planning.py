@@ -27,7 +27,7 @@ from qoslint.fixing.resizing.bounds import SizeBounds
 from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery
-from qoslint.source.edit.fields import SourceField
+from qoslint.source.edit.fields import NewItem, SourceField
 from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import MeasuredRequest
 
@@ -186,9 +186,10 @@ class ResizePlanner:
         for proposal in proposals:
             by_query = {}
             for query in proposal.list_amounts():
-                reasons = [self._explain_uneditable(source.file) for source in found[query]]
+                sources = [source for source in found[query] if not _is_wide_addition(source)]
+                reasons = [self._explain_uneditable(source.file) for source in sources]
                 if "" in reasons:
-                    by_query[query] = found[query][reasons.index("")]
+                    by_query[query] = sources[reasons.index("")]
                 else:
                     reason = next(iter(reasons), "no Helm value, patch or manifest sets it")
                     self.refuse(proposal, reason)
@@ -235,6 +236,19 @@ class ResizePlanner:
 def build_query(evaluated: EvaluatedWorkload, ref: FieldRef) -> LocationQuery:
     """Return the query for a field of a workload."""
     return LocationQuery(evaluated.workload.object.document, (*ref.object.root, *ref.path))
+
+
+def _is_wide_addition(source: SourceField) -> bool:
+    """Return whether a new operation of a JSON patch would add a parent of `resources`.
+
+    The operation would replace that parent, such as `spec.values`, once the base gains it.
+    """
+    path = source.path or ()
+    for index, step in enumerate(path):
+        if isinstance(step, NewItem) and ("op", "add") in step.entries:
+            keys_in_value = path[index + 2 :]  # Such as `requests` and `memory`.
+            return len(keys_in_value) > 2
+    return False
 
 
 def _build_resize(

@@ -25,7 +25,7 @@ def suggest_amounts(
     neighbors = []
     for other in declared.bytes:
         is_neighbor = other.path[:-2] == authored.path[:-2] and other.resource == authored.resource
-        # A tiny amount has the wrong unit too, and so is no bound.
+        # A tiny amount has the wrong unit too, and so does not count as a bound.
         if is_neighbor and other.quantity is not None and other.quantity.nanos >= KIB.nanos:
             neighbors.append(other)
     fitting = []

@@ -14,6 +14,7 @@ limited to 2Gi and peaks at 1.9Gi:
 from __future__ import annotations
 
 import datetime
+import math
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -188,7 +189,8 @@ class Guards:
         percent = min((target.percent for _, target in targets), default=0)
         if percent > 0:
             used = self.usage.peak or self.usage.recommended
-            request = max(wanted.request, self.resource.round_up(-(-used * 100 // percent)))
+            at_target = self.resource.round_up(math.ceil(used * 100 / percent))
+            request = max(wanted.request, at_target)
             limit = max(wanted.limit, request) if wanted.limit else 0
             reason = f"the usage must stay within the autoscaler's {percent}% utilization target"
             return Amounts(request, limit), reason

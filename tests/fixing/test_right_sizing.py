@@ -918,3 +918,32 @@ class TestOwnCopies:
         files["set.yaml"] = json.dumps(generator)
         _, output = resize(files, {"shop/dev-web": PEAK}, "--downsize", cluster="dev")
         assert "a copy of ApplicationSet web in set.yaml that takes over only App" in output
+
+
+@pytest.mark.slow
+def test_patch_of_a_list_item_fails_rather_than_replace_later_fields(repository, qoslint):
+    def format_cache(pool):
+        spec = {"pools": [pool]}
+        return json.dumps(build_object("Cache", "web", "shop", "example.com/v1", spec=spec))
+
+    config = """
+        kinds:
+          - groups: [example.com]
+            kinds: [Cache]
+            roles:
+              - podName: =metadata.name
+                spec:
+                  containers: [{$each: =spec.pools, name: =it.name, resources: =it.main.resources}]
+    """
+    files = {".qoslint.yaml": textwrap.dedent(config), "base/a.yaml": format_cache({"name": "app"})}
+    files["base/kustomization.yaml"] = "resources: [a.yaml]\n"
+    for name in ("dev", "prod"):
+        files[f"overlays/{name}/kustomization.yaml"] = "resources: [../../base]\n"
+    files["top.txt"] = "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nshop web-0 app 100m 400Mi\n"
+    command = ("check", "--usage=prod=top.txt", "--fix", "--unsafe-fixes")
+    repository.write(files)
+    repository.write({PROD: files[PROD] + read_snippet(qoslint(*command).stderr, PROD)})
+    assert "No findings" in qoslint("check", "--usage=prod=top.txt", "--cluster=prod").stdout
+
+    repository.write({"base/a.yaml": format_cache({"name": "app", "main": {"tag": "v2"}})})
+    assert "test failed" in " ".join(qoslint("check").stdout.split())

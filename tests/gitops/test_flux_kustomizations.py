@@ -118,6 +118,24 @@ def test_inline_variables_override_config_maps_and_secrets(flux, kustomization):
     assert target.substitution.is_complete
 
 
+@pytest.mark.parametrize(
+    ("entry", "advice"),
+    [("A: 4", "Put it in quotes"), ("A: true", "Put it in quotes"), ("A: [x]", "with `|`")],
+)
+def test_variable_that_is_not_a_string_is_an_error_at_its_line(flux, kustomization, entry, advice):
+    source = "path: apps\npostBuild: {substituteFrom: [{kind: ConfigMap, name: vars}]}"
+    inline = f"path: apps\npostBuild: {{substitute: {{{entry}}}}}"
+    # Kustomize quotes `yes`, and the API server accepts a null.
+    config_map = make_config_map("vars", f"B: yes\nC: null\n{entry}", "flux-system")
+    for spec, file in ((source, "vars.yaml"), (inline, "sync.yaml")):
+        files = {**APPS, "vars.yaml": config_map, "sync.yaml": kustomization(spec)}
+        (error,) = flux(files)
+        assert error.is_mistake
+        assert error.file == file
+        assert entry in files[file].splitlines()[error.line - 1]
+        assert error.message.endswith(advice)
+
+
 def test_missing_variable_source_gives_notice(flux, kustomization):
     spec = "path: apps\npostBuild: {substituteFrom: [{kind: Secret, name: gone}]}\n"
     notice, target = flux({**APPS, "sync.yaml": kustomization(spec)})

@@ -33,6 +33,7 @@ from qoslint.gitops.flux.references import (
     find_source_doubts,
     find_version_field,
     parse_source_ref,
+    require_strings,
 )
 from qoslint.gitops.flux.substitution import is_variable_name
 from qoslint.gitops.objects import GitOpsObject, UnresolvedTargetError
@@ -127,7 +128,7 @@ def resolve_kustomization(
 
     Raises:
         UnresolvedTargetError: The directory is not available, the source ignores an input, or a
-            variable name is invalid.
+            variable is invalid.
     """
     spec = as_mapping(get_field(obj.data, "spec"))
     source_ref = parse_source_ref(obj, spec.get("sourceRef"))
@@ -269,6 +270,7 @@ def _collect_variables(obj: GitOpsObject, spec: Fields, context: FluxContext) ->
             variables.update({**data_object.entries, **dict.fromkeys(data_object.encrypted)})
         else:
             missing.append(reference)
+    require_strings(obj, "spec", "postBuild", "substitute", user=obj)
     variables.update(as_string_map(post_build.get("substitute")))
     for name in variables:
         if not is_variable_name(name):

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from qoslint.core.doubts import Doubts
-from qoslint.core.fields import Fields, as_string_map, get_field, get_str
-from qoslint.core.span import FieldPath
+from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field, get_str
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.doubts import OTHER_REVISION, UNKNOWN_INPUT
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import (
     GitOpsObject,
     Place,
     ProximityIndex,
+    UnresolvedTargetError,
     build_object_key,
     format_title,
 )
@@ -25,10 +27,11 @@ from qoslint.gitops.repository import (
     report_revision_mismatch,
 )
 from qoslint.remote.references import build_flux_source, find_flux_ref_field
+from qoslint.renderers.kustomize.documents import split_build_output
 from qoslint.renderers.kustomize.inputs import KustomizationLoader
 from qoslint.renderers.secrets import is_encrypted_value, read_data_entries
 from qoslint.renderers.target import UnresolvedTarget
-from qoslint.source.document import LocationQuery
+from qoslint.source.document import LocationQuery, try_load_yaml
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, strip_credentials
 
@@ -192,14 +195,53 @@ class DataObject(NamedTuple):
 def find_data_object(
     kind: str, object_name: str, owner: GitOpsObject, context: FluxContext
 ) -> DataObject | None:
-    """Find a ConfigMap or Secret in the owner's namespace, or return None."""
+    """Find a ConfigMap or Secret in the owner's namespace, or return None.
+
+    Raises:
+        UnresolvedTargetError: An entry is not a string.
+    """
     obj = context.objects.find(build_object_key(kind, object_name), owner.namespace, owner)
     if obj is None or kind not in ("ConfigMap", "Secret"):
         return None
     entries = read_data_entries(obj.data)
     plain_field = "data" if kind == "ConfigMap" else "stringData"
+    require_strings(obj, plain_field, user=owner)
     paths: dict[str, FieldPath] = {
         name: (plain_field, name) for name in as_string_map(obj.data.get(plain_field))
     }
     plain = {key: value for key, value in entries.items() if not is_encrypted_value(value)}
     return DataObject(obj, plain, tuple(key for key in entries if key not in plain), paths)
+
+
+def require_strings(obj: GitOpsObject, *path: str, user: GitOpsObject) -> None:
+    """Check a mapping of `obj` in which the API server accepts only strings.
+
+    Raises:
+        UnresolvedTargetError: An entry has another type, so `user` cannot get its values. The
+            error is at that entry.
+    """
+    for key, value in as_mapping(get_field(obj.data, *path)).items():
+        if value is None or isinstance(value, str):
+            continue
+        # Kustomize quotes the booleans that only YAML 1.1 has, such as `yes`.
+        if isinstance(value, bool) and f"{key}: {value}".lower() not in obj.document.text.lower():
+            continue
+        message = f"the API server rejects {obj.title}, because `{key}` is not a string"
+        if _is_substituted(obj, (*path, key)):
+            advice = "Kustomize drops the quotes around a variable, so put them in its value"
+            error = obj.build_unresolved(f"{message}. {advice}", *path, key)
+        else:
+            advice = "Start it with `|`" if isinstance(value, dict | list) else "Put it in quotes"
+            error = obj.build_error(f"{message}. {advice}", *path, key)
+        parent_file = "" if error.file == user.file else user.file
+        raise UnresolvedTargetError(replace(error, name=user.title, parent_file=parent_file))
+
+
+def _is_substituted(obj: GitOpsObject, path: FieldPath) -> bool:
+    """Return whether a field that is not a string was one before `postBuild`."""
+    rendered = obj.document.source.rendered
+    documents = list(split_build_output(rendered.unsubstituted)) if rendered else []
+    if obj.document.number >= len(documents):
+        return False
+    data = try_load_yaml(documents[obj.document.number].text)
+    return isinstance(get_at_path(data, (*obj.root, *path)), str)

@@ -269,7 +269,7 @@ def _collect_by_paths(
 
 
 def _add_detected(
-    configured: Sequence[tuple[ClusterSpec, ClusterMembers]],
+    configured: Iterable[tuple[ClusterSpec, ClusterMembers]],
     specs: Sequence[ClusterSpec],
     items: Iterable[InventoryItem],
     router: ClusterRouter,
@@ -318,8 +318,6 @@ def _add_detected(
         name = router.name_variant(variant)
         spec = by_name.get(name, unlisted)
         members = standalone.collect_members(spec._replace(name=name), variant)
-        if not variant:
-            members = standalone.add_cluster_context(members, (other for _, other in configured))
         yield spec, members._replace(is_guessed=variant in guessed)
 
 

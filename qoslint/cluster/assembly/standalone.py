@@ -9,8 +9,6 @@ context objects that leave no doubt where they belong:
     production/limits.yaml                     applies in prod too, and maybe in prod-eu
     charts/db/templates/limits.yaml            stays in its chart, unless it names a namespace
     north/limits.yaml, south/limits.yaml       rivals: each applies in its target, maybe elsewhere
-
-A target without a variant may also be applied to a configured cluster, and so meet its context.
 """
 
 from __future__ import annotations
@@ -120,16 +118,6 @@ class StandaloneTargets:
             for item in self._exported
             if not lacks_namespace(item.object) and self._find_variant(item.object) not in others
         )
-        return members._replace(possible=(*members.possible, *possible))
-
-    def add_cluster_context(
-        self, members: ClusterMembers, clusters: Iterable[ClusterMembers]
-    ) -> ClusterMembers:
-        """Add the context objects of the clusters to which a script may apply the members."""
-        if self._graph.evidence:  # With GitOps, nothing suggests that the members are in use.
-            return members
-        objects = (item.object for cluster in clusters for item in cluster.supporting)
-        possible = dict.fromkeys(obj for obj in objects if not lacks_namespace(obj))
         return members._replace(possible=(*members.possible, *possible))
 
     def _list_exported(self, variants: Iterable[frozenset[str]]) -> list[InventoryItem]:

@@ -101,9 +101,6 @@ class FootprintReader:
             words = split_variant(graph.variants.find(route))
             related = (item for item in self._variants if _is_nested(words, split_variant(item)))
             return frozenset(map(router.name_variant, related))
-        if not graph.evidence and "" in self._variants:
-            # A script may apply the targets without a variant to any configured cluster.
-            return frozenset([router.name_variant("")])
         # The hub shares context with its environments.
         detected = router.find_detected(route)
         if graph.hub in detected:

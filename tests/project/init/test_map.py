@@ -190,14 +190,6 @@ def test_workload_outside_all_paths_is_still_checked(repository):
     assert list_pods(repository)["standalone", "api"] == "rejected"
 
 
-def test_context_of_a_cluster_may_apply_outside_all_paths(repository):
-    write_config(repository, {**overlays(), "platform/prod/limits.yaml": STRICT})
-    repository.write({"api/api.yaml": limited_deployment("api")}).commit()
-    for report in (repository.check(), repository.check("api")):
-        (finding,) = (item for item in report.findings if item.rule == "QOS216")
-        assert finding.clusters == ("standalone",)
-
-
 def test_nothing_is_guessed_once_the_map_is_written(repository, run_clusters):
     files = {**overlays(), **chart("api", **{"values-qa.yaml": "memory: 96Mi\n"})}
     assert run_clusters(repository.write(files)) == {

@@ -83,7 +83,7 @@ def describe_equal_amounts(
                 bounds.append("the nodes")
             if bounds:
                 sentences.append(
-                    f"First check with `qoslint explain` that it fits {join_truncated(bounds)}."
+                    f"`qoslint explain` shows whether that fits {join_truncated(bounds)}."
                 )
     if unlimited:
         sentences.append(

@@ -119,9 +119,10 @@ def find_side_effects(
 
 
 def _find_new_rejection(old: EvaluatedWorkload, new: EvaluatedWorkload) -> WorkloadRejection | None:
-    """If the pod was rejected before, only another conflict with a LimitRange counts.
+    """Return a rejection that the edit causes, or None.
 
-    Any other rejection is a further mistake in the manifest, which the first one hid.
+    If the pod was rejected before, only another conflict with a LimitRange counts. Any other
+    rejection is a further mistake in the manifest, which the first one hid.
     """
     known = {(item.reason, item.path, item.cause) for item in old.rejections}
     for item in new.rejections:

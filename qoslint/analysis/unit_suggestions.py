@@ -8,25 +8,28 @@ from dataclasses import replace
 from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.cluster.manifests.quantities import AuthoredQuantity, find_requests_above_limits
 from qoslint.core.text import join_with_or
-from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.k8s.api.quantity import Quantity, parse_quantity
 
 KIB = parse_quantity("1Ki")
 
 
 def suggest_amounts(
-    declared: DeclaredObject, authored: AuthoredQuantity, candidates: Sequence[str]
+    declared: DeclaredObject,
+    authored: AuthoredQuantity,
+    candidates: Sequence[str],
+    floor: Quantity = KIB,
 ) -> str:
     """Return a question with the candidates that keep the request within its limit.
 
-    If none does, all are named, with a warning. Without candidates, the result is "".
+    If none does, all are named, with a warning. Without candidates, the result is "". An amount
+    below `floor` has the wrong unit too, and so does not count as a limit.
     """
     if not candidates:
         return ""
     neighbors = []
     for other in declared.bytes:
         is_neighbor = other.path[:-2] == authored.path[:-2] and other.resource == authored.resource
-        # A tiny amount has the wrong unit too, and so does not count as a bound.
-        if is_neighbor and other.quantity is not None and other.quantity.nanos >= KIB.nanos:
+        if is_neighbor and other.quantity is not None and other.quantity.nanos >= floor.nanos:
             neighbors.append(other)
     fitting = []
     for candidate in candidates:

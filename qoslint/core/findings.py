@@ -156,8 +156,8 @@ class BuiltinProblem(Problem):
     """Why the problem may not happen in the cluster."""
     is_from_preset: bool = False
     """Whether a node preset causes it, so that the repository has no line to edit."""
-    meant_keys: tuple[FieldPath, ...] = ()
-    """For a Helm value without effect, the keys that it is meant for."""
+    suggested_keys: tuple[FieldPath, ...] = ()
+    """For a Helm value without effect, the keys that it is probably meant for."""
 
     @classmethod
     def from_problem(cls, problem: Problem) -> BuiltinProblem:

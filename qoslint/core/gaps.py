@@ -326,8 +326,8 @@ class GapGroup:
     gaps: tuple[Gap, ...]
     wording: str
     remedy: str
-    verbose_remedy: str = ""
-    """The remedy for a run with `-v`, which prints messages and settings. Default: `remedy`."""
+    verbose_remedy: str
+    """The remedy for a run with `-v`, which prints the messages and settings itself."""
     first_remedy: str = ""
     """The remedy for the first gap alone, as an example of one that is too long to print."""
     setting: Mapping[str, object] = field(default_factory=dict, hash=False)

@@ -57,7 +57,7 @@ class Upgrade:
     location: Location
     """The line that selects the new version."""
     is_packaged: bool
-    """Whether the new version is fetched or an archive, so that its own edits are not in sight."""
+    """Whether the new version is downloaded or an archive, so the diff does not show its edits."""
 
     @property
     def title(self) -> str:

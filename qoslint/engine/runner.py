@@ -78,7 +78,7 @@ class Violation:
     help: str = ""
     size: SuggestedSize | None = None
     values_keys: tuple[FieldPath, ...] = ()
-    meant_keys: tuple[FieldPath, ...] = ()
+    suggested_keys: tuple[FieldPath, ...] = ()
     heading: str = ""
     entry_text: str = ""
     gap: GapKey | None = None
@@ -298,7 +298,7 @@ def build_violation(bound: BoundProblem, locations: Mapping[FieldRef, Location])
         help=advice,
         size=problem.size,
         values_keys=keys,
-        meant_keys=problem.meant_keys,
+        suggested_keys=problem.suggested_keys,
         details=problem.details,
         contributors=problem.contributors,
         heading=problem.heading,

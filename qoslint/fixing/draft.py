@@ -14,7 +14,8 @@ from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding
 from qoslint.core.span import walk_fields
 from qoslint.engine.fixes import apply_fixes
-from qoslint.fixing.resizing.bounds import ProjectSizes, SizeBounds
+from qoslint.fixing.project_sizes import ProjectSizes
+from qoslint.fixing.resizing.bounds import SizeBounds
 from qoslint.fixing.resizing.planning import ResizePlanner, merge_suggestions
 from qoslint.fixing.resizing.snippets import build_snippets
 from qoslint.fixing.resizing.summary import ResizePass, ResizeSummary, summarize_resizes

@@ -4,7 +4,7 @@ A rendered object is fixed in its values file, patch, base or template, by repla
 scalar at its exact source location. That fix is accepted only if rendering again changes the
 reported fields, and nothing else that qoslint evaluates.
 
-Every fix puts an amount in force that was not before, so the pods are admitted again. For example,
+A fix changes the amounts that take effect, so admission runs again. For example,
 `512m` does not become `512Mi` under a LimitRange whose maximum is 256Mi.
 """
 
@@ -21,8 +21,7 @@ from qoslint.core.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.grouping import group_by
 from qoslint.core.span import LineIndex, Position, Span, get_at_path
 from qoslint.engine.fixes import apply_fixes, resolve_edit
-from qoslint.fixing.resizing.bounds import VALUE_CARRIERS, ProjectSizes
-from qoslint.fixing.resizing.verification import Readmit
+from qoslint.fixing.project_sizes import VALUE_CARRIERS, ProjectSizes, Readmit
 from qoslint.renderers.parsing import get_kind
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_change_applied

@@ -269,8 +269,8 @@ class EditFinder:
             for file, distance in self._list_inputs(name).items():
                 inputs[file] = min(distance, inputs.get(file, distance))
         for config in (self._head.config.file, self._base.config.file):
-            # A failed target is likely at fault itself. An object that renders, and has no
-            # similar edit, is not, so then the configuration is closer than the object's own files.
+            # If the target fails to render, its own files are the likelier cause. If it renders,
+            # and none of its similar fields was edited, the configuration is the likelier cause.
             if config:
                 inputs[config.name] = 1 if is_failure else -1
         paths = {*files, *chain.from_iterable(map(iter_parents, files))} - {""}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -22,8 +23,9 @@ _MAX_COMPARED_LINES = 10_000_000
 """Total old lines compared with renamed files; further files count as new."""
 _BLANKS = re.compile(r"[ \t]+")
 _WORD = re.compile(r"[\w./-]*\w")
-_RELEASE_FIELD = re.compile(r"(?:version|[ -]*+(?:image|tag|newTag|digest|appVersion)): .*\w")
-"""Matches a line that names an image, or the version of a chart in its own Chart.yaml."""
+_IMAGE_FIELD = re.compile(r"[ -]*+(?:image|tag|newTag|digest): .*\w")
+_CHART_VERSION_FIELD = re.compile(r"(?:version|appVersion): .*\w")
+_MAX_REF_FIELDS = 4
 _MAX_LINE_LENGTH = 500
 """The part of a line that is searched for words."""
 
@@ -152,7 +154,10 @@ class ChangedFiles:
             written.update(range(change.new + 1, change.new_end + 1))
             for line, old_lines in _pair_lines(change, old, new).items():
                 text = new[line - 1] if change.new < change.new_end else ""
-                edit = _build_edit(file, line, [old[number - 1] for number in old_lines], text)
+                old_texts = [old[number - 1] for number in old_lines]
+                edit = _build_edit(file, line, old_texts, text)
+                if text and _is_version_bump(file, old_texts, new, line):
+                    edit = edit._replace(is_version_bump=True)
                 edits.append(edit)
                 replaced.update(dict.fromkeys(old_lines, edit))
         return FileEdits(edits, frozenset(written), replaced)
@@ -265,8 +270,16 @@ def _build_edit(file: str, line: int, old_texts: Sequence[str], text: str) -> Li
     old_words = frozenset[str]().union(*map(split_words, old_texts))
     removed = old_words - split_words(text.partition("#")[0])
     is_comment = all(item.lstrip()[:1] in ("", "#") for item in (*old_texts, text))
-    is_bump = bool(old_texts) and all(map(_RELEASE_FIELD.match, (*old_texts, text)))
-    return LineEdit(file, line, old_words | split_words(text), removed, is_comment, is_bump)
+    return LineEdit(file, line, old_words | split_words(text), removed, is_comment)
+
+
+def _is_version_bump(file: str, old_texts: Sequence[str], new: Sequence[str], line: int) -> bool:
+    # The `tag` or `digest` under `ref` of a Flux source selects a chart, which can change anything.
+    above = new[max(0, line - 1 - _MAX_REF_FIELDS) : line - 1]
+    if len(old_texts) != 1 or any(text.strip() == "ref:" for text in above):
+        return False
+    field = _CHART_VERSION_FIELD if posixpath.basename(file) == "Chart.yaml" else _IMAGE_FIELD
+    return bool(field.match(old_texts[0]) and field.match(new[line - 1]))
 
 
 def _has_change(changes: ChangedLines, span: Span, margin: int) -> bool:

@@ -47,7 +47,7 @@ def list_explained_groups(groups: ViolationGroups, compared: ComparedRevisions) 
         if violation.rule.page.explains:
             for evaluated in _iter_accounted_workloads(violation, compared):
                 causes[evaluated.workload.object.id].append(violation)
-    misplaced = [violation for violation in chain.from_iterable(groups) if violation.meant_keys]
+    misplaced = [violation for violation in chain.from_iterable(groups) if violation.suggested_keys]
 
     def is_explained(effect: Violation) -> bool:
         if _is_overview(effect) and failing.issuperset(effect.contributors):
@@ -80,7 +80,7 @@ def _is_meant_for(cause: Violation, effect: Violation, compared: ComparedRevisio
     This needs no base, so it also holds for a workload that the change adds.
     """
     missing = effect.location.values_key
-    is_at_key = any(missing[: len(key)] == key for key in cause.meant_keys)
+    is_at_key = any(missing[: len(key)] == key for key in cause.suggested_keys)
     is_same_target = _has_same_target(cause, effect.affected.evaluated, compared)
     return is_at_key and is_same_target and may_explain(cause, effect)
 

@@ -1,7 +1,7 @@
 """The namespace and the release name of workloads, where only a deployment script states them.
 
 Usage and --context describe a real cluster, so they match only if the configuration states both.
-This module finds the workloads that lack them, and words the setting to add:
+This module finds the workloads that lack them, and describes the setting to add:
 
     charts: [{path: chart, environments: {prod: {release: books, namespace: finance}}}]
 """
@@ -37,7 +37,7 @@ class Installation(NamedTuple):
 
 
 class InstallationSetting(NamedTuple):
-    """What the configuration should state about an installation. A field is "" if it need not."""
+    """What the configuration should state about an installation. An unneeded field is ""."""
 
     installation: Installation
     namespace: str
@@ -123,7 +123,7 @@ class Installations:
         return [item for item in targets if isinstance(item.spec, ChartSpec) and not item.deployer]
 
     def _build_chart_entry(self, chart: RenderTarget, setting: InstallationSetting) -> Json:
-        """An entry replaces the guessed environments, so it must repeat all of them."""
+        """Return an entry of `charts`. It replaces the guessed environments, so it has them all."""
         siblings = [item for item in self._standalone_charts if item.file == chart.file]
         home = self.config.file.directory if self.config.file else ""
         return {

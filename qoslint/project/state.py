@@ -145,7 +145,7 @@ class ProjectState:
 
     @cached_property
     def unapplied_context(self) -> Notice | None:
-        """The notice that --context misses a selected workload for want of a namespace."""
+        """The notice that --context does not apply to a workload because a namespace is missing."""
         return report_unapplied_context(self.passed_context, self.installations, self.clusters)
 
     @cached_property

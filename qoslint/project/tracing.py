@@ -70,7 +70,7 @@ def trace_for_filters(
         if _is_harmed_by_patch(problem, state):  # The line tells whether the patch explains it.
             continue
         violation = _build_untraced(problem, document, is_separate=_identify(problem) in separate)
-        if _can_wait(violation, document, state, unchanged_releases):
+        if _is_line_optional(violation, document, state, unchanged_releases):
             untraced[index] = violation
 
     needed = [problem for index, problem in enumerate(problems) if index not in untraced]
@@ -84,7 +84,7 @@ def trace_for_filters(
     return violations
 
 
-def _can_wait(
+def _is_line_optional(
     violation: Violation,
     document: Document,
     state: ProjectState,

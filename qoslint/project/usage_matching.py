@@ -85,7 +85,7 @@ class _Match(NamedTuple):
 
     @property
     def score(self) -> tuple[int, bool, bool]:
-        """More workloads are better, then the cluster's name, then the assumed release name."""
+        """The sort key: the most workloads, then the cluster's name, then the assumed release."""
         return len(self.usages), self.has_environment_name, not self.setting.release
 
 

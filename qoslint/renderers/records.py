@@ -37,7 +37,7 @@ class ValuesLayer(NamedTuple):
     """Whether `text` was computed from the field at `line`, rather than read from `file`."""
     omitted: tuple[FieldPath, ...] = ()
     """The keys in the values that the deployer removes before Helm reads them, such as nulls."""
-    is_cut: bool = False
+    has_ignored_documents: bool = False
     """Whether the file has further YAML documents, which the deployer does not read."""
 
     @property

@@ -182,7 +182,10 @@ class Guards:
         return Amounts(current.request, limit), reason
 
     def _fit_utilization_target(self, wanted: Amounts) -> tuple[Amounts, str]:
-        """A first request turns the autoscaler on, which adds pods while usage is above target."""
+        """Size a new request so that the usage stays within the autoscaler's utilization target.
+
+        The request turns the autoscaler on, which then adds pods while the usage is above target.
+        """
         if not wanted.request:
             return wanted, ""
         targets = _iter_dependent_targets(self.evaluated, self.container, self.resource)

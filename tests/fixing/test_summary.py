@@ -78,7 +78,7 @@ def test_resized_request_is_not_also_held_back(resize, text, usage, note):
     changed, output = resize({"web.yaml": text}, {"shop/web": usage}, "--downsize")
     assert changed
     assert not list_held_back(output)
-    notes = re.findall(r"(?m)^\(1\) Differs from the formula, because .*", output)
+    notes = re.findall(r"(?m)^\(1\) Differs from the recommended size, because .*", output)
     assert [note in line for line in notes] == ([True] if note else [])
 
 

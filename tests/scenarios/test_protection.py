@@ -306,7 +306,7 @@ def test_advice_says_that_a_larger_daemon_set_displaces_a_pod(qoslint, repositor
     obstacle = "But Deployment shop/db, with 5000Mi of memory, would not fit on node a."
     assert obstacle in for_protection
     assert obstacle in for_guaranteed
-    assert "that it fits the nodes" in qoslint("check", "--select=QOS105").stdout
+    assert "whether that fits the nodes" in qoslint("check", "--select=QOS105").stdout
 
 
 def test_qos_class_cannot_be_set(qoslint, repository):

@@ -79,7 +79,7 @@ def _get_requested_grace(evaluated: EvaluatedWorkload) -> int:
 
 
 def _get_max_eviction_grace(kubelet: Kubelet) -> _AllowedGrace | None:
-    """Return None if the kubelet never evicts."""
+    """Return the longest grace period of an eviction, or None if the kubelet never evicts."""
     thresholds = kubelet.resources.thresholds
     if not thresholds:
         return None

@@ -53,7 +53,7 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
         help=advice,
         heading=heading,
         entry_text=entry,
-        meant_keys=unread.suggestions,
+        suggested_keys=unread.suggestions,
     )
 
 

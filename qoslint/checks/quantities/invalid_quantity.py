@@ -50,7 +50,7 @@ def _suggest_quantity(value: object) -> str:
 
 
 def _list_candidates(authored: AuthoredQuantity, suggestion: str) -> list[str]:
-    """Put the binary unit first where `8GB` or `1g` may stand for it."""
+    """Return the quantities to suggest. For `8GB` or `1g`, the binary unit comes first."""
     if not suggestion:
         return []
     is_decimal = authored.is_bytes and suggestion[-1] in "kMGTPE"

@@ -37,13 +37,12 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
         if quantity is not None and 0 < quantity.nanos < floor.nanos:
             ref = declared.ref(*authored.path, part=FieldPart.VALUE)
             limit = limits.get(authored.path)
+            candidates = _list_candidates(authored.value, limit, floor)
             yield Problem(
                 ref,
                 f"{authored.field} of {OBJECT} is {authored.value}, which "
                 f"{_describe_bytes(quantity)}.",
-                help=suggest_amounts(
-                    declared, authored, _list_candidates(authored.value, limit, floor)
-                ),
+                help=suggest_amounts(declared, authored, candidates, floor),
                 # With `cpu: 100Mi` in the same block, the two values are probably swapped.
                 edits=()
                 if authored.path[:-1] in swapped

@@ -151,10 +151,11 @@ class FileAccounts:
         inputs = [file for file in files if file in used]
         values = [file for file in inputs if "values" in posixpath.basename(file)]
         layers = chain.from_iterable(status.values_layers for status in self.batch.statuses)
-        cut = {layer.file for layer in layers if layer.is_cut}
-        single = [file for file in inputs if file in cut or file in self.layout.kustomization_files]
+        first_document_only = {layer.file for layer in layers if layer.has_ignored_documents}
+        first_document_only.update(self.layout.kustomization_files)
+        cut = [file for file in inputs if file in first_document_only]
         found = self.tree.search_texts("shadowed values", values, _format_key_advice)
-        found += self.tree.search_texts("shadowed document", single, format_shadowing_advice)
+        found += self.tree.search_texts("shadowed document", cut, format_shadowing_advice)
         return [file for file in found if not self._find_unused_role(file)]
 
     def _name_reason(self, file: str) -> GapCause:

@@ -186,7 +186,7 @@ class ResizePlanner:
         for proposal in proposals:
             by_query = {}
             for query in proposal.list_amounts():
-                sources = [source for source in found[query] if not _is_wide_addition(source)]
+                sources = [source for source in found[query] if not _is_parent_addition(source)]
                 reasons = [self._explain_uneditable(source.file) for source in sources]
                 if "" in reasons:
                     by_query[query] = sources[reasons.index("")]
@@ -238,7 +238,7 @@ def build_query(evaluated: EvaluatedWorkload, ref: FieldRef) -> LocationQuery:
     return LocationQuery(evaluated.workload.object.document, (*ref.object.root, *ref.path))
 
 
-def _is_wide_addition(source: SourceField) -> bool:
+def _is_parent_addition(source: SourceField) -> bool:
     """Return whether a new operation of a JSON patch would add a parent of `resources`.
 
     The operation would replace that parent, such as `spec.values`, once the base gains it.

@@ -13,7 +13,7 @@ from qoslint.core.fields import as_mapping, get_field, get_str
 from qoslint.core.findings import Location
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
-from qoslint.fixing.resizing.bounds import ProjectSizes
+from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.selectors import NewPatch, Selector, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
@@ -262,7 +262,7 @@ def _is_own_file(
 
 
 def _format_patch(query: LocationQuery, block: Json, selector: Selector) -> tuple[str, ...]:
-    """Format a JSON patch, or a merge patch if `add` would replace a parent that a base gains."""
+    """Format a JSON patch, or a merge patch if the parent of `resources` is missing."""
     has_parent = get_at_path(query.data, query.path[:-1]) is not None
     # A merge patch would replace a whole list of a custom resource.
     if not has_parent and all(isinstance(step, str) for step in query.path):

@@ -10,7 +10,8 @@ from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, Fact
 from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
 from qoslint.core.measurements import MeasuredRange, UsageResource
-from qoslint.fixing.resizing.bounds import OtherChange, ProjectSizes
+from qoslint.fixing.project_sizes import ProjectSizes
+from qoslint.fixing.resizing.bounds import OtherChange
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.snippets import Snippet
 from qoslint.project.state import ProjectState
@@ -101,7 +102,7 @@ def summarize_resizes(
                 _, reason = reasons.pop(subject, (None, ""))
                 note = _SHARED
                 if subject in applied:
-                    note = reason and f"Differs from the formula, because {reason}"
+                    note = reason and f"Differs from the recommended size, because {reason}"
                 changes.append(ResizedAmounts(evaluated, name, resource, old, new, usage, note))
     totals = {}
     for cluster in sorted({change.evaluated.cluster for change in changes}):

@@ -8,22 +8,18 @@ chart stops rendering, the resizes are halved until the cause is found.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import chain
-from typing import TypeAlias
 
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey, find_side_effects
 from qoslint.core.span import get_at_path
-from qoslint.fixing.resizing.bounds import ProjectSizes
+from qoslint.fixing.project_sizes import ProjectSizes, Readmit
 from qoslint.fixing.resizing.planning import Proposal, Resize, ResizePlanner
 from qoslint.k8s.api.pod import Resources
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceField, SourceFiles
 from qoslint.usage.sizing import get_amounts
-
-Readmit: TypeAlias = Callable[[Mapping[str, str]], ProjectSizes]
-"""A function that loads the project again with new texts for some files."""
 
 _LOGGER = logging.getLogger(__name__)
 _MAX_TRIALS = 40

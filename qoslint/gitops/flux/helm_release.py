@@ -382,7 +382,8 @@ def _prepend_values_files(release: ChartSpec, files: tuple[ValuesLayer, ...]) ->
     """Apply `valuesFiles`, which replace the chart's values.yaml unless it is listed first."""
     if not files:
         return release
-    if files[0].file == secure_join(release.directory, "values.yaml") and not files[0].is_cut:
+    is_defaults = files[0].file == secure_join(release.directory, "values.yaml")
+    if is_defaults and not files[0].has_ignored_documents:
         files = files[1:]
     else:
         release = release._replace(skip_default_values=True)

@@ -74,7 +74,7 @@ def split_layers(layers: Iterable[ValuesLayer]) -> list[ValuesLayer]:
 def keep_first_document(layer: ValuesLayer) -> ValuesLayer:
     """Return a layer as Flux and Fleet read it, with `Unmarshal` of sigs.k8s.io/yaml."""
     first, *ignored = split_layers([layer])
-    return first._replace(is_cut=bool(ignored))
+    return first._replace(has_ignored_documents=bool(ignored))
 
 
 @lru_cache(maxsize=256)  # The releases of a chart share their files.

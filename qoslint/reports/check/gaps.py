@@ -97,8 +97,7 @@ def describe_groups_verbosely(groups: Iterable[GapGroup]) -> list[GapEntry]:
         text = _describe_group(group)
         if len(group.gaps) == 1 and group.gaps[0].needs_message:
             text += f": {group.gaps[0].message}"
-        remedy = group.verbose_remedy or group.remedy
-        entries.append(GapEntry(sanitize_text(text), escape_hidden(remedy)))
+        entries.append(GapEntry(sanitize_text(text), escape_hidden(group.verbose_remedy)))
     return entries
 
 

@@ -196,9 +196,9 @@ def _serialize_proposal(
     after, workload = proposal.after.effective, evaluated.workload
     features = before.namespace_scope.scope.features
     remaining = () if after is None else find_guaranteed_obstacles(after.pod, features)
-    obstacle = find_harm(evaluated, proposal.after, cluster) if proposal.works else None
+    harm = find_harm(evaluated, proposal.after, cluster) if proposal.works else None
     cost = None
-    if after is not None and proposal.works and not (proposal.placeholders or obstacle):
+    if after is not None and proposal.works and not (proposal.placeholders or harm):
         cost = serialize_cost(before.pod, after.pod, workload.replicas, features)
     return {
         **serialize_edit_set(proposal.edits, proposal.placeholders, workload),
@@ -209,7 +209,7 @@ def _serialize_proposal(
             {"container": _get_container_name(obstacle), "resource": obstacle.resource}
             for obstacle in islice(remaining, _MAX_LISTED)
         ],
-        "obstacle": obstacle,
+        "obstacle": harm,
         "cost": cost,
     }
 

@@ -146,11 +146,13 @@ COVERAGE = Coverage(
             gaps=tuple(Gap(GapCause.TEMPLATE, file, file) for file in ("a.yaml", HOSTILE_FILE)),
             wording="template",
             remedy="Render it.",
+            verbose_remedy="Render it.",
         ),
         GapGroup(
             gaps=(Gap(GapCause.UNKNOWN_CLASS, "Deployment shop/api"),),
             wording="QoS class unknown",
             remedy="Explain it.",
+            verbose_remedy="Explain it.",
         ),
     ),
 )

@@ -6,6 +6,7 @@ import tarfile
 
 import pytest
 
+from qoslint.gate.files import ChangedFiles
 from tests.scenarios.builders import make_limit_range
 
 slow = pytest.mark.slow
@@ -250,6 +251,12 @@ def test_a_routine_edit_to_the_same_target_is_not_the_cause(history, files, caus
     file, _, new_text = cause
     assert finding["edit"]["file"] == file
     assert new_text in read_line(history, finding["edit"])
+
+
+def test_the_tag_of_a_flux_source_is_not_a_routine_edit():
+    old = "image:\n  tag: v1\n\n\n\nref:\n  tag: v1\n"
+    files = ChangedFiles(["a.yaml"], {"a.yaml": old}.get, {"a.yaml": old.replace("v1", "v2")}.get)
+    assert [edit.is_version_bump for edit in files.index_edits("a.yaml").edits] == [True, False]
 
 
 def test_removed_requests_give_one_finding_beside_the_deletion(history):

@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from qoslint.core.fields import get_str
-from qoslint.core.span import FieldPath, walk_fields
+from qoslint.core.span import FieldPath, list_path_prefixes, walk_fields
 from qoslint.renderers.helm.charts import ChartTree
 from qoslint.renderers.helm.resource_settings import split_words
 from qoslint.renderers.helm.sourcemap.sentinel_renders import SentinelRender
@@ -39,8 +39,8 @@ class ContainerIndex:
             for words, container in _iter_containers(sentinel_render.templates.values()):
                 for token in find_tokens(container) & sentinel_render.sentinels.keys():
                     key = sentinel_render.sentinels[token].key
-                    for end in range(len(key)):
-                        self._by_key[key[: end + 1]].append(words)
+                    for prefix in list_path_prefixes(key):
+                        self._by_key[prefix].append(words)
 
     def is_misdirected(self, key: FieldPath, destination: FieldPath) -> bool:
         """Return whether `key` names a container, and `destination` sizes a different one."""

@@ -36,7 +36,8 @@ def describe_guaranteed_edits(
     if not proposal["works"]:
         yield f"  {_describe_failure(pod, proposal)}"
     elif proposal["obstacle"]:
-        yield f"  But {proposal['obstacle']}."
+        condition = "with a trial value, " if has_placeholder(proposal) else ""
+        yield f"  But {condition}{proposal['obstacle']}."
     yield from describe_cost(pod, proposal["cost"], verbose)
     if verbose and proposal["works"]:
         yield from dict.fromkeys(_describe_default_limits(pod, proposal))

@@ -1,0 +1,154 @@
+"""The pods and documents of a project, which are compared before and after each fix."""
+
+from __future__ import annotations
+
+import posixpath
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from itertools import product
+from typing import TypeAlias
+
+from qoslint.analysis.quotas import count_pods
+from qoslint.analysis.side_effects import ClusterSizes
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.core.findings import OBJECT
+from qoslint.core.measurements import UsageResource
+from qoslint.diff.upgrades import count_replicas
+from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.discovery.targets import TargetStatus
+from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.gitops.releases.file_names import FLEET_FILES
+from qoslint.k8s.api.pod_resources import pod_requests
+from qoslint.project.state import ProjectState
+from qoslint.renderers.parsing import get_kind
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.target import RenderTarget
+from qoslint.rendering.field_sources import get_document_target
+from qoslint.source.document import Document
+from qoslint.source.paths import is_under_any
+from qoslint.usage.sizing import (
+    get_amount,
+)
+
+VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
+"""Kinds that pass values and patches on to other objects, and so change along with them."""
+
+
+class ProjectSizes(ClusterSizes):
+    """The workloads and documents of all clusters: an edit reaches beyond --cluster."""
+
+    def __init__(self, state: ProjectState) -> None:
+        """Index the workloads."""
+        super().__init__(state.with_cluster("").clusters)
+        self.documents = state.documents
+        self.snapshots = state.config.snapshots
+        self.tool_files = state.discovery.guessed_routes
+        """By route, the file of a tool that sets values which qoslint does not see."""
+        self._chart_defaults = {document.source.id for document in state.chart_defaults}
+        self._failures = state.discovery.invalid
+        self._targets = state.discovery.plan.targets
+        self.copies = dict(self._iter_copies(state.discovery.plan.graph))
+        """For each document that only repeats a deployed workload, the deployed document."""
+
+    def explain_absence(self, old: EvaluatedWorkload) -> str:
+        """Name the failure of the workload's target, which may be in another workload's file."""
+        source = old.workload.object.document.source
+        for failure in self._failures:
+            rendered = failure.source.rendered
+            if rendered and source.rendered and rendered.target == source.rendered.target:
+                message = failure.message.replace(OBJECT, rendered.target)
+                file = failure.file or failure.source.name or failure.source.path
+                return f"{file} would no longer render with these amounts ({message})"
+        return super().explain_absence(old)
+
+    def sum_requests(self, name: str, resource: UsageResource) -> int:
+        """Return the bytes or millicores that all replicas in the named cluster request."""
+        total = 0
+        for cluster in self.clusters:
+            if cluster.cluster.name != name:
+                continue
+            for evaluated in cluster.workloads:
+                if (effective := evaluated.effective) and effective.admitted is not False:
+                    request = get_amount(pod_requests(effective.pod, effective.features), resource)
+                    if evaluated.scalers:
+                        total += request * (count_replicas(evaluated) or 0)
+                    else:
+                        total += request * count_pods(evaluated, effective.pod, cluster)
+        return total
+
+    def _iter_copies(self, graph: DeploymentGraph) -> Iterator[tuple[Document, Document]]:
+        for item in self.clusters:
+            for copy, original in item.cluster.originals.items():
+                yield copy.document, original.document
+        by_name = defaultdict(list)
+        for evaluated in self.workloads.values():
+            by_name[evaluated.workload.object.kind, evaluated.workload.name].append(evaluated)
+        for namesakes in by_name.values():
+            standalone = [item for item in namesakes if not _get_deployer(item)]
+            for parent, deployed in product(standalone, filter(_get_deployer, namesakes)):
+                if _is_copy_in_parent(parent, deployed, graph):
+                    yield parent.workload.object.document, deployed.workload.object.document
+
+    def carries_values(self, document: Document) -> bool:
+        """Return whether a document is an input whose effect shows in the rendered objects."""
+        source = document.source
+        is_bundle = posixpath.basename(source.path) in FLEET_FILES and not source.rendered
+        is_defaults = source.id in self._chart_defaults
+        return is_bundle or is_defaults or get_kind(document.data) in VALUE_CARRIERS
+
+    def iter_siblings(self, target: RenderTarget) -> Iterator[TargetStatus]:
+        """Yield the other targets that the same GitOps object declares, even those that failed."""
+        for other in self._targets:
+            is_same = other.definition is not None and other.definition.id == target.id
+            if other.declared_by == target.declared_by and not is_same:
+                yield other
+
+    def is_shared(self, file: str, target: RenderTarget) -> bool:
+        """Return whether another target of the same kind reads a file, even one that failed."""
+        own = {target.id}
+        for pair in self.copies.items():
+            if target.id in (ids := set(map(get_target_id, pair))):
+                own |= ids
+        for other in self._targets:
+            reader = other.definition
+            if file not in other.inputs or (reader and reader.id in own):
+                continue
+            # The inputs of an unresolved target are the values of a chart.
+            if isinstance(target.spec, type(reader.spec) if reader else ChartSpec):
+                return True
+        return False
+
+
+Readmit: TypeAlias = Callable[[Mapping[str, str]], ProjectSizes]
+"""A function that loads the project again with new texts for some files."""
+
+
+def _get_deployer(evaluated: EvaluatedWorkload) -> str:
+    target = get_document_target(evaluated.workload.object.document)
+    return target.deployer if target else ""
+
+
+def _is_copy_in_parent(
+    candidate: EvaluatedWorkload, deployed: EvaluatedWorkload, graph: DeploymentGraph
+) -> bool:
+    """Return whether a kustomization only lists the subdirectory from which GitOps deploys a pod.
+
+    With a cluster, variant or namespace of its own, the kustomization is another environment.
+    """
+    copy, original = candidate.workload.object, deployed.workload.object
+    parent, child = get_document_target(copy.document), get_document_target(original.document)
+    if not (parent and child and isinstance(parent.spec, Overlay)):
+        return False
+    is_unused = graph.is_unreached(copy.route) and not graph.variants.find(copy.route)
+    return (
+        (is_unused or candidate.cluster == deployed.cluster)
+        and is_under_any([parent.directory or "."], child.directory)
+        and copy.namespace in (None, deployed.namespace)
+        and candidate.workload.pod_spec == deployed.workload.pod_spec
+    )
+
+
+def get_target_id(document: Document) -> str:
+    """Return the id of the target that rendered a document, or "" for a plain manifest."""
+    target = get_document_target(document)
+    return target.id if target else ""

@@ -19,14 +19,17 @@ def run() -> None:
 
 
 def _is_plain_hook(arguments: list[str]) -> bool:
-    """Return whether it is the Git hook, with no option that could make another file relevant."""
+    """Return whether this is the Git hook, without options that make other files relevant."""
     flags = set(arguments[1:])
     is_hook = arguments[:1] == ["check"] and "--staged" in flags
     return is_hook and flags <= _HOOK_FLAGS and os.name == "posix"
 
 
 def _report_irrelevant_commit() -> bool:
-    """Say so if no staged file affects pods. That needs none of the imports of a check."""
+    """Return whether no staged file affects pods, and print a message in that case.
+
+    Such a commit ends here, before the slow imports of a check.
+    """
     from pathlib import Path
 
     from qoslint.core.errors import QoslintError

@@ -147,7 +147,7 @@ def find_unschedulable(cluster: EvaluatedCluster) -> Iterator[UnschedulableWorkl
 
 
 def _needs_node(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
-    """Return whether it is a problem that no profile accepts the workload."""
+    """Return whether the workload must fit on one of the declared node profiles."""
     return (
         cluster.cluster.is_environment
         and evaluated.workload.object.kind != DAEMON_SET

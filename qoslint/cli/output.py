@@ -159,7 +159,6 @@ def write_output(text: str, file: str = "-") -> None:
 
 
 def _write_atomically(file: str, content: bytes) -> None:
-
     target = Path(file)
     if escapes_repository(target):
         raise UsageError(f"cannot write {file!r}: a symbolic link points outside the repository")

@@ -66,7 +66,6 @@ def _load_example_config(project: ProjectInputs, plugins: PluginRegistry) -> Con
 
 
 def _check_change_example(example: RuleExample, plugins: PluginRegistry) -> Report:
-
     names = (ComparedRevision("the base revision", None), WORK_TREE)
     with (
         _create_temp_project(example.get_revision_files(BEFORE_DIR)) as base,

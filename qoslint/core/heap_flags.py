@@ -73,7 +73,7 @@ def parse_heap_limits(name: str, text: str) -> Iterator[HeapLimit]:
 
 
 def read_heap_settings(config_map: Fields) -> dict[str, str]:
-    """Return what each entry of a ConfigMap says about the heap, which is "" for most.
+    """Return the heap settings in each entry of a ConfigMap, or "" for an entry without any.
 
     An entry that suggests a JVM, but states no certain size, gives "java".
     """

@@ -502,7 +502,11 @@ class _History:
                 self._satisfied.pop((cluster, item.kind, item.name), None)
 
     def find_predecessor(self, after: Reference) -> Reference | None:
-        """Return the same reference, another to the same removed name, or the one it replaces."""
+        """Return the reference in the base revision that corresponds to `after`, if any.
+
+        This is the same user's reference to the same name, or else any reference to that name
+        if the change removed its provider, or else a reference that the user no longer has.
+        """
         cluster, user = self._find_base_names(after)
         own = self._by_user[cluster, after.kind, user]
         if same := own.get(after.name) or self._satisfied.get((cluster, after.kind, after.name)):

@@ -213,7 +213,7 @@ def _group_equal(containers: Iterable[Container]) -> Iterable[Sequence[Container
 
 
 def _identify_change(pair: _Pair) -> Hashable:
-    """Return what is equal for containers that share an entry. A renamed one has its own."""
+    """Return the key that groups containers into one entry. A renamed container has its own."""
     old, new = pair
     former_name = old.name if (old.name, old.type) != (new.name, new.type) else None
     return former_name, _format_resources(old.resources), _format_resources(new.resources)

@@ -72,7 +72,7 @@ def group_violations(items: Iterable[Violation]) -> ViolationGroups:
 
 
 def _identify_subject(item: Violation) -> tuple[str, object]:
-    """Return what keeps violations apart, even if they have the same location and message."""
+    """Return the key that separates violations with the same location and message."""
     code = item.rule.page.code
     if item.is_separate:
         return code, item.ref

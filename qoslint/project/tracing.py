@@ -146,7 +146,7 @@ def list_shown_violations(groups: ViolationGroups) -> list[Violation]:
 
 
 def _identify_entry(group: Sequence[Violation]) -> object:
-    """Return what the findings of one entry in a list share: a release, or else a line."""
+    """Return the key of an entry in a list of findings: its release, or else its line."""
     evaluated = group[0].affected.evaluated
     if evaluated and evaluated.workload.object.is_chart_output:
         return evaluated.workload.object.target

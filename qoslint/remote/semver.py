@@ -74,7 +74,10 @@ def is_version_in_range(version: str, ranges: str) -> bool | None:
 
 
 def is_range(revision: str) -> bool:
-    """Return whether it is a valid range, but no version (Argo CD's util/versions IsConstraint)."""
+    """Return whether `revision` is a valid range and not a single version.
+
+    Mirrors Argo CD's `util/versions` IsConstraint.
+    """
     is_valid = is_version_in_range("0.0.0", revision) is not None
     return is_valid and not _LOOSE_VERSION.fullmatch(revision)
 

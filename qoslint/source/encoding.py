@@ -24,7 +24,7 @@ class NotTextError(Exception):
 
 
 def identify_stand_in(content: bytes) -> SkipReason | None:
-    """Return what the content is if a Git filter has yet to replace it with the real one."""
+    """Return the reason to skip git-crypt ciphertext or an LFS pointer, or else None."""
     if content.startswith(_GIT_CRYPT_HEADER):
         return SkipReason.GIT_CRYPT
     return SkipReason.LFS if content.startswith(_LFS_HEADER) else None

@@ -224,7 +224,7 @@ class Guards:
         return evidence.gap
 
     def _explain_narrow_scope(self) -> str:
-        """Say why the usage may not be that of all the clusters that run the workload."""
+        """Explain why the usage may not cover every cluster that runs the workload."""
         rendered = self.evaluated.workload.object.document.source.rendered
         if rendered and rendered.fleet_reason:
             return rendered.fleet_reason

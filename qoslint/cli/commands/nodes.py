@@ -98,7 +98,6 @@ def _parse_preset_names(arguments: Sequence[str], presets: Presets) -> list[str]
 
 
 def _print_imported_profiles(files: tuple[str, ...], output: Output) -> None:
-
     imported = read_kubectl_nodes(files)
     if output.format == "json":
         version = {"kubernetes": imported.kubernetes} if imported.kubernetes else {}

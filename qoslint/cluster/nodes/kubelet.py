@@ -169,7 +169,6 @@ def build_kubelet(node: NodeProfile, features: Features) -> Kubelet:
 
 
 def _build_capacity(node: NodeProfile) -> NodeCapacity:
-
     sizes = {
         name: quantity.value()
         for name, quantity in chain(node.capacity.items(), node.disks.items())

@@ -86,7 +86,7 @@ def _build_workload_gap(
 
 
 def _find_pod_remedy(item: EvaluatedWorkload) -> str:
-    """Return what makes an unknown pod known, or "" if only `explain` can tell."""
+    """Return advice on how to resolve an unknown pod, or "" if only `explain` has any."""
     for_operator = [gap.remedy for gap in item.workload.gaps]
     if not all(for_operator):
         for_operator = []

@@ -57,7 +57,7 @@ def _parse_address(address: str) -> ipaddress.IPv4Address | ipaddress.IPv6Addres
 
 
 def _is_local_address(address: str) -> bool:
-    """Return whether it reaches this machine or its link, where a cloud's metadata service is."""
+    """Return whether the address is local or link-local, like a cloud's metadata service."""
     parsed = _parse_address(address)
     return parsed.is_loopback or parsed.is_link_local or parsed.is_unspecified
 

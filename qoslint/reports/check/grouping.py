@@ -159,7 +159,7 @@ def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[ReportI
 
 
 def _identify_problem(finding: Finding) -> Hashable:
-    """Return what is equal for findings that differ only in their objects and places."""
+    """Return the key shared by findings that differ only in their objects and locations."""
     wording = _get_wording(finding)
     return _identify_list(finding), wording.entry_text or wording.template, wording.advice
 

@@ -86,7 +86,7 @@ def _build_blocks(document: SimulationDocument, verbosity: int) -> Iterator[Cell
 
 
 def _describe_selection(document: SimulationDocument) -> Iterator[Cell]:
-    """Say which node was chosen, and if it has only some of the pods, or too many."""
+    """Describe the chosen node, and whether it has only some of the pods, or too many."""
     population, count = document["population"], len(document["pods"])
     if others := document["otherClusters"]:
         yield f"In cluster {document['cluster']}. Pass --cluster for {join_truncated(others)}."

@@ -26,7 +26,7 @@ _MAX_TRIPWIRE_BUILDS = 10
 
 
 def is_reportable(patch: Patch) -> bool:
-    """Return whether it is a finding if a patch selects nothing."""
+    """Return whether the patch is reported when its target matches no object."""
     is_editable = patch.owner is None or not is_mounted(patch.owner.source.path)
     return patch.target is not None and patch.has_setting and is_editable
 

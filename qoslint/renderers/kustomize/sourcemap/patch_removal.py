@@ -41,7 +41,7 @@ class RemovablePatch(NamedTuple):
     """The built objects that it selects. If there are none, it may have selected any."""
 
     def may_select(self, objects: Set[ResourceId]) -> bool:
-        """Return whether it may select one of the objects. An empty set stands for any."""
+        """Return whether the patch may select one of `objects`. An empty set means any object."""
         return not self.objects or not objects or not self.objects.isdisjoint(objects)
 
 

@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property
+from functools import cached_property
 from itertools import chain
 from typing import NamedTuple
 
@@ -39,7 +39,7 @@ from qoslint.diff.matching import ClusterPair, pair_workloads
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.gitops.flux.references import FILE_SOURCE_KINDS, FluxSourceRef
-from qoslint.gitops.flux.variable_uses import iter_variable_uses
+from qoslint.gitops.flux.variable_uses import iter_variable_uses, read_unsubstituted
 from qoslint.gitops.objects import (
     SECRET_GENERATORS,
     GitOpsObject,
@@ -48,8 +48,7 @@ from qoslint.gitops.objects import (
     get_values_key,
 )
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
-from qoslint.renderers.kustomize.documents import split_build_output
-from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route, parse_if_text
+from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route
 from qoslint.source.paths import PathSet
 
 PATH = "path"
@@ -336,14 +335,11 @@ class ReferenceReader:
     def _iter_variable_references(self) -> Iterator[Reference]:
         plan = self.discovery.plan
         targets = {item.definition.id: item.definition for item in plan.targets if item.definition}
-        split = cache(lambda text: [item.text for item in split_build_output(text)])
         for document in self.discovery.documents:
-            source = document.source
-            if source.rendered is None or "${" not in source.rendered.unsubstituted:
+            source, data = document.source, read_unsubstituted(document)
+            if data is None:
                 continue
-            # A value can contain a document separator, and so add documents.
-            text = "".join(split(source.rendered.unsubstituted)[document.number :][:1])
-            data, target = parse_if_text(text) if "${" in text else None, targets[source.id]
+            target = targets[source.id]
             title = GitOpsObject(document, as_mapping(data), ()).title
             # Several Kustomizations may deploy one manifest, each under another name.
             label = target.name if "${" in title else truncate_label(title)

@@ -26,9 +26,7 @@ from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import Document
 from qoslint.source.paths import is_under_any
-from qoslint.usage.sizing import (
-    get_amount,
-)
+from qoslint.usage.sizing import get_amount
 
 VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
 """Kinds that pass values and patches on to other objects, and so change along with them."""

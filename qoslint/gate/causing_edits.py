@@ -15,7 +15,6 @@ that replaces it, or beside its deletion.
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property, partial
 from itertools import chain, islice
@@ -39,6 +38,7 @@ from qoslint.engine.kinds import Extent
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions, locate_in_revision
 from qoslint.gate.files import LineEdit, split_words
+from qoslint.gitops.flux.variable_uses import list_variable_names
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
@@ -56,7 +56,6 @@ _SELECTING_FIELDS = {
     CauseKind.RUNTIME_CLASS: "runtimeClassName",
 }
 """The field of a pod through which a context object acts, if it has one."""
-_VARIABLE = re.compile(r"\$\{(\w+)")
 _SCALING_FIELDS = frozenset({"replicas", "minReplicas", "maxReplicas", "parallelism"})
 
 
@@ -237,14 +236,14 @@ class EditFinder:
     def _collect_clues(self, location: Location, violations: Sequence[Violation]) -> _Clues:
         line = self._read_line(location)
         words = {*split_words(line), posixpath.basename(location.file)}
-        variables = set(_VARIABLE.findall(line))
+        variables = set(list_variable_names(line))
         files, targets = [location.file], []
         is_failure = False
         for violation in violations:
             words |= _list_key_words(violation.ref.path)
             words.update(step for step in violation.ref.path if isinstance(step, str))
             for related in violation.related[:_MAX_FIELDS]:
-                variables.update(_VARIABLE.findall(self._read_line(related.location)))
+                variables.update(list_variable_names(self._read_line(related.location)))
             for obj in _list_objects(violation):
                 if document := _get_document(obj, self._head):
                     targets.append(name_target(document))

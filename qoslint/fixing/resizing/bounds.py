@@ -22,12 +22,7 @@ from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.source.document import Document
 from qoslint.usage.guards import MEMORY_TARGET_FIXES, Amounts, describe_memory_target, is_autoscaled
-from qoslint.usage.sizing import (
-    SIZED_RESOURCES,
-    MeasuredRequest,
-    get_amounts,
-    iter_resources,
-)
+from qoslint.usage.sizing import SIZED_RESOURCES, MeasuredRequest, get_amounts, iter_resources
 
 _PROGRAM_INPUTS = frozenset({"command", "args", "env"})
 

@@ -11,6 +11,7 @@ from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field, get_str
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.doubts import OTHER_REVISION, UNKNOWN_INPUT
+from qoslint.gitops.flux.variable_uses import read_unsubstituted
 from qoslint.gitops.handles import ObjectHandle
 from qoslint.gitops.objects import (
     GitOpsObject,
@@ -27,11 +28,10 @@ from qoslint.gitops.repository import (
     report_revision_mismatch,
 )
 from qoslint.remote.references import build_flux_source, find_flux_ref_field
-from qoslint.renderers.kustomize.documents import split_build_output
 from qoslint.renderers.kustomize.inputs import KustomizationLoader
 from qoslint.renderers.secrets import is_encrypted_value, read_data_entries
 from qoslint.renderers.target import UnresolvedTarget
-from qoslint.source.document import LocationQuery, try_load_yaml
+from qoslint.source.document import LocationQuery
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, strip_credentials
 
@@ -227,7 +227,8 @@ def require_strings(obj: GitOpsObject, *path: str, user: GitOpsObject) -> None:
         if isinstance(value, bool) and f"{key}: {value}".lower() not in obj.document.text.lower():
             continue
         message = f"the API server rejects {obj.title}, because `{key}` is not a string"
-        if _is_substituted(obj, (*path, key)):
+        written = get_at_path(read_unsubstituted(obj.document), (*obj.root, *path, key))
+        if isinstance(written, str):
             advice = "Kustomize drops the quotes around a variable, so put them in its value"
             error = obj.build_unresolved(f"{message}. {advice}", *path, key)
         else:
@@ -235,13 +236,3 @@ def require_strings(obj: GitOpsObject, *path: str, user: GitOpsObject) -> None:
             error = obj.build_error(f"{message}. {advice}", *path, key)
         parent_file = "" if error.file == user.file else user.file
         raise UnresolvedTargetError(replace(error, name=user.title, parent_file=parent_file))
-
-
-def _is_substituted(obj: GitOpsObject, path: FieldPath) -> bool:
-    """Return whether a field that is not a string was one before `postBuild`."""
-    rendered = obj.document.source.rendered
-    documents = list(split_build_output(rendered.unsubstituted)) if rendered else []
-    if obj.document.number >= len(documents):
-        return False
-    data = try_load_yaml(documents[obj.document.number].text)
-    return isinstance(get_at_path(data, (*obj.root, *path)), str)

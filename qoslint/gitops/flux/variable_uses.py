@@ -13,13 +13,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping, iter_children
 from qoslint.core.span import FieldPath
 from qoslint.gitops.flux.substitution import is_substitution_disabled
+from qoslint.renderers.kustomize.documents import split_build_output
 from qoslint.renderers.target import RenderTarget
-from qoslint.source.document import parse_if_text
+from qoslint.source.document import Document, parse_if_text
 
 _EXPRESSION = re.compile(r"(?<!\$)\$\{(?P<name>\w++)(?P<default>=|:[-=?+])?[^}\n]{0,999}\}")
 _RESOURCE_LISTS = frozenset(
@@ -50,6 +52,26 @@ class VariableUse(NamedTuple):
     """Whether Flux substitutes a value or a default, or has a source that is not in Git."""
     is_assumed: bool
     """Whether only a source that is not in Git can supply it."""
+
+
+def list_variable_names(text: str) -> list[str]:
+    """Return the variables that a text reads. `$${NAME}` is an escape, and reads none."""
+    return [match["name"] for match in _EXPRESSION.finditer(text)]
+
+
+def read_unsubstituted(document: Document) -> object:
+    """Return the data of a document before `postBuild`, or None if it has no variables."""
+    rendered = document.source.rendered
+    if rendered is None or "${" not in rendered.unsubstituted:
+        return None
+    # A value can contain a document separator, and so add documents.
+    text = "".join(_split_texts(rendered.unsubstituted)[document.number :][:1])
+    return parse_if_text(text) if "${" in text else None
+
+
+@lru_cache(maxsize=16)  # The documents of a build are read one after another.
+def _split_texts(output: str) -> tuple[str, ...]:
+    return tuple(item.text for item in split_build_output(output))
 
 
 def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableUse]:

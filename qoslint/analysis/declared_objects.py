@@ -38,7 +38,16 @@ from qoslint.cluster.manifests.quantities import (
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.core.fields import as_mapping, get_field, iter_children
-from qoslint.core.findings import OBJECT, FieldPart, FieldRef, ObjectId, Problem, RelatedField
+from qoslint.core.findings import (
+    OBJECT,
+    FieldPart,
+    FieldRef,
+    LossKind,
+    LostValues,
+    ObjectId,
+    Problem,
+    RelatedField,
+)
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.k8s.api.admission_outcome import AdmissionStage
@@ -80,6 +89,8 @@ class DeclaredObject:
     kind: WorkloadKind | None = None
     unused_defaults: tuple[AuthoredQuantity, ...] = ()
     """The pairs of a request and a lower limit in a chart's defaults that no pod gets."""
+    repeated_key: tuple[FieldPath, LostValues] | None = None
+    """For a target, a key that its values or a patch have twice, with what that discards."""
 
     @property
     def is_unread_values(self) -> bool:
@@ -253,6 +264,14 @@ def iter_declared_defaults(
         if unused:
             obj = _build_values_object(document)
             yield DeclaredObject(obj, is_values=True, unused_defaults=tuple(unused))
+
+
+def build_repeated_key_subject(
+    document: Document, path: FieldPath, discarded: Iterable[tuple[FieldPath, str]]
+) -> DeclaredObject:
+    """Wrap a repeated key in the values or patches of the target that `document` stands for."""
+    lost = LostValues(LossKind.UNKNOWN_FIELD, frozenset(discarded))
+    return DeclaredObject(_build_values_object(document), is_values=True, repeated_key=(path, lost))
 
 
 def _identify_amounts(pair: tuple[AuthoredQuantity, AuthoredQuantity]) -> Hashable:

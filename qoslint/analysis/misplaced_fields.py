@@ -22,12 +22,13 @@ from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.stray_settings import StraySetting, find_stray_settings, is_setting
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, iter_children
+from qoslint.core.findings import LossKind, LostValues
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.core.text import join_truncated
 from qoslint.gitops.known_fields import iter_misspelled_fields
-from qoslint.renderers.parsing import has_setting
+from qoslint.renderers.parsing import select_settings
 from qoslint.source.document import parse_if_text
-from qoslint.source.locations import find_overridden_keys
+from qoslint.source.locations import find_repeated_keys
 
 _RESOURCES = "resources"
 _PRIORITY = "priorityClassName"
@@ -85,14 +86,19 @@ def find_misplaced_fields(declared: DeclaredObject) -> Iterator[MisplacedField]:
         yield from _find_replaced_fields(as_mapping(obj.data.get("spec")))
 
 
-def find_duplicate_fields(obj: KubeObject) -> Iterator[FieldPath]:
+def find_duplicate_fields(obj: KubeObject) -> Iterator[tuple[FieldPath, LostValues]]:
     """Yield the keys that discard resources or a priority, by repeating in the same mapping."""
     root = obj.id.root
-    for path, entries in find_overridden_keys(obj.document).items():
+    for key in find_repeated_keys(obj.document):
         # At the top level, the usual cause is a missing `---`, which is listed as such.
-        has_settings = len(path) > 1 and has_setting(entries)
-        if path[: len(root)] == root and (path[-1] in _FIELDS.values() or has_settings):
-            yield path[len(root) :]
+        if key.path[: len(root)] != root or len(key.path) == 1:
+            continue
+        discarded = key.list_discarded()
+        if key.path[-1] not in _FIELDS.values():
+            discarded = select_settings(discarded)
+        if discarded:
+            values = frozenset((path[len(root) :], value) for path, value in discarded)
+            yield key.path[len(root) :], LostValues(LossKind.UNKNOWN_FIELD, values)
 
 
 def _find_operator_blocks(declared: DeclaredObject) -> Iterator[FieldPath]:

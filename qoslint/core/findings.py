@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from enum import IntEnum, StrEnum
+from enum import Enum, IntEnum, StrEnum, auto
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.doubts import Doubts
@@ -115,6 +115,33 @@ class SuggestedSize:
     """False if a guard kept both amounts as they are."""
 
 
+class LossKind(Enum):
+    """Why a container does not get a setting that Git has."""
+
+    UNKNOWN_FIELD = auto()
+    """The object has no such field, or a repeated key discards the setting."""
+    FREE_FORM_FIELD = auto()
+    """It is misplaced in labels, annotations or a custom resource, where a tool may read it."""
+    UNREAD_VALUE = auto()
+    """No template reads the Helm value."""
+    OTHER_BRANCH = auto()
+    """A template reads the Helm value, but under a condition that the release does not meet."""
+    DROPPED = auto()
+    """A patch that writes no setting removes it."""
+    MISDIRECTED = auto()
+    """Another container gets it."""
+    DISPLACED = auto()
+    """The container gets its value from elsewhere, as when another file is selected."""
+
+
+class LostValues(NamedTuple):
+    """The settings that a problem is about, which Git has but their container does not get."""
+
+    kind: LossKind
+    values: frozenset[tuple[FieldPath, str]]
+    """The path and the text of each. A path starts at the object, or at the Helm values."""
+
+
 @dataclass(frozen=True, slots=True)
 class Problem:
     """The output of a check: a one-sentence message, which may use `OBJECT`, at a field."""
@@ -158,6 +185,10 @@ class BuiltinProblem(Problem):
     """Whether a node preset causes it, so that the repository has no line to edit."""
     suggested_keys: tuple[FieldPath, ...] = ()
     """For a Helm value without effect, the keys that it is probably meant for."""
+    lost: LostValues | None = None
+    """What is lost, if a change that causes the problem may fail."""
+    consequence: str = ""
+    """A detail with `OBJECT` for another finding, if that one names the cause of this problem."""
 
     @classmethod
     def from_problem(cls, problem: Problem) -> BuiltinProblem:

@@ -56,7 +56,7 @@ class GapCause(StrEnum):
         "file",
         "Add it to `resources` and check again for rejected pods" + OR_EXCLUDE,
     )
-    SHADOWED = "pod settings under a repeated key or after `---`", "file"
+    SHADOWED = "pod settings after a `---`, where they are ignored", "file"
     JOINED = (
         "objects without `---` between them",
         "file",

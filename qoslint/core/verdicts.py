@@ -9,6 +9,9 @@ overlays/prod does not build, and that its Application follows a tag:
 
 In a full run that is a warning, because the tag may build. If the overlay built at the base of a
 change, the gate adds the history BROKEN, and the same failure is an error.
+
+A setting that its container does not get is a warning in a full run. In a change, the gate adds a
+`Loss` to the evidence, which can make it an error.
 """
 
 from __future__ import annotations
@@ -18,7 +21,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
-from qoslint.core.findings import Severity
+from qoslint.core.findings import LossKind, Severity
 from qoslint.core.serialization import register_types
 
 
@@ -99,6 +102,16 @@ class History(Enum):
     """GitOps leaves the application out, and the change deletes some of its files."""
 
 
+class Loss(NamedTuple):
+    """What a change does to a setting that Git has, but that its container does not get."""
+
+    kind: LossKind
+    is_written: bool
+    """Whether the change adds or edits the setting, or what discards it. A move does not count."""
+    is_taken_away: bool
+    """Whether a container that still exists had the setting at the base revision."""
+
+
 class Evidence(NamedTuple):
     """All that a verdict depends on."""
 
@@ -112,6 +125,7 @@ class Evidence(NamedTuple):
     history: History = History.UNCHANGED
     base_doubts: Doubts = ()
     """The doubts that the target had at the base revision."""
+    loss: Loss | None = None
 
     def add_doubts(self, *doubts: Doubt) -> Evidence:
         """Return the evidence with further doubts."""
@@ -160,6 +174,23 @@ _MAXIMUMS: Mapping[DeploymentStatus, _Row] = {
     _Status.STANDALONE:  _Row(_ERROR,   _WARNING, _ERROR,  _WARNING, _LISTED, _ERROR,   _WARNING),
 }  # fmt: skip
 
+
+class _LossRow(NamedTuple):
+    written: Severity
+    taken_away: Severity
+
+
+_LOSSES: Mapping[LossKind, _LossRow] = {
+    #                                  written   taken away
+    LossKind.UNKNOWN_FIELD:   _LossRow(_ERROR,   _ERROR),
+    LossKind.FREE_FORM_FIELD: _LossRow(_WARNING, _ERROR),
+    LossKind.UNREAD_VALUE:    _LossRow(_ERROR,   _ERROR),
+    LossKind.OTHER_BRANCH:    _LossRow(_ERROR,   _WARNING),
+    LossKind.DROPPED:         _LossRow(_ERROR,   _ERROR),
+    LossKind.MISDIRECTED:     _LossRow(_ERROR,   _ERROR),
+    LossKind.DISPLACED:       _LossRow(_WARNING, _WARNING),
+}  # fmt: skip
+
 _REASONS = {
     DeploymentStatus.IGNORED: "it is a sample, is retired, or is left out by GitOps",
     DeploymentStatus.UNREACHED: "Argo CD and Flux do not reach it",
@@ -181,6 +212,8 @@ def decide(evidence: Evidence) -> Verdict:
     """Return the verdict on a problem that would be an error in a deployed target."""
     if evidence.fault.is_only_listed:
         return Verdict(_LISTED)
+    if evidence.loss and not _is_accident(evidence.loss):
+        return Verdict(_WARNING)
     if evidence.history is History.PARTLY_DELETED:
         return _lower(
             "GitOps does not deploy it, so you can delete its remaining files", "deploy it"
@@ -198,9 +231,30 @@ def decide(evidence: Evidence) -> Verdict:
         )
 
     for doubt in evidence.doubts:
-        if _can_explain(doubt, evidence.fault) and not _is_ruled_out(doubt, evidence):
+        if evidence.loss:
+            is_possible = _can_explain_loss(doubt, evidence.loss.kind)
+        else:
+            is_possible = _can_explain(doubt, evidence.fault) and not _is_ruled_out(doubt, evidence)
+        if is_possible:
             return _lower(doubt.reason, doubt.remedy)._replace(doubt=doubt)
     return Verdict(_ERROR)
+
+
+def _is_accident(loss: Loss) -> bool:
+    row = _LOSSES[loss.kind]
+    if loss.is_written and row.written is _ERROR:
+        return True
+    return loss.is_taken_away and row.taken_away is _ERROR
+
+
+def _can_explain_loss(doubt: Doubt, kind: LossKind) -> bool:
+    """Return whether the container may get the setting with the values that qoslint cannot read."""
+    if kind in (LossKind.UNKNOWN_FIELD, LossKind.FREE_FORM_FIELD):
+        return False  # No other value moves a field.
+    if doubt.kind is DoubtKind.UNREADABLE_VALUES:
+        return doubt.may_set_amounts
+    may_decide_condition = doubt.kind in (DoubtKind.PLACEHOLDER, DoubtKind.GUESSED_VALUES)
+    return may_decide_condition and kind is LossKind.OTHER_BRANCH
 
 
 def _choose_row(evidence: Evidence) -> DeploymentStatus:

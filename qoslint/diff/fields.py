@@ -9,11 +9,12 @@ from typing import NamedTuple
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.wording import describe_container
 from qoslint.cluster.nodes.profile import KubeletField
+from qoslint.core.fields import as_str
 from qoslint.core.span import format_field_path, get_at_path
 from qoslint.core.text import truncate
 from qoslint.diff.records import FieldChange, RevisionRef, RevisionSide
 from qoslint.k8s.api.decoding import DecodeError
-from qoslint.k8s.api.pod import Container, FieldPath, Pod, Resources
+from qoslint.k8s.api.pod import Container, ContainerType, FieldPath, Pod, Resources
 from qoslint.k8s.api.workloads import decode_pod_spec
 
 _MAX_VALUE_LENGTH = 80
@@ -120,22 +121,58 @@ def _diff_pods(
 ) -> Iterator[FieldChange]:
     earlier = {container.name: (path, container) for path, container in old.containers_with_paths()}
     later = {container.name: (path, container) for path, container in new.containers_with_paths()}
-    for name, (path, container) in earlier.items():
-        if name not in later:
-            ref = RevisionRef(RevisionSide.BASE, before.workload.field_ref(path))
-            yield FieldChange(describe_container(container), "present", None, ref)
-    for name, (path, container) in later.items():
-        if name not in earlier:
-            ref = RevisionRef(RevisionSide.HEAD, after.workload.field_ref(path))
-            yield FieldChange(describe_container(container), None, "present", ref)
-        else:
-            yield from _diff_containers(before, after, earlier[name], (path, container))
+    pairs = list(pair_containers(_list_containers(old), _list_containers(new)))
+    for former, current in pairs:
+        if former and not current:
+            ref = RevisionRef(RevisionSide.BASE, before.workload.field_ref(earlier[former.name][0]))
+            yield FieldChange(describe_container(former), "present", None, ref)
+    for former, current in pairs:
+        if former and current:
+            yield from _diff_containers(before, after, earlier[former.name], later[current.name])
+        elif current:
+            ref = RevisionRef(RevisionSide.HEAD, after.workload.field_ref(later[current.name][0]))
+            yield FieldChange(describe_container(current), None, "present", ref)
     for attribute, field in _POD_FIELDS.items():
         if getattr(old, attribute) != getattr(new, attribute):
             yield from _diff_field(before, after, (field,), (field,), "")
     if old.resources != new.resources:
         pod_level = old.resources or Resources(), new.resources or Resources()
         yield from _diff_resources(before, after, *pod_level, ("resources",), ("resources",), "")
+
+
+def _list_containers(pod: Pod) -> list[Container]:
+    return [container for _, container in pod.containers_with_paths()]
+
+
+def pair_containers(
+    old: Sequence[Container], new: Sequence[Container]
+) -> Iterator[tuple[Container | None, Container | None]]:
+    """Pair the containers of two versions of a pod by name, and then those that are renamed."""
+    is_single = _count_main_containers(old) == _count_main_containers(new) == 1
+    old_names, new_names = {item.name: item for item in old}, {item.name: item for item in new}
+    removed = [container for name, container in old_names.items() if name not in new_names]
+    for name, container in new_names.items():
+        if name in old_names:
+            yield old_names[name], container
+        elif former := [item for item in removed if _is_renamed(item, container, is_single)]:
+            removed.remove(former[0])
+            yield former[0], container
+        else:
+            yield None, container
+    for container in removed:
+        yield container, None
+
+
+def _count_main_containers(containers: Sequence[Container]) -> int:
+    return sum(item.type is ContainerType.CONTAINER and item.name != "" for item in containers)
+
+
+def _is_renamed(old: Container, new: Container, is_single: bool) -> bool:
+    """Return whether both are the pod's only container, or have one type and image name."""
+    if old.type != new.type or not (old.name and new.name):
+        return False
+    images = {item.image.rpartition("/")[2].partition(":")[0] for item in (old, new)}
+    return len(images) == 1 or (is_single and new.type is ContainerType.CONTAINER)
 
 
 def _diff_containers(
@@ -146,6 +183,8 @@ def _diff_containers(
 ) -> Iterator[FieldChange]:
     (old_path, old), (new_path, new) = earlier, later
     prefix = f"{describe_container(new)} "
+    if old.name != new.name:
+        yield from _diff_field(before, after, (*old_path, "name"), (*new_path, "name"), prefix)
     if old.resources != new.resources:
         yield from _diff_resources(
             before,
@@ -226,6 +265,7 @@ def _build_field_change(
         head_ref,
         base_ref if edit.before else None,
         setting=_identify_setting((*paths[1], *edit.path)),
+        container=as_str(get_at_path(after.workload.pod_spec, (*paths[1][:2], "name"))),
     )
 
 

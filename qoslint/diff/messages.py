@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
-from qoslint.cluster.admission.wording import describe_container
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.wording import (
+    capitalize_first,
+    describe_container,
+    format_resource_name,
+)
 from qoslint.core.findings import Location
+from qoslint.core.grouping import group_by
+from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.diff.properties import CONTAINER, find_changed_container
 from qoslint.diff.records import (
@@ -19,6 +26,7 @@ from qoslint.diff.records import (
     RevisionSide,
     WorkloadChange,
 )
+from qoslint.k8s.api.pod import Container
 
 _MAX_LISTED = 3
 _PRESENT = "present"
@@ -31,6 +39,49 @@ EXPOSURE_CLAUSES: Mapping[str, str] = {
 NO_MEMORY_EVICTION = (
     "The hard memory eviction threshold is removed, so pods can be OOM-killed instead."
 )
+
+
+def find_effective_setting(evaluated: EvaluatedWorkload, edit: FieldChange) -> str | None:
+    """Return what a pod gets for the setting of an edit, which may be a LimitRange's default."""
+    container = _find_container(evaluated, edit.container)
+    if edit.after is not None or container is None:
+        return edit.after
+    section, resource = edit.setting
+    amount = getattr(container.resources, str(section)).get(resource)
+    return None if amount is None else str(amount)
+
+
+def _find_container(evaluated: EvaluatedWorkload, name: str) -> Container | None:
+    containers = evaluated.effective.pod.containers_with_paths() if evaluated.effective else ()
+    return next((container for _, container in containers if container.name == name), None)
+
+
+def name_setting(setting: FieldPath) -> str:
+    """Return `memory limit` for `("limits", "memory")`, or `PriorityClass`."""
+    if len(setting) == 1:
+        return "PriorityClass"
+    section, resource = map(str, setting)
+    return f"{format_resource_name(resource)} {section.removesuffix('s')}"
+
+
+def describe_setting_owner(evaluated: EvaluatedWorkload, edit: FieldChange) -> str:
+    """Return `container 'app' of Deployment shop/web`, or only the workload for a pod's field."""
+    container = _find_container(evaluated, edit.container)
+    return f"{describe_container(container)} of {evaluated.label}" if container else evaluated.label
+
+
+def describe_replacements(evaluated: EvaluatedWorkload, edits: Iterable[FieldChange]) -> list[str]:
+    """Say what each container gets instead of the settings that it had, without a final period."""
+    lines = []
+    for same in group_by(edits, lambda edit: edit.container).values():
+        parts = []
+        for edit in same:
+            name, value = name_setting(edit.setting), find_effective_setting(evaluated, edit)
+            now = f"no {name}" if value is None else f"the {name} {value}"
+            parts.append(f"{now} (it was {edit.before})")
+        owner = capitalize_first(describe_setting_owner(evaluated, same[0]))
+        lines.append(f"{owner} now has {join_with_and(parts)}")
+    return lines
 
 
 def describe_change_cause(

@@ -75,6 +75,8 @@ class FieldChange(NamedTuple):
     """For a field of a pod template, the one that had `before` in the base revision."""
     setting: FieldPath = ()
     """For a CPU or memory amount or the PriorityClass, such as `("limits", "memory")`."""
+    container: str = ""
+    """The name that the field's container has in the head revision, if the field is in one."""
 
     @property
     def head_ref(self) -> FieldRef | None:
@@ -211,6 +213,20 @@ class LostSettings(NamedTuple):
     """Memory limits come first."""
     location: Location
     """The line of the first setting in the head revision."""
+    receiver: str = ""
+    """Another container of the pod that gets one of the settings now, such as `container 'a'`."""
+
+
+class RestoredLimit(NamedTuple):
+    """A lower default that takes the place of a limit that a change deletes."""
+
+    workload: EvaluatedWorkload
+    edit: FieldChange
+    """Its `after` is None if a LimitRange has the default."""
+    location: Location
+    """The line of the default or, for a LimitRange, of the container."""
+    deleted_from: str
+    """The file that had the limit."""
 
 
 class NodeChange(NamedTuple):

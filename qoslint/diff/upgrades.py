@@ -24,9 +24,10 @@ from qoslint.cluster.admission.wording import describe_container
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.grouping import group_by
 from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.diff.fields import pair_containers
 from qoslint.diff.messages import format_transition
 from qoslint.diff.records import VersionChange, WorkloadChange
-from qoslint.k8s.api.pod import CPU, MEMORY, Container, ContainerType, Pod, Resources
+from qoslint.k8s.api.pod import CPU, MEMORY, Container, Pod, Resources
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import QuantityFormat, format_bytes, new_quantity
 
@@ -172,28 +173,7 @@ def _pair_containers(
     """Pair containers by name, and then those that seem to be renamed."""
     if before.effective is None or after.effective is None:
         return
-    is_single = len(before.effective.pod.containers) == len(after.effective.pod.containers) == 1
-    old = {container.name: container for container in _list_containers(before)}
-    new = {container.name: container for container in _list_containers(after)}
-    removed = [container for name, container in old.items() if name not in new]
-    for name, container in new.items():
-        if name in old:
-            yield old[name], container
-        elif former := [item for item in removed if _is_renamed(item, container, is_single)]:
-            removed.remove(former[0])
-            yield former[0], container
-        else:
-            yield None, container
-    for container in removed:
-        yield container, None
-
-
-def _is_renamed(old: Container, new: Container, is_single: bool) -> bool:
-    """Return whether both are the pod's only container, or have one type and image name."""
-    if old.type != new.type or not (old.name and new.name):
-        return False
-    images = {item.image.rpartition("/")[2].partition(":")[0] for item in (old, new)}
-    return len(images) == 1 or (is_single and new.type is ContainerType.CONTAINER)
+    yield from pair_containers(_list_containers(before), _list_containers(after))
 
 
 def _name_container(container: Container) -> str:

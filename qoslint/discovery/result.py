@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, Notice, ObjectId, Remark
 from qoslint.core.gaps import Gap, GapCause
-from qoslint.core.span import FileLine
+from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.left_out import LeftOut, report_left_out
@@ -59,6 +59,8 @@ class UnreadValue:
     release: str
     unread: UnreadKey
     location: Location
+    value: object = None
+    """The value of `unread.key`."""
     is_dropped: bool = False
     """Whether the value is a null that Argo CD removes before Helm reads the values."""
 
@@ -66,6 +68,28 @@ class UnreadValue:
     def ref(self) -> FieldRef:
         """The reference to the key in `TargetStatus.document`."""
         return FieldRef(ObjectId(self.target.document.source.id, 0, ()), self.unread.name)
+
+
+class RepeatedSetting(NamedTuple):
+    """A key that the Helm values or a patch of a target have twice, so that settings are lost."""
+
+    target: TargetStatus
+    path: FieldPath
+    discarded: tuple[tuple[FieldPath, str], ...]
+    """The path and the value of each lost setting."""
+    location: Location
+
+
+class OverriddenValue(NamedTuple):
+    """A setting in Helm values or in a patch that no pod gets, because a later one wins."""
+
+    target: TargetStatus
+    key: FieldPath
+    value: str
+    location: Location
+    winning_value: str | None
+    """None if a null removes the setting."""
+    winning_location: Location
 
 
 class PatchUse(NamedTuple):
@@ -100,6 +124,7 @@ class PatchAudit(NamedTuple):
     dropping: tuple[PatchUse, ...] = ()
     gaps: tuple[Gap, ...] = ()
     """The patches whose effect cannot be determined."""
+    repeated: tuple[RepeatedSetting, ...] = ()
 
 
 class RenderBatch(NamedTuple):

@@ -148,7 +148,7 @@ def _build_finding(
             is_missing_request=first.rule.page.advice == "sizing",
         ),
         wording=_build_wording(first),
-        gaps=frozenset(item.gap for item in items if item.gap),
+        gaps=frozenset(gap for item in items for gap in item.gaps),
     )
 
 

@@ -202,7 +202,10 @@ CHECK_KINDS = (
     ),
     CheckKind("check_upgrade", "Upgrade", subjects.collect_upgrades, requires=Input.CHANGE),
     CheckKind(
-        "check_lost_settings", "LostSettings", subjects.collect_lost_settings, requires=Input.CHANGE
+        "check_lost_settings",
+        "LostSettings | RestoredLimit | OverriddenValue",
+        subjects.collect_lost_settings,
+        requires=Input.CHANGE,
     ),
     DOCUMENT_CHECK,
     SUPPRESSION_CHECK,

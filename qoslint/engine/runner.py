@@ -18,6 +18,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.assumptions import describe_assumptions
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
@@ -28,6 +29,7 @@ from qoslint.core.findings import (
     Edit,
     FieldRef,
     Location,
+    LostValues,
     ObjectId,
     Problem,
     RelatedLocation,
@@ -81,7 +83,11 @@ class Violation:
     suggested_keys: tuple[FieldPath, ...] = ()
     heading: str = ""
     entry_text: str = ""
-    gap: GapKey | None = None
+    lost: LostValues | None = None
+    consequence: str = ""
+    accounts_for: tuple[EvaluatedWorkload, ...] = ()
+    """In a change, the workloads whose difference from the base revision it reports or causes."""
+    gaps: frozenset[GapKey] = frozenset()
     doubts: Doubts = ()
     """The doubts that its check recorded."""
     evidence: Evidence | None = None
@@ -303,7 +309,9 @@ def build_violation(bound: BoundProblem, locations: Mapping[FieldRef, Location])
         contributors=problem.contributors,
         heading=problem.heading,
         entry_text=problem.entry_text,
-        gap=problem.gap,
+        lost=problem.lost,
+        consequence=problem.consequence,
+        gaps=frozenset([problem.gap] if problem.gap else []),
         doubts=problem.doubts,
     )
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from qoslint.analysis.declared_objects import (
     DeclaredObject,
     build_declared_object,
+    build_repeated_key_subject,
     iter_declared_defaults,
     iter_declared_values,
     iter_too_new_objects,
@@ -30,7 +31,14 @@ from qoslint.cluster.manifests.workloads import Workload
 from qoslint.config.loader import Config
 from qoslint.core.findings import FieldRef, Location, ObjectId
 from qoslint.core.grouping import group_by
-from qoslint.discovery.result import PatchAudit, PatchUse, UnreadValue
+from qoslint.discovery.result import (
+    OverriddenValue,
+    PatchAudit,
+    PatchUse,
+    RepeatedSetting,
+    UnreadValue,
+)
+from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.known_fields import DEPLOYER_SPECS
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.plugin.pods import PodView
@@ -41,7 +49,7 @@ from qoslint.usage.sizing import MeasuredRequest
 if TYPE_CHECKING:
     from qoslint.diff.coverage import CoverageLoss
     from qoslint.diff.impact import ChangeSet
-    from qoslint.diff.records import LostSettings, WorkloadChange
+    from qoslint.diff.records import LostSettings, RestoredLimit, WorkloadChange
     from qoslint.diff.references import BrokenReference, UndefinedVariable
     from qoslint.diff.upgrades import Upgrade
 
@@ -86,7 +94,8 @@ class ChangeInput(NamedTuple):
     upgrades: Iterable[Upgrade] = ()
     orphaned_patches: Iterable[PatchUse] = ()
     """Those that selected an object before the change, and now select none."""
-    lost_settings: Iterable[LostSettings] = ()
+    lost_settings: Iterable[LostSettings | RestoredLimit] = ()
+    overridden_values: Iterable[OverriddenValue] = ()
     undefined_variables: Iterable[UndefinedVariable] = ()
 
 
@@ -110,6 +119,7 @@ class CheckInput:
     invalid: Iterable[tuple[InvalidDocument, Sequence[str]]]
     """Each invalid document, with the names of its clusters if they are known."""
     unread_values: Iterable[UnreadValue]
+    repeated_values: Iterable[RepeatedSetting]
     patches: PatchAudit
     measured: Sequence[MeasuredRequest]
     change: ChangeInput
@@ -172,6 +182,17 @@ def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:
     for declared, cluster in _iter_podless_objects(run):
         if run.is_selected(declared.object.id):
             yield CheckSubject(declared, (AffectedObject(_label_object(declared.object), cluster),))
+    for target, path, discarded, location in chain(run.repeated_values, run.patches.repeated):
+        declared = build_repeated_key_subject(target.document, path, discarded)
+        yield CheckSubject(declared, _list_in_clusters(run, target, target.name), location)
+
+
+def _list_in_clusters(
+    run: CheckInput, target: TargetStatus, label: str
+) -> tuple[AffectedObject, ...]:
+    """Return an affected object with the label for each cluster of a target."""
+    clusters = sorted(run.router.find_names(target.route))
+    return tuple(AffectedObject(label, name) for name in clusters)
 
 
 def _iter_podless_objects(run: CheckInput) -> Iterator[tuple[DeclaredObject, str]]:
@@ -260,8 +281,7 @@ def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:
 def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each resource setting in Helm values that has no effect."""
     for value in run.unread_values:
-        clusters = sorted(run.router.find_names(value.target.route))
-        affected = tuple(AffectedObject(f"release {value.release}", name) for name in clusters)
+        affected = _list_in_clusters(run, value.target, f"release {value.release}")
         yield CheckSubject(value, affected, value.location)
 
 
@@ -277,11 +297,8 @@ def collect_dropping_patches(run: CheckInput) -> Iterator[CheckSubject]:
 
 def _collect_patches(run: CheckInput, uses: Iterable[PatchUse]) -> Iterator[CheckSubject]:
     for use in uses:
-        clusters = sorted(run.router.find_names(use.target.route))
         label = use.dropped.label if use.dropped else use.target.name
-        yield CheckSubject(
-            use, tuple(AffectedObject(label, name) for name in clusters), use.location
-        )
+        yield CheckSubject(use, _list_in_clusters(run, use.target, label), use.location)
 
 
 def collect_unmatched_expectations(run: CheckInput) -> Iterator[CheckSubject]:
@@ -331,8 +348,7 @@ def collect_broken_references(run: CheckInput) -> Iterator[CheckSubject]:
         yield CheckSubject(broken, (affected,), after.location)
     yield from _collect_patches(run, run.change.orphaned_patches)
     for variable in run.change.undefined_variables:
-        clusters = sorted(run.router.find_names(variable.target.route))
-        objects = tuple(AffectedObject(variable.target.name, name) for name in clusters)
+        objects = _list_in_clusters(run, variable.target, variable.target.name)
         yield CheckSubject(variable, objects, variable.location)
 
 
@@ -344,9 +360,12 @@ def collect_upgrades(run: CheckInput) -> Iterator[CheckSubject]:
 
 
 def collect_lost_settings(run: CheckInput) -> Iterator[CheckSubject]:
-    """Yield the unchanged settings that no longer reach a workload."""
+    """Yield the settings that a change keeps from a pod, and the defaults that it brings back."""
     for lost in run.change.lost_settings:
         yield CheckSubject(lost, (_build_affected_object(lost.workload),), lost.location)
+    for value in run.change.overridden_values:
+        affected = _list_in_clusters(run, value.target, value.target.name)
+        yield CheckSubject(value, affected, value.location)
 
 
 def _label_object(obj: KubeObject) -> str:

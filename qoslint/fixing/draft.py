@@ -21,7 +21,13 @@ from qoslint.fixing.resizing.snippets import build_snippets
 from qoslint.fixing.resizing.summary import ResizePass, ResizeSummary, summarize_resizes
 from qoslint.fixing.resizing.verification import ResizeTrials
 from qoslint.fixing.source_fixes import plan_fixes
-from qoslint.project.check import CheckResult, build_report, load_measured_requests, run_rules
+from qoslint.project.check import (
+    CheckResult,
+    build_report,
+    keep_causes,
+    load_measured_requests,
+    run_rules,
+)
 from qoslint.project.helm_values import build_field_sources
 from qoslint.project.load import load_run
 from qoslint.project.run_spec import RunSpec
@@ -132,7 +138,7 @@ class _Draft:
         if self._downsize:
             # Lowering needs the source of every amount. Asked at once, they share a trial build.
             locate_queries(_iter_built_amounts(self.state))
-        self.run = run_rules(self.state, self.state.run_spec.rules)
+        self.run = keep_causes(run_rules(self.state, self.state.run_spec.rules), self.state)
         self.result = build_report(self.run, self.state)
 
 

@@ -14,7 +14,7 @@ from qoslint.diff.compare import compare_clusters
 from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
 from qoslint.diff.overview import iter_rescaled_workloads, list_pod_changes, sum_by_cluster
-from qoslint.diff.records import Comparison, LostSettings, RevisionRef, RevisionSide
+from qoslint.diff.records import Comparison, LostSettings, RestoredLimit, RevisionRef, RevisionSide
 from qoslint.diff.references import (
     BrokenReference,
     ReferenceReader,
@@ -23,7 +23,7 @@ from qoslint.diff.references import (
     find_new_undefined_variables,
 )
 from qoslint.diff.upgrades import Upgrade
-from qoslint.discovery.result import PatchUse
+from qoslint.discovery.result import OverriddenValue, PatchUse
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.subjects import ChangeInput
 from qoslint.gate.files import ChangedFiles
@@ -111,6 +111,7 @@ class ComparedRevisions:
             upgrades=self.upgrades,
             orphaned_patches=self.orphaned_patches,
             lost_settings=self._iter_lost_settings(),
+            overridden_values=self._iter_overridden_values(),
             undefined_variables=self._iter_undefined_variables(),
         )
 
@@ -148,15 +149,30 @@ class ComparedRevisions:
                 return True
         return False
 
-    def _iter_lost_settings(self) -> Iterator[LostSettings]:
+    def _iter_overridden_values(self) -> Iterator[OverriddenValue]:
+        """Yield the settings that the change writes, and that a later layer overrides."""
+        head, files = self.head, self.files
+        changed = {*files.base_files, *files.new_files}
+        for value in head.loader.scanner.find_overridden_values(
+            head.discovery, changed.__contains__
+        ):
+            file, line = value.location.file, value.location.span.start.line
+            if head.selector.has_target(value.target) and files.has_written_line(file, line):
+                yield value
+
+    def _iter_lost_settings(self) -> Iterator[LostSettings | RestoredLimit]:
         yield from self.lost_settings  # Computed only if a rule iterates.
 
     @cached_property
-    def lost_settings(self) -> list[LostSettings]:
-        """The lost settings, except in upgraded workloads, whose summary has the amounts."""
+    def lost_settings(self) -> list[LostSettings | RestoredLimit]:
+        """The lost settings. The summary of an upgrade has the amounts that are merely replaced."""
         upgraded = {change.after for upgrade in self.upgrades for change in upgrade.changes}
-        changes = (item for item in self.comparison.workloads if item.after not in upgraded)
-        return list(find_lost_settings(changes, self.base, self.head, self.files))
+        found = []
+        for lost in find_lost_settings(self.comparison.workloads, self.base, self.head, self.files):
+            is_replaced = isinstance(lost, LostSettings) and not lost.receiver
+            if not (is_replaced and lost.workload in upgraded):
+                found.append(lost)
+        return found
 
     def _iter_undefined_variables(self) -> Iterator[UndefinedVariable]:
         base, head = self.base.discovery.plan, self.head.discovery.plan

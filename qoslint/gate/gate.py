@@ -10,7 +10,7 @@ A merge is checked against each parent, and a change to the configuration under 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple
@@ -21,27 +21,37 @@ from qoslint.core.findings import (
     Notice,
     Report,
     Severity,
-    fold_chart_defaults,
     select_gaps,
 )
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.text import format_count, join_truncated
 from qoslint.core.verdicts import History
-from qoslint.engine.deduplication import ViolationGroups, build_findings
+from qoslint.engine.consequences import drop_consequences
+from qoslint.engine.deduplication import ViolationGroups, group_violations
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.filtering import filter_suppression_rules
+from qoslint.gate.attribution import add_accounted_workloads
 from qoslint.gate.causing_edits import EditFinder
 from qoslint.gate.comparison import ComparedRevisions, compare_revisions
 from qoslint.gate.findings import RepairedInput, is_touched, list_new_groups
 from qoslint.gate.gaps import select_change_gaps, select_change_notices
 from qoslint.gate.history import BaseEvidence
-from qoslint.gate.overlap import list_explained_groups
+from qoslint.gate.loss_evidence import LossEvidence
 from qoslint.gate.revisions import RevisionPair, Revisions
 from qoslint.gate.suppression_audit import AuditedChange, report_new_suppressions
 from qoslint.gate.unchanged_releases import find_unchanged_releases
 from qoslint.gate.upgrades import report_uncompared_upgrades
-from qoslint.project.check import CheckResult, RuleRun, build_report, run_rules, trace_findings
+from qoslint.project.check import (
+    CheckResult,
+    RuleRun,
+    build_report,
+    collect_file_texts,
+    finish_findings,
+    keep_causes,
+    run_rules,
+    trace_findings,
+)
 from qoslint.project.load import load_run
 from qoslint.project.run_spec import Needs
 from qoslint.project.selection.types import TargetName
@@ -103,21 +113,24 @@ def _check_against(
 
     unchanged = find_unchanged_releases(compared)
     run = run_rules(head, head.run_spec.rules, compared.build_check_input(), unchanged)
-    base_groups = _run_rules_at_base(run.baseline_match.new, compared, unchanged)
+    base_groups, accepted = _run_rules_at_base(run.baseline_match.new, compared, unchanged)
     reported = _iter_possibly_reported(run.baseline_match.new, base_groups, compared)
     run = trace_findings(run, reported, head)
-    result = build_report(run, head)
-    compared_findings = _compare_findings(
-        result.report.findings, run.baseline_match.new, base_groups, compared
+    result = build_report(keep_causes(_drop_change_rules(run), head), head)
+    groups = run.baseline_match.new
+    losses = LossEvidence(compared, chain(*base_groups, accepted), chain(*groups))
+    selected, omissions = _select_findings(
+        _compare_findings(groups, base_groups, losses, compared), run, compared
     )
-    selected, omissions = _select_findings(compared_findings, compared)
-    findings = [item.finding for item in selected]
+    selected = _merge_causes(selected, losses, run, compared)
+    findings = finish_findings(selected, head)
     gaps = select_change_gaps(base, head, compared.losses)
     gaps += select_gaps(run.remarks)
     gaps += list(_iter_lowered_errors(findings, gaps))
     report = replace(
         result.report,
-        findings=_drop_superseded(findings, _list_change_rules(run)),
+        findings=findings,
+        rules=tuple(rule.describe() for rule in run.rules),
         notices=(
             *omissions,
             *report_uncompared_upgrades(base, head),
@@ -138,25 +151,28 @@ def _check_against(
         head_run=run,
         touches=compared.files.is_near_edit_or_indent,
     )
-    gated = report_new_suppressions(replace(result, report=report), audited)
-    gated = _add_causing_edits(gated, selected, compared)
-    return ChangeCheckResult(gated, _drop_change_rules(result.report, run), compared)
+    texts = {**result.texts, **collect_file_texts(findings, head)}
+    gated = report_new_suppressions(CheckResult(report, texts), audited)
+    violations = dict(zip(map(_identify, findings), selected, strict=True))
+    return ChangeCheckResult(
+        _add_causing_edits(gated, violations, compared), result.report, compared
+    )
 
 
 class _ComparedFinding(NamedTuple):
     """A finding at the head, and how it relates to the change."""
 
-    finding: Finding
     violations: Sequence[Violation]
     is_edited: bool
     is_new: bool
 
 
 def _add_causing_edits(
-    result: CheckResult, selected: Sequence[_ComparedFinding], compared: ComparedRevisions
+    result: CheckResult,
+    violations: Mapping[object, Sequence[Violation]],
+    compared: ComparedRevisions,
 ) -> CheckResult:
     finder, head = EditFinder(compared), compared.head
-    violations = {_identify(item.finding): item.violations for item in selected}
     findings, texts = [], dict(result.texts)
     for finding in result.report.findings:
         edit = finder.find(finding.location, violations.get(_identify(finding), ()))
@@ -167,41 +183,54 @@ def _add_causing_edits(
 
 
 def _select_findings(
-    findings: Iterable[_ComparedFinding], compared: ComparedRevisions
-) -> tuple[list[_ComparedFinding], list[Notice]]:
+    findings: Iterable[_ComparedFinding], run: RuleRun, compared: ComparedRevisions
+) -> tuple[ViolationGroups, list[Notice]]:
     """Keep the findings that the change touches or the base lacks, and count the rest."""
     repaired = RepairedInput(compared)
     reported, existing, uncovered = [], [], []
-    for item in findings:
-        is_minor = item.finding.severity is not Severity.ERROR
-        if not (item.is_edited or item.is_new):
-            existing.append(item.finding)
-        elif is_minor and not item.is_edited and repaired.is_uncovered(item.violations):
-            uncovered.append(item.finding)
+    for group, is_edited, is_new in findings:
+        if not (is_edited or is_new):
+            existing.append(group)
+        elif not (_select_errors(group) or is_edited) and repaired.is_uncovered(group):
+            uncovered.append(group)
         else:
-            reported.append(item)
+            reported.append(group)
 
-    selected = []
-    explained = list_explained_groups([item.violations for item in reported], compared)
-    for item, is_explained in zip(reported, explained, strict=True):
-        if not is_explained:
-            selected.append(item)
-    shown = [item.finding for item in selected]
+    def count_findings(groups: ViolationGroups) -> int:
+        """Count as a full run does, which has one note for all chart defaults."""
+        causes = _drop_consequences(groups, run, compared)
+        defaults = sum(all(item.is_chart_default for item in group) for group in causes)
+        return len(causes) - max(0, defaults - 1)
 
     notices = []
     if uncovered:
-        count = format_count(len(fold_chart_defaults(uncovered)), "older finding")
+        count = format_count(count_findings(uncovered), "older finding")
         names = join_truncated(repaired.names)
         notices.append(
             Notice(f"Repairing {names} uncovers {count}. Run `qoslint check` for the list.")
         )
-    # All notes on chart defaults count as one, which is not hidden if any of them is shown.
-    omitted = len(fold_chart_defaults(shown + existing)) - len(fold_chart_defaults(shown))
-    if omitted:
+    omitted = count_findings(reported + existing) - count_findings(reported)
+    if omitted > 0:
         count = format_count(omitted, "existing finding")
         base_name = compared.pair.base.revision.label
         notices.append(Notice(f"{count} hidden (unchanged since {base_name})."))
-    return selected, notices
+    return reported, notices
+
+
+def _merge_causes(
+    groups: ViolationGroups, losses: LossEvidence, run: RuleRun, compared: ComparedRevisions
+) -> ViolationGroups:
+    """Leave one finding for each cause."""
+    violations = losses.merge_upgrade_errors(chain(*groups))
+    attributed = [add_accounted_workloads(violation, compared) for violation in violations]
+    return _drop_consequences(group_violations(attributed), run, compared)
+
+
+def _drop_consequences(
+    groups: ViolationGroups, run: RuleRun, compared: ComparedRevisions
+) -> ViolationGroups:
+    head, accepted = compared.head, run.baseline_match.baselined
+    return drop_consequences(groups, accepted, head.patches.dropping, head.documents)
 
 
 def _iter_possibly_reported(
@@ -217,30 +246,34 @@ def _iter_possibly_reported(
 
 
 def _compare_findings(
-    findings: Sequence[Finding],
     groups: ViolationGroups,
     base_groups: ViolationGroups,
+    losses: LossEvidence,
     compared: ComparedRevisions,
 ) -> Iterator[_ComparedFinding]:
-    """Match the findings with those of the base. `groups` has the violations of each finding."""
-    touched = [is_touched(group, compared) for group in groups]
-    is_new = list_new_groups(groups, base_groups, compared)
-    was_error = _list_former_errors(groups, base_groups, compared)
-
+    """Match the findings with those of the base, and decide again with what the base shows."""
+    are_new = list_new_groups(groups, base_groups, compared)
+    were_errors = _list_former_errors(groups, base_groups, compared)
     evidence = BaseEvidence(compared.base, compared.head, compared.files)
-    for index, (finding, group) in enumerate(zip(findings, groups, strict=True)):
-        if is_new[index] and _is_lowered(group):
-            # If it worked at the base, a doubt may not be the cause. Decide the verdict again.
+    for group, is_new, was_error in zip(groups, are_new, were_errors, strict=True):
+        is_edited = is_touched(group, compared)
+        if is_new and _is_lowered(group):
+            # If it worked at the base, a doubt may not be the cause.
             group = [evidence.complete_violation(violation) for violation in group]
-            [decided] = build_findings([group], compared.head.documents)
-            finding = replace(
-                finding, severity=decided.severity, help=decided.help, wording=decided.wording
-            )
-        if _is_lowered_by_change(group, was_error=was_error[index]):
-            keys = {(GapCause.LOWERED_ERROR, label) for label in finding.objects}
-            finding = replace(finding, gaps=finding.gaps | keys)
-            touched[index] = True  # The edit is the doubt, wherever it is written.
-        yield _ComparedFinding(finding, group, touched[index], is_new[index])
+        if _is_lowered_by_change(group, was_error=was_error):
+            group = [_add_lowered_gap(violation) for violation in group]
+            is_edited = True  # The edit is the doubt, wherever it is written.
+        if any(map(losses.is_new, group)):
+            group = losses.complete(group)
+            is_new = is_new or bool(_select_errors(group))
+        elif group[0].lost and group[0].location.file in compared.files.new_files:
+            is_new = is_edited = False  # The same lost settings only moved to another file.
+        yield _ComparedFinding(group, is_edited, is_new)
+
+
+def _add_lowered_gap(violation: Violation) -> Violation:
+    gap = GapCause.LOWERED_ERROR, violation.affected.label
+    return replace(violation, gaps=violation.gaps | {gap})
 
 
 def _list_former_errors(
@@ -285,12 +318,15 @@ def _iter_lowered_errors(findings: Sequence[Finding], gaps: Sequence[Gap]) -> It
 
 def _run_rules_at_base(
     groups: ViolationGroups, compared: ComparedRevisions, unchanged: Collection[TargetName]
-) -> ViolationGroups:
-    """Run the rules that have findings at the head, if the base's configuration selects them."""
+) -> tuple[ViolationGroups, list[Violation]]:
+    """Run the rules that have findings at the head, if the base's configuration selects them.
+
+    Return the findings, and the violations that a suppression or the baseline accepts.
+    """
     codes = set()
     for group in groups:
         # An edited finding is always reported, so the base matters only for its severity.
-        if not is_touched(group, compared) or _is_lowered(group):
+        if not is_touched(group, compared) or _is_lowered(group) or group[0].lost:
             codes.add(group[0].rule.page.code)
     base = compared.base
     all_rules = [
@@ -301,57 +337,18 @@ def _run_rules_at_base(
     if any(filter_suppression_rules(rules)):
         rules = all_rules
     if not rules:
-        return ()
-    return run_rules(base, rules, unchanged_releases=unchanged).baseline_match.new
+        return (), []
+    run = run_rules(base, rules, unchanged_releases=unchanged)
+    accepted = [violation for violation, _ in run.filtered.suppressed]
+    return run.baseline_match.new, [*accepted, *chain(*run.baseline_match.baselined)]
 
 
-def _list_change_rules(run: RuleRun) -> set[str]:
-    return {rule.page.code for rule in run.rules if rule.check.kind.requires is Input.CHANGE}
-
-
-def _drop_change_rules(report: Report, run: RuleRun) -> Report:
-    codes = _list_change_rules(run)
-    return replace(
-        report,
-        findings=tuple(item for item in report.findings if item.rule not in codes),
-        rules=tuple(item for item in report.rules if item.code not in codes),
-    )
-
-
-def _drop_superseded(findings: Sequence[Finding], codes: Collection[str]) -> tuple[Finding, ...]:
-    """Drop the warnings and notes about a field for which a rule about changes has an error.
-
-    Also drop the failure of a target that lacks a path, if a rule about changes explains the path.
-    """
-    failing: set[tuple[str, str]] = set()
-    for finding in findings:
-        if finding.rule in codes and finding.severity is Severity.ERROR:
-            failing |= _list_fields(finding)
-    kept, dropped = [], []
-    for finding in findings:
-        is_failed_target = not finding.field and finding.rule not in codes
-        may_give_way = finding.severity is not Severity.ERROR or is_failed_target
-        if may_give_way and _list_fields(finding) <= failing:
-            dropped.append(finding)
-        else:
-            kept.append(finding)
-    for index, finding in enumerate(kept):
-        if finding.rule in codes:
-            kept[index] = _inherit_gaps(finding, dropped)
-    return tuple(kept)
-
-
-def _inherit_gaps(finding: Finding, dropped: Iterable[Finding]) -> Finding:
-    """Let a finding report the gaps of those that it replaces, so that the text has each once."""
-    fields, gaps = _list_fields(finding), finding.gaps
-    for other in dropped:
-        if other.gaps and not fields.isdisjoint(_list_fields(other)):
-            gaps |= other.gaps
-    return replace(finding, gaps=gaps)
-
-
-def _list_fields(finding: Finding) -> set[tuple[str, str]]:
-    return {(key.object, key.field) for key in finding.occurrences}
+def _drop_change_rules(run: RuleRun) -> RuleRun:
+    """Return the part of a run that a check of the head alone would have."""
+    rules = tuple(rule for rule in run.rules if rule.check.kind.requires is not Input.CHANGE)
+    codes = {rule.page.code for rule in rules}
+    groups = [group for group in run.baseline_match.new if group[0].rule.page.code in codes]
+    return run._replace(rules=rules, baseline_match=run.baseline_match._replace(new=groups))
 
 
 def _combine(trusted: ChangeCheckResult, own: CheckResult, config_from: str) -> CheckResult:

@@ -84,12 +84,20 @@ class BaseEvidence:
         if violation.evidence is None or not isinstance(document, Document):
             return violation
         old = self._find_old_target(*name_target(document))
-        file = self._find_old_path(document.source.path)
-        was_accepted = (file, get_resource_id(document.data).name) in self._accepted_objects
-        history = History.BROKEN if was_accepted else History.ADDED
+        history = self.find_history(document)
         return violation.with_evidence(
             violation.evidence._replace(history=history, base_doubts=_get_doubts(old))
         )
+
+    def find_history(self, document: Document) -> History:
+        """Return whether an object was accepted at the base, or a target rendered there."""
+        if document.data:
+            file = self.find_old_path(document.source.path)
+            has_worked = (file, get_resource_id(document.data).name) in self._accepted_objects
+        else:
+            old = self._find_old_target(*name_target(document))
+            has_worked = old is not None and self._has_output(old)
+        return History.BROKEN if has_worked else History.ADDED
 
     def iter_new_waivers(self, target: TargetStatus) -> Iterator[InvalidDocument]:
         """Yield a failure for each value or file that qoslint did not have to assume before."""
@@ -119,13 +127,13 @@ class BaseEvidence:
 
     def _find_new_target_history(self, failure: InvalidDocument) -> History:
         """Look at the files of a target, since a target gets another name with another deployer."""
-        file = self._find_old_path(failure.file)
+        file = self.find_old_path(failure.file)
         if file and any(old.file == file and old.is_broken for old in self._base.discovery.invalid):
             return History.UNCHANGED
         route, rendered = get_route(failure), failure.source.rendered
         if route.variant or (rendered and rendered.declared_by) or not failure.is_broken:
             return History.ADDED
-        root = self._find_old_path(route.file)
+        root = self.find_old_path(route.file)
         readers = (old for old in self._base.discovery.plan.targets if root in old.inputs)
         if not any(map(self._has_output, readers)):
             return History.ADDED
@@ -139,7 +147,7 @@ class BaseEvidence:
         for failure in self._head.discovery.invalid:
             if failure.reason is GapCause.RENDER_FAILED and failure.file == file:
                 return History.UNCHANGED  # One finding is enough, and the build has the history.
-        old_path = self._find_old_path(file)
+        old_path = self.find_old_path(file)
         if self._base.read_text(old_path) is None:
             return History.ADDED
         was_invalid = ("", Route(old_path)) in self._old_failures
@@ -150,7 +158,7 @@ class BaseEvidence:
         """Return whether the change moves a target to an archive, where its paths need not work."""
         file = get_route(failure).file
         is_retired = find_directory_role(file, ("retired",)) is not None
-        was_retired = find_directory_role(self._find_old_path(file), ("retired",)) is not None
+        was_retired = find_directory_role(self.find_old_path(file), ("retired",)) is not None
         return (
             failure.evidence.deployment_status is DeploymentStatus.IGNORED
             and is_retired
@@ -186,7 +194,7 @@ class BaseEvidence:
         # An archive has no text at either revision.
         return self._head.read_text(file) is None and self._base.read_text(file) is not None
 
-    def _find_old_path(self, file: str) -> str:
+    def find_old_path(self, file: str) -> str:
         """Return the path that a file was moved from. A copy has no history."""
         origin = self._files.find_origin(file) if file else ""
         return origin if origin != file and self._head.read_text(origin) is None else file
@@ -200,14 +208,14 @@ class BaseEvidence:
         new = self._head_targets.get((name, route))
         if new is None or not new.deployer:
             return None
-        place = self._find_old_path(new.declared_at.file), new.directory, new.destination
+        place = self.find_old_path(new.declared_at.file), new.directory, new.destination
         for old in self._removed_targets.get(place, ()):
-            if old.route.file == self._find_old_path(route.file):
+            if old.route.file == self.find_old_path(route.file):
                 return old
         return None
 
     def _find_namesake(self, name: str, route: Route) -> TargetStatus | None:
-        old_route = route._replace(file=self._find_old_path(route.file))
+        old_route = route._replace(file=self.find_old_path(route.file))
         if name not in self._old_targets and old_route != route:
             name = self._files.translate_name(name, route.file)
         namesakes = self._old_targets.get(name, ())
@@ -218,7 +226,7 @@ class BaseEvidence:
         return next((old for old in namesakes if (name, old.route) not in self._head_names), None)
 
     def _list_old_variants(self, route: Route) -> list[TargetStatus]:
-        root, targets = self._find_old_path(route.file), self._base.discovery.plan.targets
+        root, targets = self.find_old_path(route.file), self._base.discovery.plan.targets
         return [
             old
             for old in targets

@@ -8,20 +8,26 @@ No cause is looked for. Each amount that differs is traced to its line at both r
 So the line in the overlay has lost its effect, whether through a sidecar inserted before
 `containers/0`, reordered values files or a renamed key. The head is traced first, so an ordinary
 edit of an amount does not render the base again.
+
+If the change deletes the line in the overlay, nothing is lost. But the user may expect no limit,
+so a lower default that takes its place is reported too.
 """
 
 from __future__ import annotations
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.wording import describe_container
 from qoslint.core.findings import FieldRef, Location
-from qoslint.core.span import get_line_span, split_lines
-from qoslint.diff.records import CauseKind, FieldChange, LostSettings, WorkloadChange
+from qoslint.core.span import get_at_path, get_line_span, split_lines
+from qoslint.diff.fields import format_field_value
+from qoslint.diff.messages import find_effective_setting
+from qoslint.diff.records import CauseKind, FieldChange, LostSettings, RestoredLimit, WorkloadChange
 from qoslint.gate.files import ChangedFiles
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
@@ -30,7 +36,7 @@ from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import is_under_templates
 
 
-class _Candidate(NamedTuple):
+class ChangedSetting(NamedTuple):
     """A setting that a workload had at the base revision, and whose value differs."""
 
     before: EvaluatedWorkload
@@ -42,9 +48,12 @@ class _Candidate(NamedTuple):
 
 def find_lost_settings(
     changes: Iterable[WorkloadChange], base: ProjectState, head: ProjectState, files: ChangedFiles
-) -> Iterator[LostSettings]:
-    """Yield the lost settings of each workload, by file. This may render both revisions again."""
-    candidates = list(_iter_candidates(changes))
+) -> Iterator[LostSettings | RestoredLimit]:
+    """Yield the lost settings of each workload, by file, and the defaults of deleted limits.
+
+    This may render both revisions again.
+    """
+    candidates = [item for item in iter_changed_settings(changes) if _may_be_lost(item)]
     located = locate_refs([item.head_ref for item in candidates], head.documents)
     replacements = {}
     for item in candidates:
@@ -52,27 +61,34 @@ def find_lost_settings(
         if not _is_written(new, item, files):
             replacements[item] = new
 
-    located = locate_refs([item.base_ref for item in replacements], base.documents)
-    lost: dict[_Candidate, Location] = {}
-    for item, new in replacements.items():
-        old = _find_line(located[item.base_ref], item.edit.before, base)
-        if not old.exact or is_vendored(old.file):
-            continue
+    lost: dict[ChangedSetting, Location] = {}
+    for item, old in locate_former_settings(replacements, base).items():
+        new = replacements[item]
         line = files.find_kept_line(old.file, old.span.start.line)
+        if line is None:
+            is_deleted = item.edit.after is None or old.file != new.file
+            if is_deleted and _has_lower_default(item):
+                yield RestoredLimit(item.after, item.edit, new, old.file)
         # The same line gives another value if it has a variable or an expression.
-        if line and (old.file, line) != (new.file, new.span.start.line):
+        elif (old.file, line) != (new.file, new.span.start.line):
             lost[item] = Location(old.file, get_line_span(head.read_text(old.file) or "", line))
 
-    groups: dict[tuple[EvaluatedWorkload, str], list[_Candidate]] = defaultdict(list)
+    groups: dict[tuple[EvaluatedWorkload, str], list[ChangedSetting]] = defaultdict(list)
+    receivers = {item: _find_receiver(item, location, head) for item, location in lost.items()}
     for item, location in lost.items():
-        if not _is_overridden_default(item, location, replacements[item], lost.values(), files):
+        is_deliberate = _is_overridden_default(
+            item, location, replacements[item], lost.values(), files
+        )
+        if receivers[item] or not (is_deliberate or _is_raised(item.edit)):
             groups[item.after, location.file].append(item)
     for (workload, _), items in groups.items():
         items.sort(key=lambda item: item.edit.setting != ("limits", "memory"))
-        yield LostSettings(workload, tuple(item.edit for item in items), lost[items[0]])
+        receiver = next((receivers[item] for item in items if receivers[item]), "")
+        yield LostSettings(workload, tuple(item.edit for item in items), lost[items[0]], receiver)
 
 
-def _iter_candidates(changes: Iterable[WorkloadChange]) -> Iterator[_Candidate]:
+def iter_changed_settings(changes: Iterable[WorkloadChange]) -> Iterator[ChangedSetting]:
+    """Yield the settings that a container had, and for which it gets another value or none."""
     for change in changes:
         before, after = change.before, change.after
         if before is None or after is None or after.admitted is False:
@@ -81,14 +97,72 @@ def _iter_candidates(changes: Iterable[WorkloadChange]) -> Iterator[_Candidate]:
             if cause.kind is not CauseKind.TEMPLATE:
                 continue
             for edit in cause.edits:
-                if edit.base_ref and edit.head_ref and edit.setting and not _is_raised(edit):
-                    yield _Candidate(before, after, edit, edit.base_ref, edit.head_ref)
+                if edit.base_ref and edit.head_ref and edit.setting:
+                    yield ChangedSetting(before, after, edit, edit.base_ref, edit.head_ref)
+
+
+def locate_former_settings(
+    settings: Collection[ChangedSetting], base: ProjectState
+) -> dict[ChangedSetting, Location]:
+    """Return the line that set each old value at the base, if the repository maintains it."""
+    located = locate_refs([item.base_ref for item in settings], base.documents)
+    lines = {}
+    for item in settings:
+        old = _find_line(located[item.base_ref], item.edit.before, base)
+        if old.exact and not is_vendored(old.file):
+            lines[item] = old
+    return lines
+
+
+def _may_be_lost(item: ChangedSetting) -> bool:
+    """A higher amount is no loss, unless another container may have got the old one."""
+    return not _is_raised(item.edit) or bool(_list_new_holders(item))
+
+
+def _list_new_holders(item: ChangedSetting) -> list[tuple[FieldRef, str]]:
+    """Return the field and the name of each other container that newly has the old amount."""
+    if not item.edit.container or item.after.effective is None:
+        return []
+    former = {name for name, _, _ in _iter_holders(item.before, item.edit)}
+    holders = _iter_holders(item.after, item.edit)
+    return [(ref, label) for name, ref, label in holders if name not in former]
+
+
+def _iter_holders(
+    evaluated: EvaluatedWorkload, edit: FieldChange
+) -> Iterator[tuple[str, FieldRef, str]]:
+    """Yield the name, the field and the label of each container with the old value of an edit."""
+    workload, effective = evaluated.workload, evaluated.effective
+    for path, container in effective.authored.containers_with_paths() if effective else ():
+        field = (*path, "resources", *edit.setting)
+        if format_field_value(get_at_path(workload.pod_spec, field)) == edit.before:
+            yield container.name, workload.field_ref(field), describe_container(container)
+
+
+def _find_receiver(item: ChangedSetting, kept: Location, head: ProjectState) -> str:
+    """Return the container that gets its amount from the line of a lost setting, or ""."""
+    holders = dict(_list_new_holders(item))
+    for ref, location in locate_refs(holders, head.documents).items():
+        source = _find_line(location, item.edit.before, head)
+        if (source.file, source.span) == (kept.file, kept.span):
+            return holders[ref]
+    return ""
+
+
+def _has_lower_default(item: ChangedSetting) -> bool:
+    """Return whether a container still has a limit, and a lower one than before."""
+    new = find_effective_setting(item.after, item.edit)
+    return item.edit.setting[0] == "limits" and _exceeds(item.edit.before, new)
 
 
 def _is_raised(edit: FieldChange) -> bool:
+    return _exceeds(edit.after, edit.before)
+
+
+def _exceeds(first: str | None, second: str | None) -> bool:
     try:
-        return parse_quantity(edit.after or "").exceeds(parse_quantity(edit.before or ""))
-    except QuantityError:  # The setting is absent, or is a class.
+        return parse_quantity(first or "").exceeds(parse_quantity(second or ""))
+    except QuantityError:  # A setting is absent, or is a class.
         return False
 
 
@@ -102,7 +176,7 @@ def _find_line(location: Location, value: str | None, state: ProjectState) -> Lo
     return location
 
 
-def _is_written(new: Location, item: _Candidate, files: ChangedFiles) -> bool:
+def _is_written(new: Location, item: ChangedSetting, files: ChangedFiles) -> bool:
     """Return whether the change writes the new value, or a null that removes the old value."""
     if new.remote_file or (item.edit.after is None and _is_default(new.file, item.after)):
         return False
@@ -110,7 +184,11 @@ def _is_written(new: Location, item: _Candidate, files: ChangedFiles) -> bool:
 
 
 def _is_overridden_default(
-    item: _Candidate, old: Location, new: Location, lost: Iterable[Location], files: ChangedFiles
+    item: ChangedSetting,
+    old: Location,
+    new: Location,
+    lost: Iterable[Location],
+    files: ChangedFiles,
 ) -> bool:
     """Return whether a default gives way on purpose, as when a change repairs or adds a patch.
 

@@ -22,10 +22,12 @@ from qoslint.core.findings import (
     select_notices,
 )
 from qoslint.core.gaps import Gap, GapCause
+from qoslint.discovery.plan.repeated_keys import iter_repeated_values
+from qoslint.discovery.plan.skipped_values import list_own_defaults
 from qoslint.discovery.result import UnreadValue
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.consequences import drop_consequences
-from qoslint.engine.deduplication import build_findings, group_violations
+from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
 from qoslint.engine.kinds import Filter
 from qoslint.engine.locations import add_line_keys, annotate_stdin_findings
 from qoslint.engine.registry import Rule
@@ -80,7 +82,7 @@ class RuleRun(NamedTuple):
 
 def check_state(state: ProjectState) -> CheckResult:
     """Run the rules on a project that is already loaded."""
-    run = run_rules(state, state.run_spec.rules)
+    run = keep_causes(run_rules(state, state.run_spec.rules), state)
     run = trace_findings(run, list_shown_violations(run.baseline_match.new), state)
     groups = run.baseline_match.new
     result = build_report(run, state)
@@ -130,7 +132,7 @@ def run_rules(
         RuleContext(rules, config.plugins.rule_packs, settings.strict),
         partial(locate_project_refs, documents=documents, file=config.file),
     )
-    groups = group_violations(drop_consequences(filtered.remaining, check_input.patches.dropping))
+    groups = group_violations(filtered.remaining)
     match = match_baseline(
         groups, settings.baseline, settings.strict, documents, state.cluster_names
     )
@@ -138,6 +140,13 @@ def run_rules(
     return _keep_selected(
         RuleRun(tuple(rules), scanned, filtered, match, failures, tuple(notices)), state
     )
+
+
+def keep_causes(run: RuleRun, state: ProjectState) -> RuleRun:
+    """Return the run without the findings that others explain."""
+    match = run.baseline_match
+    new = drop_consequences(match.new, match.baselined, state.patches.dropping, state.documents)
+    return run._replace(baseline_match=match._replace(new=new))
 
 
 def trace_findings(run: RuleRun, reported: Iterable[Violation], state: ProjectState) -> RuleRun:
@@ -172,6 +181,9 @@ def _build_check_input(
         is_live = document.source.id in config.snapshots  # It is context, and has no line to edit.
         if selector.has_document(document) and not is_live:
             selected.add(key)
+    # A change selects the defaults with their chart, even if the chart's output stays the same.
+    own_defaults = set(chain.from_iterable(map(list_own_defaults, state.selected.plan.targets)))
+    defaults = [item for item in state.chart_defaults if item.source.path in own_defaults]
     return CheckInput(
         config=config,
         inventory=state.inventory,
@@ -183,8 +195,9 @@ def _build_check_input(
         ],
         is_whole_project=state.run_spec.has_all_paths and not state.selection.cluster,
         values=state.selected.values,
-        chart_defaults=list(filter(selector.has_document, state.chart_defaults)),
+        chart_defaults=[item for item in defaults if selector.paths.contains(item.source.path)],
         invalid=invalid,
+        repeated_values=iter_repeated_values(state.selected.plan.targets, state.read_text),
         patches=state.patches,
         unread_values=unread_values,
         measured=measured,
@@ -301,12 +314,10 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
     completed = () if rule_run.failed_checks else rule_run.rules
     codes = {rule.page.code for rule in completed}
     stale = find_stale_entries(rule_run.baseline_match.missing, codes, rule_run.scanned)
-    keyed = add_line_keys(build_findings(rule_run.baseline_match.new, documents), state.read_text)
-    findings = tuple(_drop_secret_fixes(finding, state) for finding in keyed)
     gaps = (*state.gaps, *state.patches.gaps, *select_gaps(rule_run.remarks))
     versions = {str(evaluated.cluster.features.version) for evaluated in state.clusters}
     report = Report(
-        findings=annotate_stdin_findings(findings, state.config.stdin),
+        findings=finish_findings(rule_run.baseline_match.new, state),
         notices=(
             *state.notices,
             *select_notices(rule_run.remarks),
@@ -325,17 +336,24 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
         ),
         stale_baseline=stale,
     )
-    return CheckResult(report, _collect_file_texts(report, state))
+    return CheckResult(report, collect_file_texts(report.findings, state))
 
 
-def _collect_file_texts(report: Report, state: ProjectState) -> Mapping[str, str]:
+def finish_findings(groups: ViolationGroups, state: ProjectState) -> tuple[Finding, ...]:
+    """Return one finding for each group, as a report shows it."""
+    keyed = add_line_keys(build_findings(groups, state.documents), state.read_text)
+    findings = tuple(_drop_secret_fixes(finding, state) for finding in keyed)
+    return annotate_stdin_findings(findings, state.config.stdin)
+
+
+def collect_file_texts(findings: Iterable[Finding], state: ProjectState) -> Mapping[str, str]:
     """Return the text of each plain manifest and each file that a finding refers to."""
     texts = {
         document.source.path: document.source.text
         for document in state.documents.values()
         if document.source.rendered is None
     }
-    for finding in report.findings:
+    for finding in findings:
         for location in (finding.location, *(related.location for related in finding.related)):
             if location.file not in texts and (text := state.read_text(location.file)) is not None:
                 texts[location.file] = text

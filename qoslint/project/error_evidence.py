@@ -11,7 +11,7 @@ from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.findings import FieldRef, Severity
 from qoslint.core.span import get_at_path
-from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault
+from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault, Loss
 from qoslint.discovery.inference.deployment_status import DeploymentStatuses
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.kinds import Input
@@ -63,6 +63,20 @@ class ErrorEvidence:
             if RuleTrait.ADMISSION in rule.page.traits:
                 evidence = evidence.add_doubts(*self._iter_doubts(document, violation.ref, fault))
         return violation.with_evidence(evidence)
+
+    def collect_for_loss(self, violation: Violation, loss: Loss) -> Evidence:
+        """Return the evidence for a setting that a change keeps from its container."""
+        document = find_subject_document(violation, self._state)
+        if not isinstance(document, Document):
+            return Evidence(Fault.RESOURCES, loss=loss)
+        target = self._targets.get(name_target(document))
+        doubts = target.definition.doubts if target and target.definition else ()
+        return Evidence(
+            Fault.RESOURCES,
+            self._find_deployment_status(document),
+            (*self._find_guesses(document.source.route), *doubts),
+            loss=loss,
+        )
 
     def _drop_stated_version(self, evidence: Evidence, route: Route) -> Evidence:
         """Remove the doubt about the Kubernetes version, if a cluster of the route states one."""

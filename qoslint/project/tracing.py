@@ -27,7 +27,13 @@ from functools import partial
 
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.suppressions import SuppressionForm
-from qoslint.core.findings import LISTED_MISSING_REQUESTS, FieldRef, Location, Severity
+from qoslint.core.findings import (
+    LISTED_MISSING_REQUESTS,
+    BuiltinProblem,
+    FieldRef,
+    Location,
+    Severity,
+)
 from qoslint.core.span import get_line_span
 from qoslint.engine.consequences import is_harmed_by
 from qoslint.engine.deduplication import (
@@ -60,6 +66,8 @@ def trace_for_filters(
     comments = [item for item in suppressions if item.form is SuppressionForm.COMMENT]
     commented_codes = tuple(item.suppression.code for item in comments)
 
+    misplacing = _list_misplacing_targets(problems, state)
+
     untraced: dict[int, Violation] = {}
     for index, problem in enumerate(problems):
         document = _find_rendered_document(problem, state)
@@ -67,8 +75,8 @@ def trace_for_filters(
             continue
         if _may_have_comment(problem, document, commented_sources, commented_codes):
             continue
-        if _is_harmed_by_patch(problem, state):  # The line tells whether the patch explains it.
-            continue
+        if name_target(document) in misplacing or _is_harmed_by_patch(problem, state):
+            continue  # The line tells whether that Helm value or patch explains it.
         violation = _build_untraced(problem, document, is_separate=_identify(problem) in separate)
         if _is_line_optional(violation, document, state, unchanged_releases):
             untraced[index] = violation
@@ -175,6 +183,18 @@ def _may_have_comment(
     if rendered is None or rendered.declared_by:  # A deployer's values can come from any file.
         return problem.rule.page.code.startswith(codes)
     return not sources.isdisjoint((document.source.id, *rendered.inputs))
+
+
+def _list_misplacing_targets(
+    problems: Iterable[BoundProblem], state: ProjectState
+) -> set[TargetName]:
+    """Return the releases with a Helm value that is probably meant for another key."""
+    names = set()
+    for _, problem, _, _ in problems:
+        if isinstance(problem, BuiltinProblem) and problem.suggested_keys:
+            owner = problem.ref.object
+            names.add(name_target(state.documents[owner.source, owner.document]))
+    return names
 
 
 def _is_harmed_by_patch(problem: BoundProblem, state: ProjectState) -> bool:

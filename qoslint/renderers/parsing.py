@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field, get_str
 from qoslint.core.gaps import GapCause
+from qoslint.core.span import FieldPath
 from qoslint.renderers.secrets import is_encrypted_value, mask_encrypted_data
 from qoslint.source.document import (
     AnyDocument,
@@ -64,6 +65,18 @@ _SETTING_KEY = re.compile(
 )
 _MAX_SECTION_LENGTH = 200
 """The most characters between `requests` or `limits` and its first CPU or memory amount."""
+
+
+def is_setting_path(path: FieldPath) -> bool:
+    """Return whether a path ends in a CPU or memory request or limit, or `priorityClassName`."""
+    if path[-1:] == ("priorityClassName",):
+        return True
+    return len(path) > 1 and path[-2] in ("requests", "limits") and path[-1] in ("cpu", "memory")
+
+
+def select_settings(fields: Iterable[tuple[FieldPath, str]]) -> frozenset[tuple[FieldPath, str]]:
+    """Return the settings among pairs of a path and a value."""
+    return frozenset((path, value) for path, value in fields if is_setting_path(path))
 
 
 def has_setting(text: str) -> bool:

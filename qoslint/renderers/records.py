@@ -204,6 +204,27 @@ class DroppedSettings(NamedTuple):
     """The name of the container, or "" if the part is not one."""
 
 
+class RepeatedPatchKey(NamedTuple):
+    """A key that a patch has twice, so that Kustomize discards settings."""
+
+    path: FieldPath
+    discarded: tuple[tuple[FieldPath, str], ...]
+    line: FileLine | None
+    """None if a deployer adds the patch."""
+
+
+class OverriddenSetting(NamedTuple):
+    """A setting of a patch that a later patch overrides in every object of a build."""
+
+    setting: PatchSetting
+    line: FileLine | None
+    value: str
+    """What the objects get instead."""
+    winning_line: FileLine | None
+    winning_field: FieldPath
+    """The list and the index of the later patch, for a deployer's patch without a line."""
+
+
 class PatchResult(NamedTuple):
     """What a patch with a setting, or one that drops a setting, does in one build."""
 
@@ -231,6 +252,8 @@ class PatchResult(NamedTuple):
     """Whether its `target` names an object, and does not only select by kind or label."""
     selected: tuple[tuple[str, str], ...]
     """The kind and name of each object that it selects, if any target in the build has no name."""
+    repeated: tuple[RepeatedPatchKey, ...] = ()
+    overridden: tuple[OverriddenSetting, ...] = ()
 
     @property
     def setting_fields(self) -> frozenset[tuple[str, ...]]:
@@ -240,10 +263,20 @@ class PatchResult(NamedTuple):
     def at_stage(self, stage: int) -> PatchResult:
         """Attribute the patch to an entry of the deployer's `patch_fields`."""
         dropped = tuple(item._replace(line=None) for item in self.dropped)
-        return self._replace(file="", field=(stage, *self.field), dropped=dropped)
+        repeated = tuple(item._replace(line=None) for item in self.repeated)
+        overridden = tuple(item._replace(line=None, winning_line=None) for item in self.overridden)
+        return self._replace(
+            file="",
+            field=(stage, *self.field),
+            dropped=dropped,
+            repeated=repeated,
+            overridden=overridden,
+        )
 
 
-register_types(DroppedSettings, FileLine, PatchResult, PatchSetting)
+register_types(
+    DroppedSettings, FileLine, OverriddenSetting, PatchResult, PatchSetting, RepeatedPatchKey
+)
 
 
 class ChartOrigin(NamedTuple):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
@@ -61,31 +61,52 @@ def _parse_fully(text: str) -> tuple[YamlNode, LineIndex]:
     return _parse_text(text, None), LineIndex(text)
 
 
-@lru_cache(maxsize=1)  # Every item of a List asks.
-def find_overridden_keys(document: Document) -> Mapping[FieldPath, str]:
-    """Return the keys that repeat in a mapping, with the text of the entries that they discard.
+class RepeatedKey(NamedTuple):
+    """A key that one mapping has more than once."""
 
-    An entry is left out if its value is empty, or equal to the last one.
-    """
+    path: FieldPath
+    entries: Sequence[Mapping[FieldPath, str]]
+    """For each entry with that key, the text of its scalars by their path in the document."""
+
+    def list_discarded(self, kept: int = -1) -> frozenset[tuple[FieldPath, str]]:
+        """Return the scalars that the entry at the index `kept` lacks. Usually the last is kept."""
+        scalars = {scalar for entry in self.entries for scalar in entry.items()}
+        return frozenset(scalars - self.entries[kept].items())
+
+
+@lru_cache(maxsize=1)  # Every item of a List asks.
+def find_repeated_keys(document: Document) -> Sequence[RepeatedKey]:
+    """Return the keys that repeat in a mapping of the document."""
     if not document.notices:
-        return {}
-    repeated = {}
+        return ()
+    repeated = []
     pending: list[tuple[FieldPath, YamlNode]] = [((), parse_root(document, None))]
     while pending:
         path, node = pending.pop()
         pending += [((*path, index), item) for index, item in enumerate(node.items)]
-        values: defaultdict[str, list[YamlNode]] = defaultdict(list)
+        values: defaultdict[FieldPath, list[YamlNode]] = defaultdict(list)
         for key, _, _, value in node.entries:
             if key is not None:  # Overriding a merged key is deliberate.
-                values[key].append(value)
+                values[*path, key].append(value)
                 pending.append(((*path, key), value))
-        for key, nodes in values.items():
+        for field, nodes in values.items():
             if len(nodes) > 1:
-                *earlier, final = (document.text[item.start : item.end] for item in nodes)
-                lost = [f"{key}: {text}\n" for text in earlier if text not in ("", "{}", final)]
-                if lost:
-                    repeated[*path, key] = "".join(lost)
+                entries = [dict(_iter_scalars(document.text, item, field)) for item in nodes]
+                repeated.append(RepeatedKey(field, entries))
     return repeated
+
+
+def _iter_scalars(text: str, node: YamlNode, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
+    """Yield the scalars that are not empty. The loader has limited the expansion of aliases."""
+    node = node.resolve_alias()
+    for index, item in enumerate(node.items):
+        yield from _iter_scalars(text, item, (*path, index))
+    for key, entry in get_effective_entries(node).items():
+        yield from _iter_scalars(text, entry.value, (*path, key))
+    if not (node.items or node.entries):
+        value = text[node.start : node.end].strip("\"'")
+        if value not in ("", "{}", "[]", "null", "~"):
+            yield path, value
 
 
 def parse_root(document: Document, paths: Iterable[FieldPath] | None) -> YamlNode:

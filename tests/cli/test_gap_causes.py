@@ -23,7 +23,6 @@ from tests.cli.builders import (
     OVERLAY,
     POD,
     RELEASE,
-    VALUES,
     WEB,
 )
 from tests.scenarios.builders import ABOVE_LIMIT, UNEVALUATED, URL, application, release
@@ -77,7 +76,10 @@ CASES = {
     GapCause.MISSPELLED_FIELD: Case({"a.yaml": DEPLOYER + "  projct: a"}),
     GapCause.UNREFERENCED_CONTEXT: Case(EXCLUDABLE["LimitRange, quota"]),
     GapCause.SHADOWED: Case(
-        {**CHART, "charts/web/values.yaml": f"app: {{limits: {{cpu: 1}}}}\n{VALUES % '1Gi'}"}
+        {
+            "web/kustomization.yaml": "resources: [web.yaml]\n---\nlimits: {cpu: 1}\n",
+            "web/web.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: web}}",
+        }
     ),
     GapCause.JOINED: Case(EXCLUDABLE["without `---`"]),
     GapCause.JOINED_OUTPUT: Case({**CHART, TEMPLATE: WEB + POD % ("api", "1Gi")}),

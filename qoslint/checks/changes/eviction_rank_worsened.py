@@ -20,7 +20,7 @@ from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.diff.messages import EXPOSURE_CLAUSES, describe_change_causes
 from qoslint.diff.records import CauseKind, ExposureChange, WorkloadChange
-from qoslint.engine.consequences import find_container_path
+from qoslint.engine.consequences import find_resources_owner
 from qoslint.eviction.exposure import MemoryBounds, iter_memory_bounds, list_exposing_bounds
 from qoslint.k8s.api.pod import MEMORY
 
@@ -104,6 +104,6 @@ def _may_expose(names: Collection[str | None], ref: FieldRef, evaluated: Evaluat
     if is_other_amount or is_priority_field(ref, evaluated):
         return False
     assert evaluated.effective is not None
-    name = get_at_path(evaluated.workload.object.data, (*find_container_path(ref), "name"))
+    name = get_at_path(evaluated.workload.object.data, (*find_resources_owner(ref.path), "name"))
     containers = {item.name for _, item in evaluated.effective.pod.containers_with_paths()}
     return name in names or name not in containers

@@ -1,23 +1,99 @@
-"""QOS011: a setting that is unchanged in Git no longer reaches its container."""
+"""QOS011: after a change, a container does not get the request or limit that Git suggests."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, Problem, RelatedField
-from qoslint.core.text import join_truncated
-from qoslint.diff.messages import format_transition
-from qoslint.diff.records import LostSettings
+from qoslint.core.findings import (
+    OBJECT,
+    BuiltinProblem,
+    FieldRef,
+    LossKind,
+    LostValues,
+    ObjectId,
+    Problem,
+    RelatedField,
+)
+from qoslint.core.span import format_field_path
+from qoslint.diff.messages import (
+    describe_replacements,
+    describe_setting_owner,
+    find_effective_setting,
+    name_setting,
+)
+from qoslint.diff.records import LostSettings, RestoredLimit
+from qoslint.discovery.result import OverriddenValue
+from qoslint.renderers.helm.resource_settings import is_preset_key
 
 
-def check_lost_settings(lost: LostSettings) -> Iterator[Problem]:
-    """Report the settings of one file that a workload loses, with the new value's source."""
+def check_lost_settings(lost: LostSettings | RestoredLimit | OverriddenValue) -> Iterator[Problem]:
+    """Report a setting that no longer applies, that never applied, or that a default replaces."""
+    if isinstance(lost, LostSettings):
+        yield _report_lost_settings(lost)
+    elif isinstance(lost, RestoredLimit):
+        yield _report_restored_limit(lost)
+    else:
+        yield _report_overridden_value(lost)
+
+
+def _report_lost_settings(lost: LostSettings) -> Problem:
     first = lost.edits[0]
     assert first.head_ref is not None
-    edits = (f"{edit.field} {format_transition(edit.before, edit.after)}" for edit in lost.edits)
+    message, kind = (
+        f"This setting is unchanged, but {OBJECT} no longer gets it.",
+        LossKind.DISPLACED,
+    )
+    if lost.receiver:
+        message = f"This setting is unchanged, but it now applies to {lost.receiver} of {OBJECT}."
+        kind = LossKind.MISDIRECTED
+    values = {(edit.head_ref.path, edit.before or "") for edit in lost.edits if edit.head_ref}
     source = RelatedField(first.head_ref, f"{first.after} now comes from here")
-    yield Problem(
+    return BuiltinProblem(
         first.head_ref,
-        f"This setting is unchanged, but {OBJECT} no longer gets it: {join_truncated(edits)}.",
+        message,
         related=(source,) if first.after else (),
+        details=tuple(describe_replacements(lost.workload, lost.edits)),
+        lost=LostValues(kind, frozenset(values)),
+    )
+
+
+def _report_restored_limit(restored: RestoredLimit) -> Problem:
+    edit, workload = restored.edit, restored.workload
+    assert edit.head_ref is not None
+    name, default = name_setting(edit.setting), find_effective_setting(workload, edit)
+    return BuiltinProblem(
+        edit.head_ref,
+        f"Deleting the {name} of {edit.before} does not remove the limit: "
+        f"{describe_setting_owner(workload, edit)} now gets the lower default of {default}.",
+        help=f"{_explain_removal(restored)} To keep {edit.before}, restore the line.",
+        heading="Deleting these limits brings back lower defaults.",
+    )
+
+
+def _explain_removal(restored: RestoredLimit) -> str:
+    """Say how to have no limit at all, which depends on where the default comes from."""
+    key, file = restored.location.values_key, restored.deleted_from
+    if restored.edit.after is None:
+        return "A LimitRange sets this default. To have no limit, remove it from the LimitRange."
+    if is_preset_key(key):
+        return f"To have no limit, set `{format_field_path(key)}` to `none` in {file}."
+    if key:
+        return f"To have no limit, set `{format_field_path(key)}` to null in {file}."
+    if restored.workload.workload.object.is_chart_output or restored.workload.workload.built:
+        return "To have no limit, you must change the template or the operator that sets it."
+    field = format_field_path(restored.edit.setting)
+    return f"To have no limit, set `{field}` to null in a patch, or remove it with `op: remove`."
+
+
+def _report_overridden_value(value: OverriddenValue) -> Problem:
+    winner = value.winning_location
+    place = f"{winner.file}:{winner.span.start.line}"
+    action = "removes it" if value.winning_value is None else f"sets it to {value.winning_value}"
+    setting = f"`{format_field_path(value.key)}: {value.value}`"
+    return BuiltinProblem(
+        FieldRef(ObjectId(value.target.document.source.id, 0, ()), value.key),
+        f"No pod gets {setting}, because {place} is applied later and {action}.",
+        heading="No pod gets these values, because another file or patch is applied later.",
+        entry_text=f"{setting}, but {place} {action}",
+        help=f"Make the edit in {winner.file}, or change the order in which the two are applied.",
     )

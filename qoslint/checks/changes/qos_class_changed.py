@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.expectations import ExpectQos
-from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
 from qoslint.diff.messages import describe_change_causes
 from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 
@@ -27,12 +27,13 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     elif not is_weaker:
         severity, advice = Severity.NOTE, "The new QoS class is no weaker than the old one."
     expectation_clause = ", violating its expected QoS class" if is_violated else ""
-    yield Problem(
+    yield BuiltinProblem(
         change.primary_ref,
         f"{OBJECT} changes from {difference.before} to {difference.after}{expectation_clause}: "
         f"{describe_change_causes(change)}.",
         severity=severity,
         help=advice,
+        consequence=f"As a result, {OBJECT} changes from {difference.before} to {difference.after}",
     )
 
 

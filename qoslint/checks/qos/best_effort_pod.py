@@ -42,4 +42,5 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
         severity=Severity.NOTE if pod.is_node_critical else None,
         heading=f"These workloads are BestEffort, because {reason}. {consequence}",
         entry_text=OBJECT,
+        consequence=f"As a result, {OBJECT} is BestEffort",
     )

@@ -51,6 +51,7 @@ def _report_main_container(pod: PodView, unsized: list[ContainerView]) -> Iterat
             related=tuple(item.report_unsized(*_FIELD) for item in others),
             heading=_HEADING,
             entry_text=f"{OBJECT}, {first.label}",
+            consequence=f"As a result, {first.label} of {OBJECT} has no memory request",
         )
 
 
@@ -101,4 +102,5 @@ def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Prob
         severity=None if is_main_unsized else Severity.NOTE,
         heading=_POD_HEADING if evaluation.requests_no_memory else _HEADING,
         entry_text=f"{OBJECT}, {first.label}",
+        consequence=f"As a result, {first.label} of {OBJECT} has no memory request",
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem, LossKind, LostValues
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import PatchUse
 from qoslint.plugin import OBJECT, Problem
@@ -15,4 +16,11 @@ def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
     part, advice = use.dropped.part, use.dropped.advice
     owner = f"{part} of {OBJECT}" if part else OBJECT
     settings = join_truncated(map(str, use.settings))
-    yield Problem(use.ref, f"This patch drops {settings} from {owner}.", help=advice)
+    # A patch that writes settings of its own may be meant to state all of them.
+    kind = LossKind.DISPLACED if use.patch.settings else LossKind.DROPPED
+    yield BuiltinProblem(
+        use.ref,
+        f"This patch drops {settings} from {owner}.",
+        help=advice,
+        lost=LostValues(kind, frozenset(use.settings)),
+    )

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.findings import BuiltinProblem, LossKind, LostValues
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
 from qoslint.discovery.result import UnreadValue
 from qoslint.plugin import OBJECT, Problem
-from qoslint.renderers.helm.value_use.suggestions import is_volume_size
+from qoslint.renderers.helm.value_use.suggestions import is_container_setting, is_volume_size
 from qoslint.renderers.records import UnreadKey
 
 _MAX_KEYS = 3
@@ -54,7 +54,17 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
         heading=heading,
         entry_text=entry,
         suggested_keys=unread.suggestions,
+        lost=_describe_loss(value),
     )
+
+
+def _describe_loss(value: UnreadValue) -> LostValues | None:
+    """Return the request, limit or priority. A null, a preset or a volume size is none of those."""
+    unread = value.unread
+    if value.value is None or not is_container_setting(unread.key):
+        return None
+    kind = LossKind.OTHER_BRANCH if unread.is_in_other_branch else LossKind.UNREAD_VALUE
+    return LostValues(kind, frozenset([(unread.key, str(value.value))]))
 
 
 def _suggest_fix(unread: UnreadKey) -> str:

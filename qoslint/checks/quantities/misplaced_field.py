@@ -13,22 +13,23 @@ from qoslint.analysis.misplaced_fields import (
 )
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.quantities import AuthoredQuantity, find_requests_above_limits
+from qoslint.cluster.manifests.resource_blocks import is_custom_resource
 from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import (
     OBJECT,
+    BuiltinProblem,
     Edit,
     EditValue,
     FieldPart,
+    LossKind,
+    LostValues,
     Problem,
     RemoveField,
     SetField,
-    Severity,
 )
 from qoslint.core.grouping import group_by
-from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines
-from qoslint.core.text import join_with_and
-from qoslint.gitops.applying import find_apply_method
-from qoslint.source.document import ApplyMethod
+from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines, walk_fields
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.source.locations import locate_field
 
 
@@ -40,34 +41,38 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
         names = join_with_and(f"`{field.path[-1]}`" for field in fields)
         verb = "has" if len(fields) == 1 else "have"
         message = f"{names} {verb} no effect in {_describe_mapping(parent)} of {OBJECT}."
-        is_rejected = _rejects_unknown_fields(declared, parent)
-        if is_rejected:
-            message += " Server-side apply rejects an object with an unknown field."
-        yield Problem(
+        yield BuiltinProblem(
             obj.field_ref(fields[0].path, FieldPart.PLACEMENT),
             message,
             help=" ".join(dict.fromkeys(field.remedy for field in fields)),
-            severity=Severity.ERROR if is_rejected else None,
             edits=_build_edits(obj, fields),
+            lost=_collect_lost_values(declared, fields),
         )
-    for path in find_duplicate_fields(obj):
-        yield Problem(
+    repeated = [declared.repeated_key] if declared.repeated_key else find_duplicate_fields(obj)
+    for path, lost in repeated:
+        settings = sorted(f"{format_field_path(key[-2:])} {value}" for key, value in lost.values)
+        place = f" in {_describe_mapping(path[:-1])}" if len(path) > 1 else ""
+        discarded = join_truncated(settings)
+        yield BuiltinProblem(
             obj.field_ref(path),
-            f"`{path[-1]}` is set twice in {_describe_mapping(path[:-1])} of {OBJECT}, "
-            "so the first has no effect.",
+            f"`{path[-1]}` is set twice{place}, so {OBJECT} does not get {discarded}.",
             help="Merge the two entries, or remove one.",
+            lost=lost,
         )
 
 
-def _rejects_unknown_fields(declared: DeclaredObject, parent: FieldPath) -> bool:
-    """Return whether Argo CD sends an unknown key of a built-in `resources` to server-side apply.
-
-    Flux applies server-side too, but first drops such keys (fluxcd/pkg ssa/normalize Unstructured).
-    """
-    obj = declared.object
-    is_built_in = any(not workload.is_custom for workload in declared.workloads)
-    is_server_side = find_apply_method(obj.document.source, obj.data) is ApplyMethod.SERVER_SIDE
-    return is_built_in and is_server_side and parent[-1:] == ("resources",)
+def _collect_lost_values(declared: DeclaredObject, fields: list[MisplacedField]) -> LostValues:
+    """Return the scalars in the fields of one mapping, and whether that takes arbitrary keys."""
+    obj, values = declared.object, set()
+    for field in fields:
+        content = get_at_path(obj.data, field.path)
+        for path, value in [(field.path, content), *walk_fields(content, field.path)]:
+            if not isinstance(value, dict | list):
+                values.add((path, str(value)))
+    is_in_metadata = fields[0].path[-2:-1] in (("labels",), ("annotations",))
+    is_free_form = is_in_metadata or is_custom_resource(obj)
+    kind = LossKind.FREE_FORM_FIELD if is_free_form else LossKind.UNKNOWN_FIELD
+    return LostValues(kind, frozenset(values))
 
 
 def _describe_mapping(path: FieldPath) -> str:

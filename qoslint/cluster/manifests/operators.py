@@ -22,7 +22,7 @@ from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.schema import Json, SchemaProblem, validate_json, validate_list_item
 from qoslint.core.span import FieldPath
 
-_OBJECT_FIELDS = ("kind", "metadata", "spec")
+_OBJECT_FIELDS = ("apiVersion", "kind", "metadata", "spec")
 
 
 class BuiltPod(NamedTuple):

@@ -187,7 +187,14 @@ class _ModelFields:
             # Some operators have a `resources` with one block per component.
             if name in RESOURCE_LISTS or self._is_block(other) == is_block:
                 by_distance.setdefault(distance, []).append(other)
-        return tuple(by_distance[min(by_distance)]) if by_distance else ()
+        if by_distance:
+            return tuple(by_distance[min(by_distance)])
+        return self._find_other_names(path) if is_block and name == "resources" else ()
+
+    def _find_other_names(self, path: FieldPath) -> tuple[FieldPath, ...]:
+        """Return the only block beside a `resources`, such as Tekton's `computeResources`."""
+        blocks = [item for item in self._fields if item[:-1] == path[:-1] and self._is_block(item)]
+        return tuple(blocks) if len(blocks) == 1 and not get_at_path(self._data, blocks[0]) else ()
 
 
 def _measure_distance(parent: FieldPath, other: FieldPath) -> int:

@@ -13,6 +13,12 @@ kinds:
       task: >-
         =spec if kind in ['Task', 'ClusterTask'] else item.taskSpec
         or (lookup('Task.tekton.dev', item.taskRef.name).spec if isLocal else None)
+      # The field that sizes a step depends on the API version of the object that has the task.
+      version: >-
+        =(lookup('Task.tekton.dev', item.taskRef.name).apiVersion if isLocal and item.taskRef.name else None)
+        or (lookup('Pipeline.tekton.dev', spec.pipelineRef.name).apiVersion if spec.pipelineRef.name else None)
+        or apiVersion
+      size: ='computeResources' if version == 'tekton.dev/v1' else 'resources'
       run: =[r for r in spec.taskRunSpecs if r.pipelineTaskName == item.name][0] if pipeline else spec
 
       configMap: =config('config-defaults', 'tekton-pipelines') or config('config-defaults', 'openshift-pipelines')
@@ -41,13 +47,13 @@ kinds:
         $each: =task.steps
         name: =dnslabel(f'step-{it.name}' if it.name else f'step-unnamed-{index}')
         resources: >-
-          =merge(task.stepTemplate.resources, task.stepTemplate.computeResources, it.resources, it.computeResources,
+          =merge(task.stepTemplate[size], it[size],
           named(run.stepOverrides, it.name).resources, named(run.stepSpecs, it.name).computeResources)
       sidecars:
         $each: =task.sidecars
         name: =dnslabel(f'sidecar-{it.name or index}')
         resources: >-
-          =merge(it.resources, it.computeResources,
+          =merge(it[size],
           named(run.sidecarOverrides, it.name).resources, named(run.sidecarSpecs, it.name).computeResources)
 
       # 2. Resources for the whole task replace those of the steps.

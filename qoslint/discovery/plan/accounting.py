@@ -25,7 +25,6 @@ from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.gaps import GapCause
-from qoslint.core.span import format_field_path
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.other_tools import is_other_format
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout
@@ -41,9 +40,8 @@ from qoslint.renderers.parsing import (
 )
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderResult
-from qoslint.source.document import Document, Route, has_ignored_content, parse_valid_documents
+from qoslint.source.document import Route, has_ignored_content, parse_valid_documents
 from qoslint.source.encoding import read_text
-from qoslint.source.locations import find_field_line, find_overridden_keys
 from qoslint.source.path_roles import (
     EXCLUDED_ROLES,
     THIRD_PARTY_ROLES,
@@ -147,15 +145,12 @@ class FileAccounts:
             yield LeftOut(LeftOutKind.FILE, file, ambiguous[file].reason)
 
     def _find_shadowing(self, files: Iterable[str], used: Collection[str]) -> list[str]:
-        """Return the values files and kustomizations in which a setting is hidden."""
-        inputs = [file for file in files if file in used]
-        values = [file for file in inputs if "values" in posixpath.basename(file)]
+        """Return the values files and kustomizations with a setting in an ignored document."""
         layers = chain.from_iterable(status.values_layers for status in self.batch.statuses)
         first_document_only = {layer.file for layer in layers if layer.has_ignored_documents}
         first_document_only.update(self.layout.kustomization_files)
-        cut = [file for file in inputs if file in first_document_only]
-        found = self.tree.search_texts("shadowed values", values, _format_key_advice)
-        found += self.tree.search_texts("shadowed document", cut, format_shadowing_advice)
+        cut = [file for file in files if file in used and file in first_document_only]
+        found = self.tree.search_texts("shadowed document", cut, format_shadowing_advice)
         return [file for file in found if not self._find_unused_role(file)]
 
     def _name_reason(self, file: str) -> GapCause:
@@ -260,32 +255,15 @@ def _read_damaged_text(tree: RecordingTree, file: str) -> str:
 
 
 def format_shadowing_advice(text: str) -> str:
-    """Return how to keep a setting that a repeated key or a `---` hides, or "" without one."""
-    return _format_key_advice(text) or _format_document_advice(text)
+    """Return how to keep a setting that follows a `---`, or "" without one.
 
-
-def _parse_if_shadowing(text: str) -> Sequence[Document]:
+    Only the first document counts in a kustomization, and in values that Flux or Fleet read.
+    """
     if not has_setting(text) or _TEMPLATE_OR_MANIFEST.search(text) or not has_ignored_content(text):
-        return ()
-    return parse_valid_documents("values", text)
-
-
-def _format_document_advice(text: str) -> str:
-    """Only the first document counts in a kustomization, and in values that Flux or Fleet read."""
-    for document in _parse_if_shadowing(text):
+        return ""
+    for document in parse_valid_documents("values", text):
         if document.number and has_setting(document.text):
             return f"Merge the document at line {document.line} into the first"
-    return ""
-
-
-def _format_key_advice(text: str) -> str:
-    for document in _parse_if_shadowing(text):
-        for path, entries in find_overridden_keys(document).items():
-            # An amount is a setting only under `requests` or `limits`.
-            parent = path[-2] if len(path) > 1 else ""
-            if has_setting(f"{parent}:\n{entries}"):
-                key, line = format_field_path(path), find_field_line(document, path)
-                return f"Merge `{key}` at line {line} with the earlier entry of that name"
     return ""
 
 

@@ -17,11 +17,11 @@ from qoslint.core.fields import as_list
 from qoslint.core.findings import FieldPart, Location
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath, FileLine, get_line_span
-from qoslint.discovery.result import PatchAudit, PatchUse
+from qoslint.discovery.result import OverriddenValue, PatchAudit, PatchUse, RepeatedSetting
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.renderers.kustomize.kustomization import PATCH_FIELDS
-from qoslint.renderers.records import Overlay, PatchResult
+from qoslint.renderers.records import Overlay, OverriddenSetting, PatchResult
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.runner import RenderRunner
 from qoslint.source.document import LocationQuery, parse_valid_documents
@@ -55,13 +55,15 @@ class PatchAuditor:
 
     def run(self, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets, with gaps for unknown effects."""
-        unmatched, dropping, undetermined = [], [], []
+        unmatched, dropping, undetermined, repeated = [], [], [], []
         for status in selected:
             for patch in status.patches:
                 for dropped in patch.dropped:
-                    location = self._locate_line(dropped.line) if dropped.line else None
-                    location = location or self._locate(status, patch, "patch")
+                    location = self._locate_part(status, patch, dropped.line)
                     dropping.append(PatchUse(status, patch, location, dropped))
+                for path, discarded, line in patch.repeated:
+                    location = self._locate_part(status, patch, line)
+                    repeated.append(RepeatedSetting(status, path, discarded, location))
                 selects = patch.selects or self._selects_anywhere(status, patch)
                 if not selects:
                     use = PatchUse(status, patch, self._locate(status, patch, "target"))
@@ -73,7 +75,40 @@ class PatchAuditor:
             tuple(filter(_is_editable, unmatched)),
             tuple(filter(_is_editable, dropping)),
             tuple(dict.fromkeys(map(_report_undetermined, undetermined))),
+            tuple(filter(_is_editable, repeated)),
         )
+
+    def iter_overridden(self, is_edited: Callable[[str], bool]) -> Iterator[OverriddenValue]:
+        """Yield the settings in edited patches that later patches override in all loaded builds.
+
+        The patches of a base are left out, because they are meant to be overridden.
+        """
+        for status in self._targets:
+            for patch in status.patches:
+                if not patch.overridden or _is_in_base(status, patch):
+                    continue
+                for item in patch.overridden:
+                    location = self._locate_part(status, patch, item.line)
+                    if is_edited(location.file) and self._is_always_overridden(item):
+                        stage = 0 if patch.file else patch.field[0]
+                        later = patch._replace(file="", field=(stage, *item.winning_field))
+                        winner = self._locate_part(status, later, item.winning_line)
+                        key, value = item.setting
+                        yield OverriddenValue(status, key, value, location, item.value, winner)
+
+    def _is_always_overridden(self, setting: OverriddenSetting) -> bool:
+        """Return whether no other build that reads the file of a patch gets the setting."""
+        for status in self._targets:
+            if setting.line and setting.line.file in status.inputs:
+                lines = [item.line for other in status.patches for item in other.overridden]
+                if setting.line not in lines:
+                    return False
+        return True
+
+    def _locate_part(
+        self, status: TargetStatus, patch: PatchResult, line: FileLine | None
+    ) -> Location:
+        return self._locate_line(line) if line else self._locate(status, patch, "patch")
 
     def _selects_anywhere(self, status: TargetStatus, patch: PatchResult) -> bool | None:
         """Return whether a patch selects an object in any build, or None if that is not known."""
@@ -190,7 +225,13 @@ class PatchAuditor:
         return Location(self._checkout.resolve(line.file) or line.file, span)
 
 
-def _is_editable(use: PatchUse) -> bool:
+def _is_in_base(status: TargetStatus, patch: PatchResult) -> bool:
+    if not patch.file or patch.is_shared or status.definition is None:
+        return False
+    return posixpath.dirname(patch.file) != status.definition.directory
+
+
+def _is_editable(use: PatchUse | RepeatedSetting) -> bool:
     return not (use.location.remote_file or is_mounted(use.location.file))
 
 

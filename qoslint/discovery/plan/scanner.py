@@ -54,6 +54,7 @@ from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_aff
 from qoslint.discovery.plan.skipped_values import list_skipped_values, read_skipped_values
 from qoslint.discovery.result import (
     Discovery,
+    OverriddenValue,
     PatchAudit,
     RenderBatch,
     UnreadValue,
@@ -289,6 +290,14 @@ class Scanner:
     ) -> list[UnreadValue | Notice]:
         """Return the settings without effect in the selected targets. This may render again."""
         return self._work_list.find_unread_values(discovery, is_selected) if self._work_list else []
+
+    def find_overridden_values(
+        self, discovery: Discovery, is_edited: Callable[[str], bool]
+    ) -> list[OverriddenValue]:
+        """Return the settings in edited files that a later values file or patch overrides."""
+        if self._work_list is None:
+            return []
+        return self._work_list.find_overridden_values(discovery, is_edited)
 
     def render_trial(self, target: RenderTarget) -> list[Document]:
         """Return the documents of a changed target, or none if it does not render."""

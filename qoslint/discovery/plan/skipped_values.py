@@ -78,17 +78,23 @@ def read_skipped_values(tree: WorkTree, files: Iterable[str]) -> Iterator[Docume
 
 def read_chart_defaults(tree: WorkTree, targets: Iterable[TargetStatus]) -> Iterator[Document]:
     """Yield the values.yaml of each chart in the repository that a loaded target has rendered."""
-    inputs: set[str] = set()
+    files: set[str] = set()
     for target in targets:
         if target.reason is None and not target.is_skipped:
-            inputs.update(target.inputs)
-    files = []
-    for file in inputs:
-        directory, name = posixpath.split(file)
-        is_defaults = name == "values.yaml" and posixpath.join(directory, "Chart.yaml") in inputs
-        if is_defaults and not (is_mounted(file) or is_vendored(file)):
-            files.append(file)
+            files.update(list_own_defaults(target))
     return read_skipped_values(tree, [file for file in sorted(files) if _has_limits(tree, file)])
+
+
+def list_own_defaults(target: TargetStatus) -> list[str]:
+    """Return the values.yaml of each chart of a target that the repository maintains."""
+    files = []
+    for file in target.inputs:
+        if not file.endswith("values.yaml") or is_mounted(file) or is_vendored(file):
+            continue
+        directory, name = posixpath.split(file)
+        if name == "values.yaml" and posixpath.join(directory, "Chart.yaml") in target.inputs:
+            files.append(file)
+    return files
 
 
 def _has_limits(tree: WorkTree, file: str) -> bool:

@@ -22,7 +22,8 @@ from qoslint.core.findings import Location, Notice, NoticeKind
 from qoslint.core.gaps import GapCause
 from qoslint.core.span import FieldPath, format_field_path, get_line_span, walk_fields
 from qoslint.core.text import join_truncated
-from qoslint.discovery.result import Discovery, UnreadValue
+from qoslint.discovery.plan.skipped_values import list_own_defaults
+from qoslint.discovery.result import Discovery, OverriddenValue, UnreadValue
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS, GITOPS_KINDS
 from qoslint.renderers.errors import RenderError
@@ -31,6 +32,7 @@ from qoslint.renderers.helm.value_use.settings import (
     iter_layer_settings,
     list_dropped_nulls,
 )
+from qoslint.renderers.helm.value_use.suggestions import is_container_setting
 from qoslint.renderers.helm.values import merge_layers
 from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
 from qoslint.renderers.options import RenderOptions
@@ -114,12 +116,72 @@ class UnreadValueSearch:
         values_by_file = defaultdict(set)
         for (_, setting, _), origin in zip(unread, origins, strict=True):
             values_by_file[origin.location.file].add(setting.value)
-        used = {origin.identity for origin in self._trace([*self._iter_used(values_by_file)])}
-        for (release, _, item), origin in zip(unread, origins, strict=True):
-            is_editable = not (origin.location.remote_file or is_mounted(origin.location.file))
-            if is_editable and origin.identity not in used:
-                results.append(self._build_value(release, item, origin))
+        used = [*self._iter_used(values_by_file)]
+        readers = defaultdict(list)
+        for (reader, _), origin in zip(used, self._trace(used), strict=True):
+            readers[origin.identity].append(reader)
+        for (release, setting, item), origin in zip(unread, origins, strict=True):
+            is_read = any(self._can_excuse(other, release) for other in readers[origin.identity])
+            if _is_editable(origin.location) and not is_read:
+                results.append(self._build_value(release, item, setting, origin))
         return results
+
+    def _can_excuse(self, reader: _Release | None, release: _Release) -> bool:
+        """Return whether a reader counts. A chart that nothing deploys excuses no deployed one."""
+        is_deployed = self._discovery.plan.graph.is_deployed
+        if reader is None or is_deployed(reader.status.route):
+            return True
+        return not is_deployed(release.status.route)
+
+    def iter_overridden(self, is_edited: Callable[[str], bool]) -> Iterator[OverriddenValue]:
+        """Yield the settings in edited files that later values override in all loaded releases.
+
+        The defaults of a chart are left out, because they are meant to be overridden.
+        """
+        loaded = [status for status in self._discovery.plan.targets if not status.is_skipped]
+        overridden: list[tuple[_Release, Setting, Setting]] = []
+        in_force: list[tuple[_Release | None, Setting]] = []
+        for release in self._list_releases(loaded):
+            settings = self._list_settings(release, ValueUse())
+            for index, setting in enumerate(settings):
+                if not self._may_be_edited(release, setting, is_edited):
+                    continue
+                winner = _find_winner(setting, settings[index + 1 :])
+                if winner and winner.value != setting.value:
+                    overridden.append((release, setting, winner))
+                else:
+                    in_force.append((release, setting))
+        if not overridden:
+            return
+        for status in loaded:  # A chart that is not available may use the same file.
+            for layer in status.layers:
+                with suppress(RenderError):
+                    in_force += [(None, setting) for setting in iter_layer_settings(layer)]
+
+        values = [setting.value for _, setting, _ in overridden]
+        rivals = [(release, setting) for release, setting in in_force if setting.value in values]
+        used = {origin.identity for origin in self._trace(rivals)}
+        for release, setting, winner in overridden:
+            own, winning = self._trace([(release, setting), (release, winner)])
+            if own.identity not in used and _is_editable(own.location):
+                yield OverriddenValue(
+                    target=release.status,
+                    key=setting.key,
+                    value=str(setting.value),
+                    location=own.location,
+                    winning_value=None if winner.value is None else str(winner.value),
+                    winning_location=winning.location,
+                )
+
+    def _may_be_edited(
+        self, release: _Release, setting: Setting, is_edited: Callable[[str], bool]
+    ) -> bool:
+        """Return whether a request, limit or priority is in a layer that may be edited."""
+        layer = setting.source
+        if isinstance(layer, HelmParameter) or layer.file in list_own_defaults(release.status):
+            return False
+        is_setting = setting.value is not None and is_container_setting(setting.key)
+        return is_setting and any(map(is_edited, self._iter_layer_files(layer)))
 
     def _iter_dropped_nulls(
         self, statuses: Iterable[TargetStatus], is_selected: Callable[[TargetStatus], bool]
@@ -138,7 +200,7 @@ class UnreadValueSearch:
                 continue
             nulls = list_dropped_nulls(status.values_layers, parameters, tree)
             for location, _, key in self._trace([(None, null) for null in nulls]):
-                if not (location.remote_file or is_mounted(location.file)):
+                if _is_editable(location):
                     yield UnreadValue(status, name, UnreadKey(key, key), location, is_dropped=True)
 
     def _list_releases(self, statuses: Iterable[TargetStatus]) -> list[_Release]:
@@ -340,13 +402,27 @@ class UnreadValueSearch:
     def _resolve(self, file: str) -> str:
         return self._checkout.resolve(file) or file
 
-    def _build_value(self, release: _Release, unread: UnreadKey, origin: _Origin) -> UnreadValue:
+    def _build_value(
+        self, release: _Release, unread: UnreadKey, setting: Setting, origin: _Origin
+    ) -> UnreadValue:
         location, field, _ = origin
         inner = unread.key[len(unread.name) :]
         if inner and field and field.path and field.path[-len(inner) :] == inner:
             block = replace(field, path=field.path[: -len(inner)])
             location = Location(block.file, self._files.locate(block))
-        return UnreadValue(release.status, release.chart.release, unread, location)
+        return UnreadValue(release.status, release.chart.release, unread, location, setting.value)
+
+
+def _is_editable(location: Location) -> bool:
+    return not (location.remote_file or is_mounted(location.file))
+
+
+def _find_winner(setting: Setting, later: Sequence[Setting]) -> Setting | None:
+    """Return the last of the later settings that has the same key, or is a null above it."""
+    for other in reversed(later):
+        if setting.key[: len(other.key)] == other.key:
+            return other
+    return None
 
 
 def _report_failure(release: _Release, keys: Iterable[FieldPath]) -> Notice:

@@ -63,6 +63,7 @@ from qoslint.discovery.plan.remote_values import build_values_documents
 from qoslint.discovery.plan.unread_values import UnreadValueSearch
 from qoslint.discovery.result import (
     Discovery,
+    OverriddenValue,
     PatchAudit,
     RenderBatch,
     UnreadValue,
@@ -555,6 +556,14 @@ class WorkList:
         """Return the settings without effect in the selected targets. This may render again."""
         search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
         return search.run(is_selected)
+
+    def find_overridden_values(
+        self, discovery: Discovery, is_edited: Callable[[str], bool]
+    ) -> list[OverriddenValue]:
+        """Return the settings in edited files that a later values file or patch overrides."""
+        search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
+        auditor = PatchAuditor(self._runner, discovery.plan.targets, self._complete_statuses)
+        return [*search.iter_overridden(is_edited), *auditor.iter_overridden(is_edited)]
 
     def render_trial(self, target: RenderTarget) -> list[Document]:
         """Return the documents of a changed target, or none if it does not render."""

@@ -426,7 +426,7 @@ def build_overlay(
     return BuiltOverlay(
         kustomize_documents.DOCUMENT_SEPARATOR.join(map(remove_markers, texts)),
         origins,
-        tuple(iter_patch_results(marked, verdicts, texts, read_source)),
+        tuple(iter_patch_results(patches, marked, verdicts, texts, read_source)),
         dict(_iter_chart_origins(chart_objects, origins, lambda file: read(file) or "")),
     )
 

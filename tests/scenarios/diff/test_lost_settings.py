@@ -90,7 +90,7 @@ def check(history):
             lines = (history.root / item["at"]["file"]).read_text().split("\n")
             place = f"{item['at']['file']}: {lines[item['at']['line'] - 1].strip()}"
             if item["severity"] != "note":
-                findings.append((item["rule"], place, item["message"].partition(": ")[2]))
+                findings.append((item["rule"], place, item["message"]))
         return findings
 
     return run
@@ -123,8 +123,9 @@ def check(history):
     ],
 )
 def test_names_the_setting_and_both_amounts(check, before, after, place, amount):
-    expected = f"container 'web' limits.memory 2Gi → {amount}."
-    assert check(before, after) == [("QOS011", place, expected)]
+    [(rule, found, message)] = check(before, after)
+    assert (rule, found) == ("QOS011", place)
+    assert message.endswith(f"now has the memory limit {amount} (it was 2Gi).")
 
 
 def test_a_dead_patch_does_not_hide_a_moved_container(check):
@@ -189,7 +190,7 @@ def test_a_renamed_key_is_one_finding(check, options, rule):
             application("large.yaml", "shared.yaml") | {"web/shared.yaml": VALUES.format("1Gi")},
             id="the replacement is written",
         ),
-        pytest.param(HELM, {"web/large.yaml": "{}"}, id="the setting is deleted"),
+        pytest.param(HELM, {"web/shared.yaml": "{}"}, id="an overridden setting is deleted"),
         pytest.param(
             HELM | application("large.yaml", "last.yaml") | {"web/last.yaml": "{}"},
             {"web/last.yaml": "resources:\n  limits: null\n"},

@@ -408,22 +408,12 @@ def test_value_that_joins_workloads_is_a_new_gap(history):
         (f"# Production\n---\n{SIZED}", []),
     ],
 )
-def test_setting_that_a_values_file_drops_is_listed(repository, text, lines):
+def test_setting_that_a_values_file_drops_is_reported(repository, text, lines):
     repository.write(builders.chart("web") | {"web/values-prod.yaml": text})
-    groups = repository.check().coverage.unchecked
-    assert [group.cause for group in groups] == [GapCause.SHADOWED] * len(lines)
-    for group, line in zip(groups, lines, strict=True):
-        assert f" at line {line} " in group.remedy
-
-
-@pytest.mark.slow
-def test_change_reports_only_the_settings_that_it_drops(history):
-    repeated = "resources: {limits: {memory: 1Gi}}\nresources: {limits: {memory: 2Gi}}\n"
-    history.commit(builders.chart("web") | builders.chart("api"))
-    history.commit({"web/values.yaml": repeated})
-    assert history.status("check", "--since=HEAD~1", "--require-complete") == 1
-    history.commit({"api/values.yaml": "resources: {limits: {memory: 1Gi}}\n"})
-    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
+    report = repository.check()
+    findings = [item for item in report.findings if item.rule == "QOS710"]
+    assert [item.location.span.start.line for item in findings] == lines
+    assert not report.coverage.unchecked
 
 
 @pytest.mark.slow

@@ -128,6 +128,11 @@ def is_container_amount(key: FieldPath) -> bool:
     return _find_resource(key) in ("cpu", "memory") and bool(_find_section(key))
 
 
+def is_container_setting(key: FieldPath) -> bool:
+    """Return whether a key is a CPU or memory request or limit, or names a PriorityClass."""
+    return is_container_amount(key) or is_priority_key(key)
+
+
 def _find_section(key: FieldPath) -> str:
     # The last word decides: `limits.memory_request` is a request.
     words = [word.removesuffix("s") for word in reversed(split_words(key[-2:]))]

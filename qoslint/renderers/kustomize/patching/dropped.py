@@ -18,7 +18,7 @@ from collections.abc import Iterator, Mapping
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.findings import FieldPart
-from qoslint.core.span import FileLine
+from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import truncate
 from qoslint.renderers.kustomize.patching.markers import Patch
 from qoslint.renderers.kustomize.patching.writes import (
@@ -52,7 +52,7 @@ def iter_dropped_settings(
     if is_custom_resource(built):
         replacing.add(Effect.REPLACE_IF_CUSTOM)
     for number, patch in applied.items():
-        for write in _list_writes(patch, source, built):
+        for write in list_writes(patch, source, built):
             written = dict(iter_settings(write.value, write.path))
             for path in [path for path in settings if path[: len(write.path)] == write.path]:
                 if write.effect is Effect.REMOVE:
@@ -80,14 +80,14 @@ def iter_dropped_settings(
                 _describe_owner(owner, built),
                 tuple(dropped),
                 _advise(owner, write, built),
-                _locate_write(patch, write),
+                locate_patch_field(patch, write.field),
                 (kind, namespace, name),
                 _get_container_name(owner),
             ),
         )
 
 
-def _list_writes(patch: Patch, source: object, built: object) -> list[Write]:
+def list_writes(patch: Patch, source: object, built: object) -> list[Write]:
     """Name the indexes of a JSON patch by the order under which its amounts are in the output.
 
     The orders differ if an earlier or a later patch adds or removes a container.
@@ -159,12 +159,13 @@ def _advise(owner: NamedPath, write: Write, built: object) -> str:
     return f"{advice} Repeat the container here, or use a JSON patch for the fields that change."
 
 
-def _locate_write(patch: Patch, write: Write) -> FileLine | None:
+def locate_patch_field(patch: Patch, field: FieldPath) -> FileLine | None:
+    """Return the line of a field of a patch, or None if a deployer adds the patch."""
     assert patch.document is not None
     source = InputDocument(patch.document)
     if not source.file:
         if patch.owner is None:
             return None
         source = InputDocument(patch.document, (InputDocument(patch.owner), patch.text_field))
-    location = locate_input_field(source, write.field, FieldPart.KEY)
+    location = locate_input_field(source, field, FieldPart.KEY)
     return FileLine(location.file, location.span.start.line)

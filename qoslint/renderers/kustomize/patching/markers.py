@@ -20,6 +20,7 @@ that fails the build if it selects anything.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count
 from typing import NamedTuple
@@ -86,6 +87,11 @@ class Patch(NamedTuple):
         return kind if kind.isalnum() else ""
 
     @property
+    def name(self) -> str:
+        """The name in a strategic merge patch, which selects its object if it has no target."""
+        return get_str(self.data, "metadata", "name")
+
+    @property
     def deletes_object(self) -> bool:
         """Whether it deletes the objects that it selects."""
         return get_str(self.data, "$patch") == "delete"
@@ -114,8 +120,7 @@ class Patch(NamedTuple):
     def is_named_in(self, message: str) -> bool:
         """Return whether an error of Kustomize names its object or the path of an operation."""
         if self.target is None:
-            name = get_str(self.data, "metadata", "name")
-            return f" {self.kind}." in message and f"/{name}." in message
+            return f" {self.kind}." in message and f"/{self.name}." in message
         words = message.replace('"', "").split()
         return any(f"{get_str(item, 'path')}:" in words for item in as_list(self.data))
 
@@ -191,8 +196,12 @@ def select_marked(patches: Sequence[Patch], inputs: BuildInputs, read: TextReade
     """Return the patches that need a marker. Each one makes the build slower."""
     if _may_drop_settings(patches, inputs, read):
         return [patch for patch in patches if _may_change_settings(patch)]
-    # Kustomize fails if a patch without a target finds no object.
-    return [patch for patch in patches if patch.target is not None and patch.has_setting]
+    sizing = [patch for patch in patches if patch.has_setting]
+    # Kustomize fails if a patch without a target finds no object. Such a patch needs a marker
+    # only if another one may select the same object, and so override it.
+    names = Counter(patch.name for patch in sizing)
+    has_targets = any(patch.target is not None for patch in sizing)
+    return [patch for patch in sizing if has_targets or names[patch.name] > 1]
 
 
 def _may_drop_settings(patches: Sequence[Patch], inputs: BuildInputs, read: TextReader) -> bool:
@@ -227,7 +236,7 @@ def may_be_marker_failure(message: str, marked: Iterable[Patch]) -> bool:
     A marker fails only where its patch does, unless Kustomize parses that patch differently.
     """
     for patch in marked:
-        is_named = patch.target is None and get_str(patch.data, "metadata", "name") in message
+        is_named = patch.target is None and patch.name in message
         if is_named or patch.document is None:
             return True
     return _PREFIX in message

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from qoslint.core.fields import get_str
 from qoslint.core.serialization import compute_digest
 from qoslint.renderers.errors import RenderError
+from qoslint.renderers.kustomize.patching.discarded import OverrideSearch, iter_repeated_keys
 from qoslint.renderers.kustomize.patching.dropped import iter_dropped_settings
 from qoslint.renderers.kustomize.patching.markers import (
     Marker,
@@ -56,27 +57,35 @@ def run_tripwires(
 
 def iter_patch_results(
     patches: Sequence[Patch],
+    marked: Sequence[Patch],
     verdicts: Mapping[int, bool | None],
     texts: Sequence[str],
     read_source: Callable[[int], object],
 ) -> Iterator[PatchResult]:
-    """Yield a result for each patch that has a verdict or drops a setting.
+    """Yield a result for each patch that has a verdict, or that drops or loses a setting.
 
-    `texts` has the built documents with their markers. `read_source` returns the object at an index
-    as it is written, or None.
+    `verdicts` and the markers refer to a patch by its index in `marked`. `texts` has the built
+    documents with their markers. `read_source` returns the object at an index as it is written, or
+    None.
     """
     dropped: dict[int, list[DroppedSettings]] = defaultdict(list)
-    may_drop = {number for number, patch in enumerate(patches) if patch.replacements}
-    for index, text in enumerate(texts if may_drop else ()):
-        applied = {number: patches[number] for number in find_markers(text)}
+    overrides = OverrideSearch()
+    may_drop = {number for number, patch in enumerate(marked) if patch.replacements}
+    for index, text in enumerate(texts if marked else ()):
+        applied = {number: marked[number] for number in find_markers(text)}
+        if not applied:
+            continue
+        source, built = read_source(index), try_load_yaml(remove_markers(text))
+        overrides.add_object(source, built, applied)
         if not may_drop.isdisjoint(applied):
-            built = try_load_yaml(remove_markers(text))
-            for number, item in iter_dropped_settings(read_source(index), built, applied):
+            for number, item in iter_dropped_settings(source, built, applied):
                 dropped[number].append(item)
-    has_selector = any(not get_str(patches[number].target, "name") for number in verdicts)
+    has_selector = any(not get_str(marked[number].target, "name") for number in verdicts)
     selected = _index_selected_objects(texts) if has_selector else {}
-    for number, patch in enumerate(patches):
-        if number not in verdicts and number not in dropped:
+    unmarked = [patch for patch in patches if patch not in marked]
+    for number, patch in enumerate([*marked, *unmarked]):
+        repeated, overridden = tuple(iter_repeated_keys(patch)), overrides.list_overridden(number)
+        if not (number in verdicts or number in dropped or repeated or overridden):
             continue
         selects, target = verdicts.get(number, True), patch.target or {}
         yield PatchResult(
@@ -92,6 +101,8 @@ def iter_patch_results(
             dropped=tuple(dropped[number]),
             has_name=bool(get_str(target, "name")),
             selected=tuple(selected.get(number, ())),
+            repeated=repeated,
+            overridden=overridden,
         )
 
 

@@ -14,13 +14,13 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.span import FieldPath
 from qoslint.core.text import truncate
+from qoslint.renderers.parsing import is_setting_path
 from qoslint.renderers.records import PatchSetting
 
 NamedPath: TypeAlias = tuple[str, ...]
 
 _MAX_LENGTH = 80
-_SECTIONS = ("requests", "limits")
-_RESOURCE_KEYS = frozenset({"resources", *_SECTIONS})
+_RESOURCE_KEYS = frozenset({"resources", "requests", "limits"})
 
 
 class Effect(Enum):
@@ -47,7 +47,7 @@ class Write(NamedTuple):
         """Whether it sets or removes a setting."""
         if self.effect is Effect.REMOVE and not _RESOURCE_KEYS.isdisjoint(self.path[-1:]):
             return self.value != {}  # Merging `resources: {}` changes nothing.
-        return _is_setting(self.path) or any(iter_settings(self.value, self.path))
+        return is_setting_path(self.path) or any(iter_settings(self.value, self.path))
 
 
 def iter_children(value: object) -> Iterator[tuple[str, str | int, object]]:
@@ -66,9 +66,18 @@ def get_named_field(value: object, path: NamedPath) -> object:
     return value
 
 
+def translate_path(value: object, path: NamedPath) -> FieldPath:
+    """Return the keys and indexes of a field that exists."""
+    steps = []
+    for step in path:
+        key, value = next((key, item) for name, key, item in iter_children(value) if name == step)
+        steps.append(key)
+    return tuple(steps)
+
+
 def iter_settings(value: object, path: NamedPath = ()) -> Iterator[tuple[NamedPath, object]]:
     """Yield the path and value of each CPU or memory amount and `priorityClassName`."""
-    if _is_setting(path) and isinstance(value, str | int | float) and value != "":
+    if is_setting_path(path) and isinstance(value, str | int | float) and value != "":
         yield path, value
     for step, _, item in iter_children(value):
         yield from iter_settings(item, (*path, step))
@@ -79,12 +88,6 @@ def build_setting(path: NamedPath, value: object) -> PatchSetting:
     field = path[-1:] if path[-1] == "priorityClassName" else path[-2:]
     room = _MAX_LENGTH - len(".".join(field)) - 1
     return PatchSetting(field, truncate(str(value), room))
-
-
-def _is_setting(path: NamedPath) -> bool:
-    if path[-1:] == ("priorityClassName",):
-        return True
-    return len(path) > 1 and path[-2] in _SECTIONS and path[-1] in ("cpu", "memory")
 
 
 def iter_writes(patch: object, built: object = None) -> Iterator[Write]:

@@ -1,0 +1,102 @@
+"""The changed workloads that each finding of a change accounts for.
+
+A new chart version that moves `resources` to `controller.resources` gives a finding about the
+release, and another about the Helm value. Neither names a pod, but the comparison with the base
+shows which pods they are about. `engine.consequences` then leaves out what follows for those pods.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.diff.records import LostSettings, WorkloadChange
+from qoslint.discovery.result import PatchUse
+from qoslint.engine.consequences import is_harmed_by
+from qoslint.engine.runner import Violation
+from qoslint.gate.comparison import ComparedRevisions
+from qoslint.project.selection.types import name_target
+
+
+def add_accounted_workloads(violation: Violation, compared: ComparedRevisions) -> Violation:
+    """Return the violation with the workloads whose change it reports, or is the reason for."""
+    if violation.affected.evaluated or not violation.rule.page.explains:
+        return violation
+    workloads = (*violation.accounts_for, *_iter_accounted_workloads(violation, compared))
+    return replace(violation, accounts_for=tuple(dict.fromkeys(workloads)))
+
+
+def _iter_accounted_workloads(
+    cause: Violation, compared: ComparedRevisions
+) -> Iterator[EvaluatedWorkload]:
+    for change in compared.comparison.workloads:
+        if change.after and _is_located_in_change(cause, change, compared):
+            yield change.after
+    for upgrade in compared.upgrades:
+        for change in upgrade.changes:
+            has_fewer_amounts = any(item.after is None for item in change.differences)
+            is_harmed = has_fewer_amounts and _has_same_target(cause, change.after, compared)
+            if change.after and (upgrade.ref == cause.ref or is_harmed):
+                yield change.after
+
+    yield from _iter_workloads_with_losses(cause, compared)
+
+
+def _iter_workloads_with_losses(
+    cause: Violation, compared: ComparedRevisions
+) -> Iterator[EvaluatedWorkload]:
+    """Yield the workloads that lose settings because of the patch or value in a finding."""
+    audit = compared.head.patches
+    uses = [use for use in (*audit.unmatched, *audit.dropping) if use.ref == cause.ref]
+    accounted = {}
+    if uses:
+        for change in compared.comparison.workloads:
+            if change.after and any(is_harmed_by(change.after, use) for use in uses):
+                accounted[change.after] = True
+    for lost in compared.lost_settings:
+        if not isinstance(lost, LostSettings):
+            continue
+        if uses:
+            is_cause = lost.workload.cluster == cause.affected.cluster and _has_settings(uses, lost)
+        else:
+            is_same_file = lost.location.file == cause.location.file
+            is_cause = is_same_file and _has_same_target(cause, lost.workload, compared)
+        # One loss with another cause leaves the workload unexplained.
+        accounted[lost.workload] = is_cause and accounted.get(lost.workload, True)
+    yield from (workload for workload, is_cause in accounted.items() if is_cause)
+
+
+def _is_located_in_change(
+    finding: Violation, change: WorkloadChange, compared: ComparedRevisions
+) -> bool:
+    """Return whether a finding is in a changed workload, or at the only cause of its change."""
+    subject = change.subject
+    is_in_workload = finding.ref.object == subject.workload.object.id
+    if is_in_workload and finding.affected.cluster == subject.cluster:
+        return True
+    if len(change.causes) != 1:
+        return False
+    place = finding.location.file, finding.location.span
+    for edit in change.causes[0].edits:
+        # Workloads that share a Helm value have a field each, but the same line.
+        location = compared.locations[edit.ref]
+        is_same_place = (location.file, location.span) == place
+        if edit.head_ref == finding.ref or is_same_place:
+            return True
+    return False
+
+
+def _has_settings(uses: list[PatchUse], lost: LostSettings) -> bool:
+    """Return whether the patches fail to apply, or drop, the very amounts that are lost."""
+    settings = {(setting.field, setting.value) for use in uses for setting in use.settings}
+    return all((edit.setting, edit.before) in settings for edit in lost.edits)
+
+
+def _has_same_target(
+    cause: Violation, evaluated: EvaluatedWorkload | None, compared: ComparedRevisions
+) -> bool:
+    document = compared.head.documents.get((cause.ref.object.source, cause.ref.object.document))
+    if not (evaluated and document and document.source.rendered):
+        return False
+    return name_target(document) == name_target(evaluated.workload.object.document)

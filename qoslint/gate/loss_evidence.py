@@ -1,0 +1,271 @@
+"""What a change does to the settings that Git has, but that their containers do not get.
+
+A full run only warns about such a setting. For a change, the base revision answers two questions:
+
+    Does the change write it?      The base has no such finding, and the change edits its block.
+    Does the change take it away?  A container that still exists got its value from there.
+
+This only records the answers as a `Loss`. `core.verdicts` decides which of them is an error.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.wording import capitalize_first, describe_container
+from qoslint.cluster.assembly.assignment import rank_environment
+from qoslint.core.findings import Location, LossKind, Severity
+from qoslint.core.grouping import group_by
+from qoslint.core.span import FieldPath, format_field_path, get_line_span, split_lines
+from qoslint.core.text import join_with_and
+from qoslint.core.verdicts import History, Loss
+from qoslint.diff.messages import describe_replacements, name_setting
+from qoslint.engine.runner import Violation
+from qoslint.gate.comparison import ComparedRevisions
+from qoslint.gate.history import BaseEvidence
+from qoslint.gate.lost_settings import ChangedSetting, iter_changed_settings, locate_former_settings
+from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.project.error_evidence import ErrorEvidence, find_subject_document
+from qoslint.project.selection.types import name_target
+from qoslint.renderers.parsing import is_setting_path
+from qoslint.source.document import Document
+
+_IN_HELM_VALUES = (LossKind.UNREAD_VALUE, LossKind.OTHER_BRANCH)
+_MAX_LISTED_CONTAINERS = 3
+
+
+class LossEvidence:
+    """The lost settings of the head, compared with those of the base."""
+
+    def __init__(
+        self, compared: ComparedRevisions, base: Iterable[Violation], head: Iterable[Violation]
+    ) -> None:
+        """Match the violations of both revisions by their settings, wherever those are written."""
+        self._compared, self._files = compared, compared.files
+        self._history = BaseEvidence(compared.base, compared.head, compared.files)
+        self._errors = ErrorEvidence(compared.head)
+        known = Counter(setting for setting, _ in _list_occurrences(base))
+        self._new: set[tuple[Hashable, Location]] = set()
+        # Unedited lines go first, so that a copy cannot be mistaken for its original.
+        for setting, location in sorted(_list_occurrences(head), key=self._is_occurrence_edited):
+            if known[setting]:
+                known[setting] -= 1
+            else:
+                self._new.add((setting, location))
+
+    def _is_occurrence_edited(self, occurrence: tuple[Hashable, Location]) -> bool:
+        return self._is_block_edited(occurrence[1])
+
+    def is_new(self, violation: Violation) -> bool:
+        """Return whether the base lacks one of the lost settings of a violation."""
+        return not self._new.isdisjoint(_list_occurrences([violation]))
+
+    def complete(self, group: Sequence[Violation]) -> list[Violation]:
+        """Return the violations of one finding with their evidence, and so with their verdicts."""
+        completed, taken = [], []
+        for violation in group:
+            is_open = (
+                violation.severity is Severity.WARNING and not violation.rule.configured_severity
+            )
+            if violation.lost is None or not is_open or not self.is_new(violation):
+                completed.append(violation)
+                continue
+            own = self._find_taken_settings(violation)
+            taken += own
+            loss = Loss(violation.lost.kind, self._is_written(violation), bool(own))
+            evidence = self._errors.collect_for_loss(violation, loss)
+            workloads = tuple(dict.fromkeys(item.after for item in own))
+            completed.append(replace(violation, accounts_for=workloads).with_evidence(evidence))
+        errors = [item for item in completed if item.evidence and item.severity is Severity.ERROR]
+        if not errors or errors[0].details:
+            return completed
+        details = _describe_taken(taken) or self._describe_unchanged(errors)
+        return [replace(item, details=details) for item in completed]
+
+    def _is_written(self, violation: Violation) -> bool:
+        assert violation.lost is not None
+        location = violation.location
+        if violation.lost.kind in (LossKind.DROPPED, LossKind.MISDIRECTED):
+            return self._is_block_edited(location) or self._has_edited_input(violation)
+        if location.remote_file:
+            return False  # The mistake is in a third party's template.
+        if violation.lost.kind in _IN_HELM_VALUES:
+            return self._is_block_edited(location) and not self._is_in_new_chart(location.file)
+        # A template's old mistake matters once the values give it something to misplace.
+        return self._is_block_edited(location) or self._has_edited_input(violation)
+
+    def _is_block_edited(self, location: Location) -> bool:
+        """Return whether the change edits or indents a block, or one of the keys above it."""
+        text = self._compared.head.read_text(location.file) or ""
+        parents = _iter_parent_lines(split_lines(text), location.span.start.line)
+        if self._files.is_near_edit_or_indent(location.file, location.span):
+            return True
+        spans = (get_line_span(text, line) for line in parents)
+        return any(self._files.has_edited_line(location.file, span) for span in spans)
+
+    def _is_in_new_chart(self, file: str) -> bool:
+        """Return whether a file has the defaults of a chart that the change adds."""
+        directory, name = posixpath.split(file)
+        chart = posixpath.join(directory, "Chart.yaml")
+        if name != "values.yaml" or self._compared.head.read_text(chart) is None:
+            return False
+        return self._compared.base.read_text(self._history.find_old_path(chart)) is None
+
+    def _has_edited_input(self, violation: Violation) -> bool:
+        """Return whether the object worked at the base, and the change edits one of its files."""
+        document = find_subject_document(violation, self._compared.head)
+        if not isinstance(document, Document):
+            return False
+        if self._history.find_history(document) is not History.BROKEN:
+            return False
+        files = [document.source.path]
+        for target in self._compared.head.discovery.plan.targets:
+            if (target.name, target.route) == name_target(document):
+                files += (*target.files, *target.inputs)
+        changed = {*self._files.base_files, *self._files.new_files}
+        return any(self._files.is_edited(file) for file in files if file in changed)
+
+    def _find_taken_settings(self, violation: Violation) -> list[ChangedSetting]:
+        """Return the settings that containers had from the lost values. This may render again."""
+        assert violation.lost is not None
+        candidates = []
+        for item in self._changed_settings:
+            if not self._is_affected(item.after, violation):
+                continue
+            if any(_may_have_set(path, value, item) for path, value in violation.lost.values):
+                candidates.append(item)
+        if violation.lost.kind not in _IN_HELM_VALUES:
+            return candidates
+        # Another component of the release may have had the same amount.
+        sources = locate_former_settings(candidates, self._compared.base)
+        return [item for item, old in sources.items() if self._is_same_value(old, violation)]
+
+    def _is_same_value(self, old: Location, violation: Violation) -> bool:
+        """Return whether a line of the base is in the block of values that has no effect now."""
+        assert violation.lost is not None
+        file, span = violation.location.file, violation.location.span
+        if old.file != self._files.find_origin(file):
+            return False
+        if self._is_block_edited(violation.location):
+            return True
+        line = self._files.find_kept_line(file, old.span.start.line) or 0
+        has_key = any(old.values_key == key for key, _ in violation.lost.values)
+        return has_key or span.start.line <= line <= span.end.line
+
+    def _is_affected(self, evaluated: EvaluatedWorkload, violation: Violation) -> bool:
+        """Return whether a workload is the object of a violation, or belongs to its target."""
+        obj, owner = evaluated.workload.object, violation.ref.object
+        if evaluated.cluster != violation.affected.cluster:
+            return False
+        document = self._compared.head.documents.get((owner.source, owner.document))
+        is_target = isinstance(document, Document) and not document.data
+        if document and is_target:
+            return name_target(document) == name_target(obj.document)
+        return obj.id == owner
+
+    @cached_property
+    def _changed_settings(self) -> list[ChangedSetting]:
+        return list(iter_changed_settings(self._compared.comparison.workloads))
+
+    def _describe_unchanged(self, errors: Sequence[Violation]) -> tuple[str, ...]:
+        """Say what the containers have instead, unless they are too many to list."""
+        first, settings = errors[0], set()
+        for violation in errors:
+            assert violation.lost is not None
+            settings |= {path[-2:] for path, _ in violation.lost.values if is_setting_path(path)}
+        amounts = sorted(item for item in settings if item[-1] != "priorityClassName")
+        lines: list[str] = []
+        for cluster in self._compared.head.clusters if amounts else ():
+            for evaluated in cluster.workloads:
+                if self._is_affected(evaluated, first):
+                    lines += _describe_amounts(evaluated, amounts)
+        return tuple(lines) if len(lines) <= _MAX_LISTED_CONTAINERS else ()
+
+    def merge_upgrade_errors(self, violations: Iterable[Violation]) -> Iterator[Violation]:
+        """Give the values that one upgrade leaves without effect the same key, and all details."""
+        by_versions: dict[str, list[Violation]] = {}
+        for violation in violations:
+            if title := self._find_upgrade(violation):
+                by_versions.setdefault(title, []).append(violation)
+            else:
+                yield violation
+        for title, members in by_versions.items():
+            keys = dict.fromkeys(f"`{format_field_path(item.ref.path)}`" for item in members)
+            details = dict.fromkeys(line for item in members for line in item.details)
+            if len(keys) > 1:
+                summary = f"After the upgrade of {title}, no template reads {join_with_and(keys)}"
+                members = [
+                    replace(item, group_key=title, details=(summary, *details)) for item in members
+                ]
+            yield from members
+
+    def _find_upgrade(self, violation: Violation) -> str:
+        """Return the versions of the upgrade that takes away a Helm value, or ""."""
+        loss = violation.evidence.loss if violation.evidence else None
+        if loss is None or loss.kind is not LossKind.UNREAD_VALUE or loss.is_written:
+            return ""
+        for upgrade in self._compared.upgrades if violation.severity is Severity.ERROR else ():
+            if any(change.after in violation.accounts_for for change in upgrade.changes):
+                return upgrade.title
+        return ""
+
+
+def _list_occurrences(violations: Iterable[Violation]) -> list[tuple[Hashable, Location]]:
+    """Return each lost setting once for each place. Indexes are left out, because items move."""
+    occurrences: dict[tuple[Hashable, Location], None] = {}
+    for violation in violations:
+        place = Location(violation.location.file, violation.location.span)
+        for path, value in sorted(violation.lost.values if violation.lost else (), key=str):
+            keys = tuple(step for step in path if isinstance(step, str))
+            occurrences[(violation.rule.page.code, keys, value), place] = None
+    return list(occurrences)
+
+
+def _iter_parent_lines(lines: Sequence[str], line: int) -> Iterator[int]:
+    """Yield the 1-based lines above a line that are each indented less than the one before."""
+    depth = None
+    for number in range(min(line, len(lines)), 0, -1):
+        text = lines[number - 1].lstrip(" ")
+        indent = len(lines[number - 1]) - len(text)
+        if text and not text.startswith("#") and (depth is None or indent < depth):
+            depth = indent
+            yield number
+
+
+def _may_have_set(path: FieldPath, value: str, item: ChangedSetting) -> bool:
+    """Return whether a lost value equals the old one of a setting, and is not for another one."""
+    if is_setting_path(path) and path[-len(item.edit.setting) :] != item.edit.setting:
+        return False
+    try:
+        return parse_quantity(value).nanos == parse_quantity(item.edit.before or "").nanos
+    except QuantityError:
+        return value == item.edit.before
+
+
+def _describe_taken(settings: Iterable[ChangedSetting]) -> tuple[str, ...]:
+    """Describe each workload in only one of its environments, which is production if possible."""
+    ordered = sorted(dict.fromkeys(settings), key=lambda item: rank_environment(item.after.cluster))
+    lines = []
+    for items in group_by(ordered, lambda item: item.after.label).values():
+        evaluated = items[0].after
+        edits = [item.edit for item in items if item.after is evaluated]
+        lines += describe_replacements(evaluated, edits)
+    return tuple(lines[:_MAX_LISTED_CONTAINERS])
+
+
+def _describe_amounts(evaluated: EvaluatedWorkload, settings: Sequence[FieldPath]) -> Iterator[str]:
+    if evaluated.effective is None:
+        return
+    for container in evaluated.effective.pod.containers:
+        parts = []
+        for section, resource in settings:
+            name = name_setting((section, resource))
+            amount = getattr(container.resources, str(section)).get(resource)
+            parts.append(f"no {name}" if amount is None else f"the {name} {amount}")
+        owner = capitalize_first(describe_container(container))
+        yield f"{owner} of {evaluated.label} has {join_with_and(parts)}"

@@ -1,0 +1,85 @@
+"""The settings that a patch has, but that are not in the output of the build.
+
+A repeated key discards them, or a later patch overrides them:
+
+    memory.yaml    limits: {memory: 4Gi}
+    common.yaml    limits: {memory: 256Mi}    is applied later, and wins
+
+As in `dropped`, the markers show which patches were applied to an object, and in which order.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from qoslint.core.span import FieldPath
+from qoslint.renderers.kustomize.patching.dropped import list_writes, locate_patch_field
+from qoslint.renderers.kustomize.patching.markers import Patch
+from qoslint.renderers.kustomize.patching.writes import (
+    Effect,
+    NamedPath,
+    build_setting,
+    get_named_field,
+    iter_settings,
+    translate_path,
+)
+from qoslint.renderers.parsing import select_settings
+from qoslint.renderers.records import OverriddenSetting, RepeatedPatchKey
+from qoslint.source.locations import find_repeated_keys
+
+
+def iter_repeated_keys(patch: Patch) -> Iterator[RepeatedPatchKey]:
+    """Yield the keys of a patch that discard a setting.
+
+    Kustomize keeps the last entry in a JSON patch, but the first in a strategic merge patch.
+    """
+    if patch.document is None:
+        return
+    kept = -1 if isinstance(patch.data, list) else 0
+    for key in find_repeated_keys(patch.document):
+        if discarded := select_settings(key.list_discarded(kept)):
+            line = locate_patch_field(patch, key.path)
+            yield RepeatedPatchKey(key.path, tuple(sorted(discarded, key=str)), line)
+
+
+class OverrideSearch:
+    """The settings of the patches of one build that later patches override in every object."""
+
+    def __init__(self) -> None:
+        """Start without objects."""
+        self._overridden: dict[tuple[int, FieldPath], OverriddenSetting] = {}
+        self._in_force: set[tuple[int, FieldPath]] = set()
+
+    def add_object(self, source: object, built: object, applied: Mapping[int, Patch]) -> None:
+        """Record what an object gets. `applied` has the patches that selected it, in order."""
+        writers: dict[NamedPath, list[tuple[int, FieldPath, object]]] = {}
+        for number, patch in applied.items():
+            for write in list_writes(patch, source, built):
+                # The other writes of a strategic merge patch repeat parts of the first.
+                is_part = isinstance(patch.data, dict) and write.path != ()
+                if is_part or write.effect is Effect.REMOVE:
+                    continue
+                root = (write.field[0], "value") if write.field else ()
+                for path, value in iter_settings(write.value, write.path):
+                    field = (*root, *translate_path(write.value, path[len(write.path) :]))
+                    writers.setdefault(path, []).append((number, field, value))
+
+        for path, entries in writers.items():
+            final = get_named_field(built, path)
+            winner, winning_field, winning_value = entries[-1]
+            for number, field, value in entries:
+                if value == final or winning_value != final:
+                    self._in_force.add((number, field))
+                    continue
+                self._overridden[number, field] = OverriddenSetting(
+                    setting=build_setting(path, value),
+                    line=locate_patch_field(applied[number], field),
+                    value=str(final),
+                    winning_line=locate_patch_field(applied[winner], winning_field),
+                    winning_field=applied[winner].field,
+                )
+
+    def list_overridden(self, number: int) -> tuple[OverriddenSetting, ...]:
+        """Return the settings of one patch that no object gets."""
+        keys = [key for key in self._overridden if key[0] == number and key not in self._in_force]
+        return tuple(self._overridden[key] for key in keys)

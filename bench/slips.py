@@ -10,11 +10,8 @@ import argparse
 import difflib
 import shutil
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
-
-sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from tests.control_plane.servers import run_control_plane
 from tests.control_plane.slips.oracle import Oracle, Slip, format_table, is_miss, run_hook

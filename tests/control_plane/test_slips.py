@@ -1,4 +1,4 @@
-"""Random mistakes in the examples: the hook blocks those that the real programs show to be harmful."""
+"""Random mistakes in the examples: the hook blocks those that the real programs find harmful."""
 
 import os
 import shutil

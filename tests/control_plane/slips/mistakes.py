@@ -119,7 +119,7 @@ def move_under_other_key(lines, site, generator):
     start = list_levels(lines, site)[-1]
     end, mappings = find_end(lines, start), []
     for number, line in enumerate(lines):
-        is_mapping = re.match(r"\s*[\w-]+:\s*$", line) and not lines[number + 1].lstrip()[0] == "-"
+        is_mapping = re.match(r"\s*[\w-]+:\s*$", line) and lines[number + 1].lstrip()[:1] != "-"
         if is_mapping and not start <= number < end and list_children(lines, number):
             mappings.append(number)
     parent = generator.choice(sorted(mappings, key=lambda number: abs(number - start))[:3])

@@ -6,6 +6,9 @@ import re
 import shlex
 import subprocess
 from contextlib import ExitStack
+from copy import deepcopy
+from functools import cache
+from pathlib import Path
 
 from ruamel.yaml import YAML, YAMLError
 
@@ -29,6 +32,7 @@ class Checkout:
         export = ["git", "-C", repository, "checkout-index", "--all", f"--prefix={root}/"]
         subprocess.run(export, check=True)
         self.root, self.clusters = root, clusters
+        self._outputs = {}
 
     def render(self, file=None, text=None):
         """Return the objects of each cluster and the failed commands, while a file has a text."""
@@ -38,13 +42,19 @@ class Checkout:
                 stack.callback(path.write_bytes, path.read_bytes())
                 path.write_text(text)
             failures = set()
-            return [self._render_cluster(item, failures) for item in self.clusters], failures
+            clusters = [
+                self._render_cluster(item, (file, text), failures) for item in self.clusters
+            ]
+            return clusters, failures
 
-    def _render_cluster(self, commands, failures):
+    def _render_cluster(self, commands, edit, failures):
         objects = []
         pending = [(command.strip(), "", "default") for command in commands.split(";")]
         for command, stdin, namespace in pending:
-            output = self._run(command, stdin)
+            key = command, stdin, edit if _may_read(command, edit[0]) else None
+            if key not in self._outputs:
+                self._outputs[key] = self._run(command, stdin)
+            output = deepcopy(self._outputs[key])
             if output is None:
                 failures.add(command)
             for obj in output or ():
@@ -103,6 +113,13 @@ class Checkout:
         return f"plain {path}{recursive}", "", namespace
 
 
+def _may_read(command, file):
+    """Return whether a command names a file or one of its directories. A build may read any."""
+    if file is None or command.startswith(("kustomize", "flux")):
+        return file is not None
+    return any(Path(file).is_relative_to(word) for word in shlex.split(command))
+
+
 def get_pod_spec(obj):
     return get_field(obj, POD_SPECS[obj["kind"]], {})
 
@@ -134,6 +151,9 @@ class Admission:
     def __init__(self, server, clusters):
         """A class that `clusters` use but do not define is assumed to exist."""
         self._server, self._contexts = server, {}
+        self._judge = cache(
+            lambda text, validation: self._is_accepted(json.loads(text), validation)
+        )
         objects = [obj for cluster in clusters for obj in cluster]
         pods = [get_pod_spec(obj) for obj in objects if obj.get("kind") in POD_SPECS]
         defined = {obj["metadata"]["name"] for obj in _select(objects, "PriorityClass")}
@@ -141,12 +161,13 @@ class Admission:
 
     def list_complaints(self, clusters, validation):
         """Return the objects that the server refuses, with `validation` Ignore or Strict."""
+        self._server.connection.close()  # The server drops a connection that was idle for long.
         complaints = set()
         for number, objects in enumerate(clusters):
             context = [*_select(objects, "LimitRange"), *_select(objects, "PriorityClass")]
             suffix = self._prepare(objects, context)
             for obj in [*context, *_select(objects, *POD_SPECS)]:
-                if not self._is_accepted(_rename(obj, suffix), validation):
+                if not self._judge(json.dumps(_rename(obj, suffix)), validation):
                     complaints.add((number, obj["kind"], get_field(obj, "metadata.name")))
         return complaints
 
@@ -202,7 +223,7 @@ def _build_class(name):
 
 def _rename(obj, suffix):
     """Return a copy of an object that uses the namespaces and classes with the suffix."""
-    obj = json.loads(json.dumps(obj))
+    obj = deepcopy(obj)
     metadata = obj["metadata"]
     if obj["kind"] == "PriorityClass":
         metadata.pop("namespace", None)

@@ -303,8 +303,7 @@ def test_an_old_finding_follows_its_values_file(history):
     rewritten = "".join(f"key{number}: 1\n" for number in range(20)) + DEAD["web/prod.yaml"]
     history.git("remote", "add", "origin", builders.URL)
     history.commit(DEAD)
-    (history.root / "web/prod.yaml").unlink()
-    history.commit(deploy("env/prod.yaml") | {"web/env/prod.yaml": rewritten})
+    history.commit(deploy("env/prod.yaml") | {"web/env/prod.yaml": rewritten}, "web/prod.yaml")
 
     assert "QOS711" not in history.run("check", "--since=HEAD~1").stdout
     assert "QOS711" in history.run("check").stdout

@@ -102,12 +102,33 @@ def _escape(text: str) -> str:
     return re.sub(r"(`[^`]*`)|[*|<]", lambda match: match[1] or f"&#{ord(match[0])};", text)
 
 
+COMMON_MISTAKES = ("711", "710", "712", "713", "103", "111", "701", "201", "202", "301")
+RULE_TOPICS = {
+    "7": "Quantities and units",
+    "2": "LimitRanges and rejected pods",
+    "1": "QoS classes",
+    "5": "OOM kills",
+    "4": "Eviction",
+    "3": "Priority",
+    "8": "Scheduling, quotas and autoscalers",
+    "6": "Nodes",
+    "0": "Commits and pull requests",
+    "9": "Input that cannot be checked",
+}
+"""By the first digit of a rule's code."""
+
+
 def _describe_rules() -> Iterator[str]:
-    yield "# Rules\n\n`qoslint explain CODE` prints a rule's page.\n"
-    yield "| Rule | Summary | Severity | Preset |\n| --- | --- | --- | --- |"
-    for rule in RULES:
-        link = f"[{rule.code} {rule.name}](../../rules/{rule.file})"
-        yield f"| {link} | {_escape(rule.summary)} | {rule.severity.name.lower()} | {rule.preset} |"
+    yield "# Rules\n\nTo read about a rule in the terminal, run `qoslint explain CODE`."
+    by_code = {rule.code: rule for rule in RULES}
+    sections = {"Common mistakes": [by_code.pop(f"QOS{number}") for number in COMMON_MISTAKES]}
+    for digit, topic in RULE_TOPICS.items():
+        sections[topic] = [rule for code, rule in by_code.items() if code[3] == digit]
+    for topic, rules in sections.items():
+        yield f"\n## {topic}\n\n| Rule | Summary | Severity | Preset |\n| --- | --- | --- | --- |"
+        for rule in rules:
+            link = f"[{rule.code} {rule.name}](../../rules/{rule.file})"
+            yield f"| {link} | {_escape(rule.summary)} | {rule.severity} | {rule.preset} |"
 
 
 def _format_rule_page(rule: RulePage) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.core.cache import Cache
@@ -15,11 +16,11 @@ from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree, hide_files, load_chart
 from qoslint.renderers.helm.resource_settings import find_block
 from qoslint.renderers.helm.scopes import find_scope
-from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease, search_releases
+from qoslint.renderers.helm.sourcemap.sentinel_renders import search_releases
 from qoslint.renderers.helm.templates.data_flow import ValueReads, trace_reads
 from qoslint.renderers.helm.value_use import search
 from qoslint.renderers.helm.value_use.containers import may_have_container
-from qoslint.renderers.helm.value_use.search import SearchResult, is_under_any_key
+from qoslint.renderers.helm.value_use.search import is_under_any_key
 from qoslint.renderers.helm.value_use.settings import (
     ChartDefaults,
     Setting,
@@ -66,6 +67,15 @@ class _Estimate(NamedTuple):
     """The user's amounts that a template reads, but perhaps in a branch that does not run."""
 
 
+@dataclass
+class _Analysis:
+    """One release, with its name in the cache and what is known about its settings so far."""
+
+    name: str
+    target: RenderTarget
+    estimate: _Estimate
+
+
 class ValueUseFinder:
     """The analysis of the releases of one revision."""
 
@@ -109,27 +119,46 @@ class ValueUseFinder:
 
     def _analyze(self, targets: Mapping[str, RenderTarget]) -> Iterator[tuple[str, ValueUse]]:
         """Yield the results by name, except for releases whose required render fails."""
+        analyses = []
         # Releases of one chart are analyzed together, so that only one chart is held in memory.
-        by_chart = group_by(targets, lambda name: targets[name].directory)
-        estimates: dict[str, _Estimate] = {}
-        for names in by_chart.values():
-            found = self._estimate_releases([targets[name] for name in names])
-            estimates.update(zip(names, found, strict=True))
+        for directory, names in group_by(targets, lambda name: targets[name].directory).items():
+            tree = self.load_tree(directory)
+            for name in names:
+                estimate = self._estimate(targets[name], tree) if tree else _Estimate(ValueUse())
+                analyses.append(_Analysis(name, targets[name], estimate))
 
-        expecting = [name for name, estimate in estimates.items() if estimate.expected]
-        outputs = self._runner.render([targets[name] for name in expecting])
-        for name, output in zip(expecting, outputs, strict=True):
-            estimates[name] = _add_absent_amounts(estimates[name], output)
+        self._compare_with_output([item for item in analyses if item.estimate.expected])
+        for item in analyses:
+            if not item.estimate.candidates:
+                yield item.name, item.estimate.use
+        yield from self._confirm([item for item in analyses if item.estimate.candidates])
 
-        pending = {name: estimate for name, estimate in estimates.items() if estimate.candidates}
-        yield from ((name, item.use) for name, item in estimates.items() if name not in pending)
+    def _compare_with_output(self, analyses: Sequence[_Analysis]) -> None:
+        """Make a candidate of each amount that a template reads, but that the output lacks."""
+        outputs = self._runner.render([item.target for item in analyses])
+        for item, output in zip(analyses, outputs, strict=True):
+            item.estimate = _add_absent_amounts(item.estimate, output)
 
-        releases = self._runner.find_releases([targets[name] for name in pending])
-        rendered = {item: name for name, item in zip(pending, releases, strict=True) if item}
-        results = self._confirm({release: pending[name] for release, name in rendered.items()})
-        for name, result in zip(rendered.values(), results, strict=True):
+    def _confirm(self, analyses: Sequence[_Analysis]) -> Iterator[tuple[str, ValueUse]]:
+        """Render each release with other values for its candidates, and yield the results."""
+        releases = self._runner.find_releases([item.target for item in analyses])
+        rendered = {
+            release: item for release, item in zip(releases, analyses, strict=True) if release
+        }
+        if not rendered:
+            return  # Finding Helm starts the program, which a warm run must avoid.
+        results = search_releases(
+            self._checkout.directory,
+            self._runner.context.renderers.helm,
+            [*rendered],
+            lambda loaded: search.confirm_unread(
+                loaded, rendered[loaded.release].estimate.candidates
+            ),
+        )
+        for item, result in zip(rendered.values(), results, strict=True):
             if result:
-                yield name, pending[name].use._replace(unread=result.unread, failed=result.failed)
+                use = item.estimate.use._replace(unread=result.unread, failed=result.failed)
+                yield item.name, use
 
     def load_tree(self, directory: str) -> ChartTree | None:
         """Return the chart in a directory with its subcharts, or None if unreadable."""
@@ -139,12 +168,6 @@ class ValueUseFinder:
             return hide_files(load_chart(self._checkout.directory, directory), hidden)
         except (RenderError, CopyLimitError):
             return None
-
-    def _estimate_releases(self, targets: Sequence[RenderTarget]) -> list[_Estimate]:
-        tree = self.load_tree(targets[0].directory)
-        if tree is None:
-            return [_Estimate(ValueUse())] * len(targets)
-        return [self._estimate(target, tree) for target in targets]
 
     def _estimate(self, target: RenderTarget, tree: ChartTree) -> _Estimate:
         chart = target.spec
@@ -193,16 +216,6 @@ class ValueUseFinder:
         if len(candidates) > search.MAX_CANDIDATES:
             return _Estimate(ValueUse(defaults, inactive=inactive, failed=candidates))
         return _Estimate(ValueUse(defaults, inactive=inactive), candidates, expected)
-
-    def _confirm(self, estimates: Mapping[RenderedRelease, _Estimate]) -> list[SearchResult | None]:
-        if not estimates:
-            return []  # Finding Helm starts the program, which a warm run must avoid.
-        return search_releases(
-            self._checkout.directory,
-            self._runner.context.renderers.helm,
-            [*estimates],
-            lambda loaded: search.confirm_unread(loaded, estimates[loaded.release].candidates),
-        )
 
 
 def _is_users_amount(setting: Setting, chart: ChartSpec, tree: ChartTree) -> bool:

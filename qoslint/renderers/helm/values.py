@@ -8,7 +8,7 @@ from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping, get_field, map_leaves
 from qoslint.core.findings import FieldPart
-from qoslint.core.span import FieldPath, get_at_path, omit_fields
+from qoslint.core.span import FieldPath, LineIndex, get_at_path, omit_fields
 from qoslint.renderers.errors import BrokenFileError, RenderError
 from qoslint.renderers.helm import strvals
 from qoslint.renderers.helm.charts import ChartDependency, ChartTree
@@ -118,8 +118,9 @@ def _parse_yaml(text: str, layer: ValuesLayer, path: FieldPath = ()) -> object:
         line = layer.line + error.position.line - 1
         if path:  # The lines of a block scalar follow its key.
             line = locate_in_text(layer.text, layer.line, path, FieldPart.KEY).start.line
-            is_block = "|" in "".join(layer.text.split("\n")[line - layer.line :][:1])
-            line += error.position.line if is_block else 0
+            key_line = LineIndex(layer.text).line(line - layer.line + 1)
+            if "|" in key_line:
+                line += error.position.line
         raise BrokenFileError(f"cannot parse values: {error.message}", layer.file, line) from error
 
 

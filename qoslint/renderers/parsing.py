@@ -185,7 +185,6 @@ class ParsedFile(NamedTuple):
 
 # Lists and OpenShift templates contain other objects.
 _WRAPPER_KIND_SUFFIXES = ("List", "Template")
-_TOP_LEVEL_KIND = re.compile(r"^kind:", re.MULTILINE)
 _OBJECT_FIELDS = frozenset({"apiVersion", "metadata", "spec", "items"})
 
 # An invalid file without `apiVersion` or a top-level `kind` is not a manifest, but a values file, a
@@ -265,7 +264,7 @@ def _find_separator_mistake(item: AnyDocument) -> GapCause | None:
 
 def has_joined_workload(document: str) -> bool:
     """Return whether another object follows pods or settings without `---`, and replaces them."""
-    lost = "".join(_TOP_LEVEL_KIND.split(document)[1:-1])
+    lost = "\n".join(f"\n{document}".split("\nkind:")[1:-1])
     return "containers" in lost or has_setting(lost)
 
 

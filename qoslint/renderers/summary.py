@@ -1,8 +1,8 @@
 """Summaries of targets, from which a run decides what it need not load.
 
 An exact summary describes the output of a render, and is stored under the hash of its inputs.
-Without one, `targets.estimates` gives an upper bound from the text of the inputs. Claiming too much
-only costs a render: a chart that mentions `kind: LimitRange` anywhere is taken to have one.
+Without one, `rendering.estimates` gives an upper bound from the text of the inputs. Claiming too
+much only costs a render: a chart that mentions `kind: LimitRange` anywhere is taken to have one.
 """
 
 from __future__ import annotations

@@ -25,8 +25,6 @@ _KIND_NAME = re.compile(r"([\"']?)([A-Za-z0-9]+)\1[ \t]*\r?(?:[ \t]#.*)?")
 # scanned kind is unreliable.
 _NOT_PLAIN_BLOCK = re.compile(r"\n(?:---[ \t]+[^#\s]|[\"'?!&*{\[<|>}\]])")
 _UNUSUAL_LINE_START = re.compile("\r(?!\n)|[\x85\u2028\u2029\ufeff]")
-# An escaped key could spell any field name.
-_ESCAPED_KEY = re.compile(r'"[^"\\\n]*+\\[^"\n]*+"[ \t]*+:')
 
 
 class DocumentChunk(NamedTuple):
@@ -59,7 +57,7 @@ def is_plain_crd(text: str, kind: str | None) -> bool:
     """Return whether a document with this scanned kind is certainly a CRD, without parsing it."""
     if kind != CRD_KIND or "\nitems" in f"\n{text}":
         return False
-    return not (_may_hide_keys(text) or ("\\" in text and _ESCAPED_KEY.search(text)))
+    return not _may_hide_keys(text)
 
 
 def _may_hide_keys(text: str) -> bool:

@@ -13,9 +13,10 @@ import hashlib
 import heapq
 import os
 import stat
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Set
+from bisect import bisect_left
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from enum import StrEnum
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
@@ -83,13 +84,16 @@ def walk_files(root: Path, top: str) -> Iterator[tuple[str, int | Symlink | None
 
 
 def _walk_known_files(
-    files: Mapping[str, int | Symlink], top: str
+    files: Sequence[tuple[str, int | Symlink]], top: str
 ) -> Iterator[tuple[str, int | Symlink]]:
-    """Yield the same as `walk_files`, from a mapping of paths to sizes."""
+    """Yield the same as `walk_files`, from a sorted list of paths with their sizes."""
     prefix = _to_prefix(top)
-    for path in sorted(path for path in files if path.startswith(prefix)):
+    for index in range(bisect_left(files, (prefix,)), len(files)):
+        path, size = files[index]
+        if not path.startswith(prefix):
+            return
         if GIT_DIRECTORY not in path[len(prefix) :].split("/"):
-            yield path, files[path]
+            yield path, size
 
 
 class _DirectoryEntry(NamedTuple):
@@ -412,9 +416,13 @@ class WorkTree:
             yield entries[path]
         self._walk_cache[directory] = entries
 
+    @cached_property
+    def _sorted_files(self) -> Sequence[tuple[str, int | Symlink]]:
+        return sorted((self._file_sizes or {}).items())
+
     def _iter_sizes(self, directory: str) -> Iterator[tuple[str, int | Symlink | None]]:
         if self._file_sizes is not None:
-            return _walk_known_files(self._file_sizes, directory)
+            return _walk_known_files(self._sorted_files, directory)
         added = {}
         for path, content in self._edited.items():
             if path != STDIN and not os.path.lexists(self.root / path):
@@ -422,7 +430,8 @@ class WorkTree:
         on_disk = walk_files(self.root, directory)
         if not added:
             return on_disk
-        return heapq.merge(on_disk, _walk_known_files(added, directory), key=lambda item: item[0])
+        in_memory = _walk_known_files(sorted(added.items()), directory)
+        return heapq.merge(on_disk, in_memory, key=lambda item: item[0])
 
     def _classify_link(self, path: str) -> ManifestFile | SkippedFile:
         # The name alone decides first, so that only links to manifests are read.

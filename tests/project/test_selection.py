@@ -125,6 +125,26 @@ def test_charts_of_a_collection_share_a_quota(repository, check, files):
     assert "2 pods" in check("--since=HEAD", "--no-cache").stdout
 
 
+@pytest.mark.parametrize("owner", ["web", "api"])
+@pytest.mark.parametrize("namespace", ["", ", namespace: default"])
+def test_quota_of_one_chart_does_not_load_the_other_charts(repository, check, owner, namespace):
+    quota = QUOTA.replace(", namespace: default", namespace)
+    repository.write(CHARTS | {f"{owner}/templates/quota.yaml": quota}).commit()
+    assert "QOS803" not in check().stdout, "the quota does not count the pod of the other chart"
+    repository.write(chart_files(name="web", resources="{requests: {memory: 1Gi}}"))
+    assert "1 pod: 1 Burstable" in check("--since=HEAD").stdout
+    assert "skipped api" in check("--since=HEAD", "--no-cache", "--debug").stderr
+
+
+def test_quota_of_a_chart_counts_other_charts_in_the_namespace_that_it_names(repository, check):
+    pods = {f"{name}/templates/pod.yaml": sized_pod(name) for name in ("web", "api")}
+    quota = chart_files(name="db") | {"db/templates/quota.yaml": QUOTA.replace("default", "shop")}
+    repository.write(CHARTS | pods | quota).commit()
+    assert "QOS803" in check().stdout
+    assert "QOS803" in check("web").stdout
+    assert "QOS803" in check("web", "--no-cache").stdout
+
+
 @pytest.mark.parametrize(("chart_name", "is_reported"), [("web", True), ("api", False)])
 def test_autoscaler_stays_in_its_chart(repository, check, chart_name, is_reported):
     autoscaler = """

@@ -83,6 +83,7 @@ class TestSkipping:
             "kind: CustomResourceDefinition\nkind: Pod\n",
             "kind: CustomResourceDefinition\n? kind\n: Pod\n",
             "kind: &a CustomResourceDefinition\n",
+            'kind: CustomResourceDefinition\n"k\\x69nd": Pod\n',
         ],
     )
     def test_ambiguous_kind_is_parsed(self, text):
@@ -209,6 +210,11 @@ def test_preloading_does_not_change_the_documents(monkeypatch):
     assert repr(parse(text)) == expected
     first, second, *_ = parse(text)[0].data["a"]
     assert first is second
+
+
+def test_crd_with_escaped_json_in_a_description_is_skipped():
+    text = 'kind: CustomResourceDefinition\nspec:\n  description: "as {\\"namespace\\": 1}"\n'
+    assert [type(item) for item in parse(text)] == [SkippedDocument]
 
 
 def test_crd_that_describes_pods_is_skipped():

@@ -85,4 +85,6 @@ def _iter_apis(parsed_file: ParsedFile) -> Iterator[str]:
 @lru_cache(maxsize=4096)  # Many clusters have the same CRDs.
 def read_crd_apis(crd: str) -> tuple[str, ...]:
     """Return the APIs that the text of a CRD adds."""
-    return tuple(iter_crd_apis(try_load_yaml(strip_crd_schemas(crd))))
+    # Stripping goes by indentation, which a quoted string or a flow collection need not follow.
+    data = try_load_yaml(strip_crd_schemas(crd)) or try_load_yaml(crd)
+    return tuple(iter_crd_apis(data))

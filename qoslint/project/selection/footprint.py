@@ -5,7 +5,8 @@ LimitRange. If a rule adds up the namespace, as for a quota, each object depends
 
 Standalone charts are all rendered into `default`, yet no chart's objects reach another chart. The
 charts do not share a namespace, so checking one chart of a collection does not render the rest.
-Only a rule that reads whole namespaces makes their pods depend on each other.
+Their pods depend on each other only if a rule reads whole namespaces for another reason than a
+chart's own quota.
 """
 
 from __future__ import annotations
@@ -175,11 +176,8 @@ class FootprintReader:
     @cached_property
     def extent(self) -> Extent:
         """How much the run reads, given the documents that are loaded."""
-        return self._run_spec.find_extent(self._loaded_contents)
-
-    @cached_property
-    def _loaded_contents(self) -> set[TargetSummary]:
-        return {_summarize(item, self._kind_filter) for item in self._discovery.documents}
+        summaries = {_summarize(item, self._kind_filter) for item in self._discovery.documents}
+        return self._run_spec.find_extent(summaries)
 
     @cached_property
     def _has_independent_charts(self) -> bool:
@@ -187,15 +185,27 @@ class FootprintReader:
         run_spec = self._run_spec
         if self._context_paths.paths or self._default_namespaces != CHART_NAMESPACES:
             return False
-        skipped = (part.summary for part in self._discovery.plan.skipped)
-        return not run_spec.reads(Extent.NAMESPACE, [*skipped, *self._loaded_contents])
+        # A standalone chart's own quota reaches other targets only in a namespace that it names.
+        summaries = set()
+        for part in self._discovery.plan.skipped:
+            definition = part.target.definition if part.target else None
+            if not self._is_standalone_chart(part.route, definition):
+                summaries.add(part.summary)
+        for document in self._discovery.documents:
+            if not self._is_standalone_chart(document.source.route, document.source.rendered):
+                summaries.add(_summarize(document, self._kind_filter))
+        return not run_spec.reads(Extent.NAMESPACE, summaries)
+
+    def _is_standalone_chart(self, route: Route, target: RenderTarget | RenderInfo | None) -> bool:
+        is_chart = target is not None and target.is_standalone_chart
+        return is_chart and self.router.is_standalone(route)
 
     def _is_independent_chart(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None
     ) -> bool:
-        if target is None or not target.is_standalone_chart or summary.has_any_kind(["Namespace"]):
+        if not self._is_standalone_chart(route, target) or summary.has_any_kind(["Namespace"]):
             return False
-        return self.router.is_standalone(route) and self._has_independent_charts
+        return self._has_independent_charts
 
     def _build(
         self, summary: TargetSummary, route: Route, target: RenderTarget | RenderInfo | None

@@ -16,7 +16,15 @@ from qoslint.renderers.records import ChartSpec
 from qoslint.source.document import load_yaml
 from qoslint.source.text_fields import find_kinds
 
-_CRD_SCHEMA = re.compile(r"^( ++)openAPIV3Schema:\n(?>(?:\1 .*+\n?|\n)*)", re.MULTILINE)
+_CRD_SCHEMA = re.compile(
+    r"""
+    ^([ ]++)openAPIV3Schema:[ \r]*+\n
+    (?: \1[ ].*+\n?           # a line that is indented further
+      | [ \r]*+(?:\#.*+)?\n   # a comment, or a blank line, which `nindent` fills with spaces
+    )*+
+    """,
+    re.MULTILINE | re.VERBOSE,
+)
 _API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
 _LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')

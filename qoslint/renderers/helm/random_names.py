@@ -13,6 +13,8 @@ from itertools import count
 from string import ascii_lowercase, digits
 
 _CALL = re.compile(rb"(?<=[ ({])(?:rand(AlphaNum|Alpha|Numeric) +(\d\d?)\b|now(?= *\|))")
+_POSSIBLE_CALL = re.compile(rb"rand[AN]|now *\|")
+"""A quick test. The descriptions in large CRDs have words such as "operand" and "known"."""
 _NAME_LINE = re.compile(rb"(?:\bname:|(?:name|suffix) *:=).*", re.IGNORECASE)
 _REPEATED = re.compile(rb"\{\{-?\s*(?:range|define|block)\b")
 
@@ -20,7 +22,7 @@ _REPEATED = re.compile(rb"\{\{-?\s*(?:range|define|block)\b")
 @lru_cache(maxsize=4096)  # Each render and trial of a chart asks about the same files.
 def pin_random_names(file: str, content: bytes) -> bytes:
     """Return a chart file with a different constant for each call. Line numbers are preserved."""
-    if not file.startswith("templates/") or not (b"rand" in content or b"now" in content):
+    if not file.startswith("templates/") or not _POSSIBLE_CALL.search(content):
         return content
     numbers = count()
     # The call may itself be inside a string, as an argument of `tpl`.

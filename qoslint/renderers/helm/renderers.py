@@ -163,8 +163,9 @@ _SURROGATE_PAIR = re.compile(r"\\\\|(\\ud[89ab]..\\ud[c-f]..)")
 _ERROR_LINE = re.compile(r"^Error: ", re.MULTILINE)
 _ENVIRONMENT = {"HELM_NO_PLUGINS": "1"}
 _VERSION = re.compile(r"v(\d+\.\d+\.\d+)")
-# Helm prints the template name on the line after each document marker.
-_SOURCE_HEADER = re.compile(r"^---\n# Source: (.+)\n", re.MULTILINE)
+# Helm prints the template name on the line after each document marker. The pattern starts with a
+# literal, because a leading `^` would be tried at every position of megabytes of CRDs.
+_SOURCE_HEADER = re.compile(r"---(?<=^---)\n# Source: (.+)\n", re.MULTILINE)
 
 
 def query_executable_version(command: Sequence[str], directory: Path) -> str:

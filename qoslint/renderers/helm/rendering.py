@@ -242,8 +242,8 @@ def _extract_cause(text: str) -> HelmCause:
 
 _HOOK_ANNOTATION = "helm.sh/hook"
 _TEST_HOOK_EVENTS = frozenset({"test", "test-success"})
-_JOINED_MARKER = re.compile(r"(?:\A\s*+|^)---(?=[ \t]*+\S)[ \t]*", re.MULTILINE)
-"""Unlike YAML, Helm splits at `---` even if text follows it (releaseutil SplitManifests)."""
+_JOINED_MARKER = re.compile(r"---(?<=^---)[ \t]*+(?=\S)", re.MULTILINE)
+"""A line that starts with `---` and has more text. The leading literal makes the search fast."""
 _DOCUMENT_MARKER = re.compile(r"^(---[ \t]*)$", re.MULTILINE)
 
 
@@ -478,12 +478,18 @@ def collect_templates(
     nodes = {node.path: node for node in walk_charts(prepared.tree)}
     for name, text in sorted(texts.items()):
         path, file = _split_template_name(name)
-        output = _JOINED_MARKER.sub("---\n", text)
+        output = _split_joined_markers(text)
         if prepared.chart.skip_tests:
             output = strip_hooks(output, only_tests=True)
         if output.strip() and not name.endswith("NOTES.txt") and path in nodes:
             source_file, archive_path = nodes[path].locate_file(file)
             yield RenderedTemplate(name, source_file, archive_path, output)
+
+
+def _split_joined_markers(text: str) -> str:
+    """Unlike YAML, Helm splits at `---` even if text follows it (releaseutil SplitManifests)."""
+    trimmed = text.lstrip()  # Helm trims the text first, so the first marker may be indented.
+    return _JOINED_MARKER.sub("---\n", trimmed if _JOINED_MARKER.match(trimmed) else text)
 
 
 def _split_template_name(name: str) -> tuple[str, str]:

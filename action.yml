@@ -21,8 +21,8 @@ inputs:
     default: auto
   sarif:
     description: >-
-      Upload findings to code scanning (true or false). Skipped for pull requests from forks. If the upload is
-      refused, as in a repository without code scanning, the job gets a warning and annotations instead.
+      Upload findings to code scanning (true or false). Skipped for pull requests from forks. Set it to false
+      in a repository without code scanning. There, the refused upload shows as an error, although the job can pass.
     default: "true"
   category:
     description: Distinguishes several runs for one commit. Each has its own code scanning upload and comment.
@@ -48,8 +48,8 @@ inputs:
     default: "true"
   cache:
     description: >-
-      Keep downloads and rendered output in the GitHub Actions cache (true or false). Pull requests can read
-      that cache, so set it to false in a public repository that fetches private sources.
+      Keep downloads and rendered output in the GitHub Actions cache (true or false). A pull request can read
+      that cache, and write to its own copy, so set it to false if pull requests come from strangers.
     default: "true"
   args:
     description: Additional arguments for `qoslint check`, one per line, or on one line separated by spaces.
@@ -113,8 +113,8 @@ runs:
         echo "scratch=$scratch" >> "$GITHUB_OUTPUT"
         echo "pip-python=$python" >> "$GITHUB_OUTPUT"
 
-    - name: Install plugins
-      if: ${{ inputs.plugins != '' }}
+    - name: Install plugins # The check refuses pull_request_target, so run no plugin's code before it.
+      if: ${{ inputs.plugins != '' && github.event_name != 'pull_request_target' }}
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
@@ -185,14 +185,14 @@ runs:
         sarif_file: ${{ steps.check.outputs.sarif-file }}
         category: ${{ inputs.category }}
 
-    - name: Annotate the findings
+    - name: Annotate the findings # GitHub shows ten of a severity for the whole Action, so these leave room for the other steps.
       if: ${{ !cancelled() && steps.check.outputs.annotations != '' }}
       shell: bash
       env:
         FILE: ${{ steps.upload.outcome == 'failure' && steps.check.outputs.fallback-annotations || steps.check.outputs.annotations }}
       run: cat "$FILE"
 
-    - name: Report a refused upload # GitHub shows only ten warnings of each step.
+    - name: Report a refused upload
       if: ${{ steps.upload.outcome == 'failure' }}
       shell: bash
       run: |

@@ -1,5 +1,6 @@
 # Upload findings to code scanning, and list changed pods in annotations and the job summary.
 # Pull requests are checked with the configuration and baseline of their base.
+# In a repository without code scanning, set `sarif: false`, or each run shows an upload error.
 name: qoslint
 on:
   push:

@@ -1,4 +1,5 @@
 # One job and one alert category for each cluster.
+# In a repository without code scanning, set `sarif: false`, or each run shows an upload error.
 name: qoslint per cluster
 on:
   push:

@@ -1,4 +1,5 @@
 # Several directories, each with its own configuration, baseline and alert category.
+# In a repository without code scanning, set `sarif: false`, or each run shows an upload error.
 name: qoslint
 on:
   push:

@@ -32,13 +32,23 @@ from qoslint.cli.output import write_output
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import QoslintError, UsageError
 from qoslint.core.findings import Report, Severity
+from qoslint.core.style import PLAIN_STYLE
 from qoslint.gate.gate import ChangeCheckResult
 from qoslint.git.process import find_git
 from qoslint.git.revisions import find_commit
 from qoslint.project.check import CheckResult
 from qoslint.project.run_spec import RANKING_NEEDS
+from qoslint.reports.check.github import MAX_ANNOTATIONS, format_annotations
 from qoslint.reports.check.registry import render_report
 from qoslint.source.git_metadata import find_git_root
+
+_MAX_FINDING_ANNOTATIONS = MAX_ANNOTATIONS - 2
+"""All steps share GitHub's limit. The rest is for the result, a refused upload and the comment."""
+_WRONG_EVENT = (
+    "qoslint does not run on pull_request_target. That event checks out the base branch, so "
+    "qoslint would compare the base with itself and pass every pull request. Checking out the pull "
+    "request instead is not safe, because the job has your secrets. Use the pull_request event."
+)
 
 
 @dataclass(frozen=True)
@@ -108,6 +118,11 @@ class Job:
 
 def run_action(job: Job) -> int:
     """Run the check, publish its results and set the `exit-code` output. Return 0."""
+    if job.variables.get("GITHUB_EVENT_NAME") == "pull_request_target":
+        job.set_output("exit-code", 2)
+        write_output(f"::error title=qoslint::{_WRONG_EVENT}\n")
+        job.add_summary(f"### qoslint could not run\n\n{_WRONG_EVENT}\n", is_news=False)
+        return 0
 
     @click.command(cls=GroupedCommand)
     @pass_check_options
@@ -248,7 +263,7 @@ def _format_annotations(run: CheckRun, job: Job, *, is_uploaded: bool) -> str:
         if run.change is None:
             return ""
         report = _select_findings_without_alert(run.change)
-    return render_report("github", report, run.result.texts.get)
+    return format_annotations(report, run.result.texts.get, PLAIN_STYLE, _MAX_FINDING_ANNOTATIONS)
 
 
 def _select_findings_without_alert(change: ChangeCheckResult) -> Report:

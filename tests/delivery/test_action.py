@@ -435,23 +435,53 @@ def test_readme_workflow_meets_action_requirements():
     (job,) = load_yaml(text)["jobs"].values()
     checkout, action = job["steps"]
     assert checkout["with"] == {"fetch-depth": 2, "persist-credentials": False}
-    assert action == {"uses": f"{REPOSITORY_NAME}@v0.1.0"}
-    assert job["permissions"].keys() == {"contents", "security-events", "actions"}
+    assert action == {"uses": f"{REPOSITORY_NAME}@v0.1.0", "with": {"sarif": False}}
+    assert job["permissions"] == {"contents": "read"}
 
 
-def test_readme_workflow_matches_docs_except_pins():
-    readme = (ROOT / "README.md").read_text("utf-8")
-    (text,) = re.findall(r"```yaml\n(name: qoslint\n.*?)```", readme, re.DOTALL)
-    short, whole = (
-        load_yaml(text),
-        load_yaml((ROOT / "docs/workflows/code-scanning.yml").read_text("utf-8")),
+def test_readme_and_guide_have_the_same_workflow():
+    texts = [(ROOT / file).read_text("utf-8") for file in ("README.md", "docs/guides/ci.md")]
+    readme, guide = (
+        re.findall(r"```yaml\n(name: qoslint\n.*?)```", text, re.DOTALL) for text in texts
     )
-    for workflow in (short, whole):
-        (job,) = workflow["jobs"].values()
-        job.pop("name", None)
-        for step in job["steps"]:
-            step["uses"] = step["uses"].partition("@")[0]
-    assert short == whole
+    assert readme == guide != []
+
+
+def test_recipe_for_public_repositories_restores_no_cache(runner, workspace):
+    guide = (ROOT / "docs/guides/ci.md").read_text("utf-8").partition("## Public repositories")[2]
+    (step,) = load_yaml(re.findall(r"```yaml\n(.*?)```", guide, re.DOTALL)[0])
+    inputs = {key.replace("-", "_"): str(value).lower() for key, value in step["with"].items()}
+    write_files(workspace, {"pod.yaml": REJECTED})
+    result = runner.run(**inputs)
+    assert result.outputs["exit-code"] == "1"
+    assert not result.caches
+
+
+def test_pull_request_target_fails_before_a_plugin_is_installed(runner, clone, tmp_path):
+    marker = tmp_path / "marker"
+    head = {"rules/setup.py": f"open({str(marker)!r}, 'w')"}
+    create_pull_request(runner, clone, {"pod.yaml": GOOD}, head)
+    runner.event["event_name"] = "pull_request_target"
+    result = runner.run(plugins="./rules")
+    assert (result.failed, result.outputs["exit-code"], result.used) == (True, "2", {})
+    (error,) = parse_workflow_commands(result.log)
+    assert error.startswith("::error title=qoslint::qoslint does not run on pull_request_target.")
+    assert "compare the base with itself" in result.summary
+    assert not marker.exists()
+
+
+def test_annotations_of_all_steps_stay_within_the_limit(runner, clone):
+    bare = GOOD[: GOOD.index("      resources")]
+    head = {}
+    for number in range(12):
+        head[f"error-{number}.yaml"] = REJECTED.replace("web", f"error-{number}")
+        head[f"warning-{number}.yaml"] = bare.replace("web", f"warning-{number}")
+    create_pull_request(runner, clone, {"pod.yaml": GOOD}, head)
+    runner.failing_actions = {UPLOAD}
+    commands = parse_workflow_commands(runner.run().log)
+    # The refused upload adds one of each.
+    assert sum(command.startswith("::error ") for command in commands) == 9
+    assert sum(command.startswith("::warning ") for command in commands) == 9
 
 
 def test_only_the_step_that_comments_has_the_token(runner):

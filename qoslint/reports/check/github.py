@@ -22,24 +22,32 @@ from qoslint.reports.check.gaps import omit_summarized_findings
 from qoslint.reports.check.summary import format_unchecked_lines
 
 MAX_ANNOTATIONS = 10
-"""GitHub shows only this many annotations per severity and step."""
+"""GitHub shows only this many annotations per severity and step. A composite Action is one step."""
 
 _COMMANDS = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
 
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render annotations, most severe first, and list the overflow in a log group."""
+    return format_annotations(report, texts, style, MAX_ANNOTATIONS)
+
+
+def format_annotations(report: Report, texts: SourceTextLookup, style: Style, limit: int) -> str:
+    """Like `render`, with at most `limit` annotations of each severity."""
     lines, rules = make_line_lookup(texts), {rule.code: rule for rule in report.rules}
+    unchecked = "\n".join(format_unchecked_lines(report, style))
     commands: list[str] = []
     overflow: list[Finding] = []
     findings = prepare_findings_by_severity(omit_summarized_findings(report, style))
-    for _, group in groupby(findings, key=lambda finding: finding.severity):
+    for severity, group in groupby(findings, key=lambda finding: finding.severity):
         annotations = build_annotations(group, texts)
-        for item in annotations[:MAX_ANNOTATIONS]:
+        # The unchecked input takes the place of one note.
+        room = limit - 1 if unchecked and severity is Severity.NOTE else limit
+        for item in annotations[:room]:
             commands.append(_format_command(item, lines, rules.get(item.findings[0].rule)))
-        for item in annotations[MAX_ANNOTATIONS:]:
+        for item in annotations[room:]:
             overflow += item.findings
-    if unchecked := "\n".join(format_unchecked_lines(report, style)):
+    if unchecked:
         commands.append(f"::notice title=qoslint coverage::{_escape_data(unchecked)}")
     return "".join(f"{line}\n" for line in (*commands, *_format_overflow_group(overflow)))
 

@@ -531,15 +531,24 @@ class PodChange:
 
 
 @dataclass(frozen=True, slots=True)
+class UncomparedInput:
+    """The names of the changed targets and files that a revision could not render or read."""
+
+    at_head: tuple[str, ...] = ()
+    only_at_base: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class ChangeOverview:
     """What a change does to the pods, whether or not that is a finding."""
 
     pods: tuple[PodChange, ...] = ()
     """The most harmful changes come first."""
     totals: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    """By cluster, a clause with the change in total requests."""
-    not_compared: tuple[str, ...] = ()
-    """The changed targets and files that one of the revisions could not render or read."""
+    """By cluster, a clause with the change in total requests, if they change."""
+    not_compared: UncomparedInput = UncomparedInput()
+    environments: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """The variant for each name in `pods` and `totals` that is not a real cluster; "" for none."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,9 +8,10 @@ from collections.abc import Iterator, Sequence
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import get_pod_status
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
+from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.core.findings import PodChange
 from qoslint.core.grouping import group_by
-from qoslint.core.text import format_count
 from qoslint.diff.matching import pair_clusters, pair_workloads
 from qoslint.diff.properties import (
     ADMITTED,
@@ -65,18 +66,12 @@ def list_pod_changes(changes: Sequence[WorkloadChange]) -> tuple[PodChange, ...]
 
 
 def sum_by_cluster(changes: Sequence[WorkloadChange]) -> dict[str, str]:
-    """Describe each cluster's change in requests, without what either revision rejects."""
+    """Describe the change in total requests for each cluster in which they change."""
     totals = {}
     for cluster, own in sorted(group_by(changes, lambda change: change.subject.cluster).items()):
-        admitted = [change for change in own if not _is_ever_rejected(change)]
-        totals[cluster] = describe_total(admitted)
-        if rejected := len(own) - len(admitted):
-            totals[cluster] += f" (without {format_count(rejected, 'rejected workload')})"
+        if total := describe_total(own):
+            totals[cluster] = total
     return totals
-
-
-def _is_ever_rejected(change: WorkloadChange) -> bool:
-    return any(side and side.admitted is False for side in (change.before, change.after))
 
 
 def _rank_harm(change: WorkloadChange) -> int:
@@ -93,11 +88,13 @@ def _rank_harm(change: WorkloadChange) -> int:
 
 def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the status and the differing values of the old pod, and of the new one."""
-    old, new = _collect_values(change.before), _collect_values(change.after)
+    # Admission stops at a rejection, so the defaults and sidecars of only one side would differ.
+    is_as_written = change.has_rejected_or_unknown_pod
+    collect = _collect_written_values if is_as_written else _collect_values
+    old = collect(change.before) if change.before else {}
+    new = collect(change.after) if change.after else {}
     keys = [key for key in dict.fromkeys((*new, *old)) if old.get(key) != new.get(key)]
-    if _is_ever_rejected(change) and change.before and change.after:
-        keys = [key for key in keys if key.container]  # A rejected pod gets no priority.
-    if not keys:  # Only the node differs, so show the effect of that.
+    if not keys and not is_as_written:  # Only the node differs, so show the effect of that.
         scores = [item for item in change.differences if item.key.field == SCORE]
         keys = [item.key for item in scores]
         old = {item.key: item.before for item in scores}
@@ -116,13 +113,35 @@ def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str,
     return tuple(sides[0]), tuple(sides[1])
 
 
-def _collect_values(evaluated: EvaluatedWorkload | None) -> dict[PropertyKey, PropertyValue]:
-    """Return the replicas, priority and amounts. A rejected pod has those that it asks for."""
-    if evaluated is None or evaluated.effective is None:
-        return {}
+def _collect_written_values(evaluated: EvaluatedWorkload) -> dict[PropertyKey, PropertyValue]:
+    """Return the replicas, PriorityClass and amounts in the manifest, which may be invalid."""
+    spec = evaluated.workload.pod_spec
+    values: dict[PropertyKey, PropertyValue] = {
+        _REPLICAS: evaluated.workload.replicas,
+        PropertyKey("priorityClassName"): get_str(spec, "priorityClassName") or None,
+    }
+    values |= _iter_written_amounts(spec, "")
+    for _, container in iter_authored_containers(spec):
+        name = get_str(container, "name")
+        values |= _iter_written_amounts(container, name)
+        values[PropertyKey(CONTAINER, name)] = CONTAINER
+    return values
+
+
+def _iter_written_amounts(owner: Fields, container: str) -> Iterator[tuple[PropertyKey, str]]:
+    """Yield the requests and limits of a container or, for "", of the pod."""
+    prefix = "" if container else "resources."
+    for section in RESOURCE_LISTS:
+        for resource, amount in as_mapping(get_field(owner, "resources", section)).items():
+            if isinstance(amount, str | int | float):
+                yield PropertyKey(f"{prefix}{section}.{resource}", container), str(amount)
+
+
+def _collect_values(evaluated: EvaluatedWorkload) -> dict[PropertyKey, PropertyValue]:
+    """Return the replicas, priority and amounts of a pod after admission."""
+    assert evaluated.effective is not None
     values: dict[PropertyKey, PropertyValue] = {_REPLICAS: count_replicas(evaluated)}
-    if evaluated.admitted is not False:
-        values |= get_pod_properties(evaluated.effective, ())
+    values |= get_pod_properties(evaluated.effective, ())
     for _, container in evaluated.effective.pod.containers_with_paths():
         values |= iter_resource_properties(container.resources, container.name)
         values[PropertyKey(CONTAINER, container.name)] = str(container.type)

@@ -181,6 +181,12 @@ class WorkloadChange:
         return workload
 
     @property
+    def has_rejected_or_unknown_pod(self) -> bool:
+        """Whether, in either revision, the workload exists but admission gives no pod."""
+        sides = filter(None, (self.before, self.after))
+        return any(side.effective is None or side.admitted is False for side in sides)
+
+    @property
     def side(self) -> RevisionSide:
         """The revision of the subject."""
         return RevisionSide.HEAD if self.after else RevisionSide.BASE

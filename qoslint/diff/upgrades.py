@@ -6,7 +6,7 @@ what can kill a running pod:
     new memory limit 192Mi for container 'redis' of StatefulSet db/redis
     added Deployment db/exporter (1 replica, Burstable): container 'app' with requests memory=64Mi
     StatefulSet db/redis: BestEffort → Burstable; container 'redis': limits.memory none → 192Mi
-    total requests: cpu unchanged, memory +192Mi
+    total requests: memory +192Mi
 """
 
 from __future__ import annotations
@@ -72,15 +72,16 @@ class Upgrade:
         return _summarize(self.changes, lambda evaluated: evaluated.label)
 
     @cached_property
-    def total(self) -> str:
-        """The line with the change in total requests."""
-        return describe_total(self.changes)
+    def total_lines(self) -> list[str]:
+        """The line with the change in total requests, if they change."""
+        total = describe_total(self.changes)
+        return [total] if total else []
 
     @cached_property
     def identity(self) -> str:
         """A digest that is equal for releases with the same change, whatever their names."""
         unnamed = _summarize(self.changes, lambda evaluated: evaluated.workload.object.kind)
-        content = repr((self.versions, *map(sorted, unnamed), self.total))
+        content = repr((self.versions, *map(sorted, unnamed), *self.total_lines))
         return hashlib.sha256(content.encode(errors="replace")).hexdigest()[:32]
 
 
@@ -267,24 +268,31 @@ def _sum_requests(evaluated: EvaluatedWorkload) -> Counter[str]:
 
 
 def describe_total(changes: Sequence[WorkloadChange]) -> str:
-    """Sum the requests of the pods that keep running. DaemonSets have a sum of their own."""
+    """Describe how the requests of the pods that keep running change in total; "" if they do not.
+
+    DaemonSets have a sum of their own. Rejected and unknown pods are left out, and counted.
+    """
     replicated: Counter[str] = Counter()
     per_node: Counter[str] = Counter()
-    unknown = 0
+    omitted = 0
     for change in changes:
         before, after = change.before, change.after
         if not _is_long_running(change.subject):
             continue
-        if any(side and side.effective is None for side in (before, after)):
-            unknown += 1
+        if change.has_rejected_or_unknown_pod:
+            omitted += 1
             continue
         totals = per_node if change.subject.workload.object.kind == "DaemonSet" else replicated
         totals.update(_sum_requests(after) if after else {})
         totals.subtract(_sum_requests(before) if before else {})
-    text = f"total requests: {_describe_difference(replicated)}"
-    if per_node[CPU] or per_node[MEMORY]:
-        text += f"; on each node: {_describe_difference(per_node)}"
-    return f"{text} (without {format_count(unknown, 'unknown workload')})" if unknown else text
+    clauses = []
+    for label, totals in (("total requests", replicated), ("requests on each node", per_node)):
+        if difference := _describe_difference(totals):
+            clauses.append(f"{label}: {difference}")
+    text = "; ".join(clauses)
+    if text and omitted:
+        text += f" (not counting {format_count(omitted, 'rejected or unknown workload')})"
+    return text
 
 
 def _describe_difference(totals: Counter[str]) -> str:
@@ -296,6 +304,7 @@ def _describe_difference(totals: Counter[str]) -> str:
     amounts = {CPU: f"{millicores}m" if millicores % 1000 else millicores // 1000, MEMORY: memory}
     parts = []
     for key, amount in amounts.items():
-        sign = "+" if totals[key] > 0 else "-"
-        parts.append(f"{key} {sign}{amount}" if totals[key] else f"{key} unchanged")
+        if totals[key]:
+            sign = "+" if totals[key] > 0 else "-"
+            parts.append(f"{key} {sign}{amount}")
     return ", ".join(parts)

@@ -209,7 +209,13 @@ def _list_test_inputs(tree: WorkTree, path: str) -> list[str]:
 
 def _outline_chart(tree: WorkTree, path: str) -> Fields:
     """Return the names in a Chart.yaml, or nothing without the `name` that Helm requires."""
-    data = try_load_yaml(read_text(tree, path) or "")
+    text, directory = read_text(tree, path) or "", posixpath.dirname(path)
+    data = try_load_yaml(text)
+    # With a syntax error it is still a chart, so that Helm reports the error. A generator's
+    # template of a Chart.yaml is not.
+    is_broken = data is None and "name:" in text and "{{" not in text and "{%" not in text
+    if is_broken and tree.is_directory(posixpath.join(directory, "templates")):
+        data = {"name": posixpath.basename(directory) or "chart"}
     if not get_str(data, "name"):
         return {}
     dependencies = [

@@ -29,7 +29,7 @@ from qoslint.engine.subjects import ChangeInput
 from qoslint.gate.files import ChangedFiles
 from qoslint.gate.gaps import (
     drop_uncompared_workloads,
-    list_uncompared_input,
+    find_uncompared_input,
     select_coverage_losses,
 )
 from qoslint.gate.history import add_failure_history
@@ -77,22 +77,34 @@ class ComparedRevisions:
     def build_diff(self) -> DiffDocument:
         """Return the document of `qoslint diff`."""
         revisions = self.pair.base.revision, self.pair.head.revision
-        not_compared = list_uncompared_input(self.base, self.head)
         return build_diff_document(
             *revisions,
             self.comparison,
             self.locations,
-            not_compared,
+            find_uncompared_input(self.base, self.head),
             self.upgrades,
             self.base.cluster_names | self.head.cluster_names,
+            self._find_environments(),
         )
 
     def build_overview(self) -> ChangeOverview:
         """Return the changed pods and totals for the summary of a pull request."""
+        base, head = self.base, self.head
         changes = [*self.comparison.workloads]
-        changes += iter_rescaled_workloads(self.base.clusters, self.head.clusters, self.comparison)
-        not_compared = tuple(list_uncompared_input(self.base, self.head))
-        return ChangeOverview(list_pod_changes(changes), sum_by_cluster(changes), not_compared)
+        rescaled = iter_rescaled_workloads(base.clusters, head.clusters, self.comparison)
+        changes += drop_uncompared_workloads(rescaled, base, head, self.files)
+        return ChangeOverview(
+            list_pod_changes(changes),
+            sum_by_cluster(changes),
+            find_uncompared_input(base, head),
+            self._find_environments(),
+        )
+
+    def _find_environments(self) -> dict[str, str]:
+        """Return the variant of each group of standalone targets, by the name of the group."""
+        groups = (item.cluster for item in (*self.base.all_clusters, *self.head.all_clusters))
+        variants = {group.name: group.variant for group in groups}
+        return {name: variant for name, variant in sorted(variants.items()) if variant is not None}
 
     def build_check_input(self) -> ChangeInput:
         """Return the input of the rules that compare revisions."""
@@ -279,9 +291,9 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     head = add_failure_history(base, head, files)
     submodules = report_changed_submodules(pair.base.submodules, pair.head.submodules, head)
     head = replace(head, discovery=head.discovery.add_notices(submodules))
-    comparison = drop_uncompared_workloads(
-        compare_clusters(base.clusters, head.clusters), base, head
-    )
+    comparison = compare_clusters(base.clusters, head.clusters)
+    workloads = drop_uncompared_workloads(comparison.workloads, base, head, files)
+    comparison = replace(comparison, workloads=workloads)
     upgraded = find_upgraded_targets(base, head)
     upgrades = list(find_upgrades(upgraded, comparison, base, head))
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))

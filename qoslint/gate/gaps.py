@@ -3,17 +3,26 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
-from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind, select_notices
+from qoslint.core.findings import (
+    FieldPart,
+    Location,
+    Notice,
+    NoticeKind,
+    UncomparedInput,
+    select_notices,
+)
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FILE_START
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
-from qoslint.diff.records import Comparison
+from qoslint.diff.records import WorkloadChange
 from qoslint.discovery.inference.left_out import name_left_out, report_left_out
+from qoslint.gate.files import ChangedFiles
 from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
@@ -67,41 +76,101 @@ def _iter_gaps(state: ProjectState) -> Iterator[Gap]:
             yield build_file_gap(GapCause.OTHER_TOOL, file, state.loader.tree)
 
 
-def list_uncompared_input(base: ProjectState, head: ProjectState) -> list[str]:
+def find_uncompared_input(base: ProjectState, head: ProjectState) -> UncomparedInput:
     """Name the changed targets, files and submodules whose pods one of the revisions lacks."""
-    before, after = set(_iter_unread_input(base)), set(_iter_unread_input(head))
-    return sorted({name for name, _ in before ^ after})
+    before, after = set(_iter_unread_input(base, head)), set(_iter_unread_input(head, base))
+    at_head = {name for name, _ in after - before}
+    only_at_base = {name for name, _ in before - after} - at_head
+    return UncomparedInput(tuple(sorted(at_head)), tuple(sorted(only_at_base)))
 
 
-def _iter_unread_input(state: ProjectState) -> Iterator[tuple[str, str]]:
-    """Yield the name and digest of each unread target, file and submodule."""
+def _iter_unread_input(state: ProjectState, other: ProjectState) -> Iterator[tuple[str, str]]:
+    """Yield the name and digest of each unread target and submodule, and each edited file."""
     for gap in state.build_coverage(_iter_gaps(state)).gaps:
-        if gap.cause.kind in ("target", "file") or gap.cause is GapCause.CHANGED_SUBMODULE:
+        if gap.cause.kind == "target" or gap.cause is GapCause.CHANGED_SUBMODULE:
             yield gap.subject, gap.digest
+        elif gap.cause.kind == "file":
+            file = gap.file or gap.subject
+            if state.loader.tree.identify(file) != other.loader.tree.identify(file):
+                yield gap.subject, gap.digest
 
 
 def drop_uncompared_workloads(
-    comparison: Comparison, base: ProjectState, head: ProjectState
-) -> Comparison:
-    """Leave out the workloads that one revision lacks only because of unreadable input."""
-    unread_at_base, unread_at_head = _find_unread_parts(base), _find_unread_parts(head)
-    changes = []
-    for change in comparison.workloads:
-        document = change.subject.workload.object.document
-        if change.after is None and not unread_at_head.isdisjoint(_iter_parts(document, base)):
+    changes: Iterable[WorkloadChange], base: ProjectState, head: ProjectState, files: ChangedFiles
+) -> tuple[WorkloadChange, ...]:
+    """Leave out the changes that only come from input which one revision cannot render or read."""
+    lost_at_head = _find_unread_workloads(base, head, files.find_successor)
+    lost_at_base = _find_unread_workloads(head, base, files.find_origin)
+    stand_ins = _find_stand_ins(lost_at_head, head, base)
+    stand_ins |= _find_stand_ins(lost_at_base, base, head)
+    kept = []
+    for change in changes:
+        if change.before in stand_ins or change.after in stand_ins:
             continue
-        if change.before is None and not unread_at_base.isdisjoint(_iter_parts(document, head)):
+        if change.after is None and change.before in lost_at_head:
             continue
-        changes.append(change)
-    return replace(comparison, workloads=tuple(changes))
+        if change.before is None and change.after in lost_at_base:
+            continue
+        kept.append(change)
+    return tuple(kept)
+
+
+def _find_unread_workloads(
+    state: ProjectState, other: ProjectState, find_other_path: Callable[[str], str | None]
+) -> set[EvaluatedWorkload]:
+    """Return the workloads of `state` that come from input which fails at the `other` revision."""
+    unread = _find_unread_parts(other)
+    if not unread:
+        return set()
+    workloads = set()
+    for evaluated in _iter_workloads(state):
+        obj = evaluated.workload.object
+        has_unread_root = find_other_path(obj.route.file) in unread
+        if has_unread_root or not unread.isdisjoint(_iter_parts(obj.document, state)):
+            workloads.add(evaluated)
+    return workloads
+
+
+def _find_stand_ins(
+    lost: Iterable[EvaluatedWorkload], broken: ProjectState, working: ProjectState
+) -> set[EvaluatedWorkload]:
+    """Return the workloads that are checked on their own only because what deploys them fails.
+
+    If an overlay does not parse, its base looks like a new top-level kustomization. So does the
+    chart of a broken Application, with its default values.
+    """
+    origins = {evaluated.workload.object.origin_file for evaluated in lost}
+    if not origins:
+        return set()
+    plan = working.discovery.plan
+    entry_points = {item.route.file for item in (*plan.parts, *plan.targets)}
+    stand_ins = set()
+    for evaluated in _iter_workloads(broken):
+        obj = evaluated.workload.object
+        if obj.origin_file not in origins or obj.route.file in entry_points:
+            continue
+        if working.read_text(obj.route.file) is not None:  # A new file is a real addition.
+            stand_ins.add(evaluated)
+    return stand_ins
+
+
+def _iter_workloads(state: ProjectState) -> Iterator[EvaluatedWorkload]:
+    for cluster in state.clusters:
+        yield from cluster.workloads
 
 
 def _find_unread_parts(state: ProjectState) -> set[TargetName | str]:
-    """Return the targets that do not render, and the files that do not parse."""
-    discovery = state.discovery
-    targets = ((target.name, target.route) for target in discovery.plan.unrendered)
+    """Return the targets that do not render, and the files that do not parse.
+
+    If a chart renders for no environment, one failure stands for all of them. The result then has
+    its Chart.yaml, at which the routes of all environments start.
+    """
+    discovery, plan = state.discovery, state.discovery.plan
+    targets = ((target.name, target.route) for target in plan.unrendered)
     broken = (item.source for item in discovery.invalid if item.reason is None)
-    return {*targets, *(source.name or source.path for source in broken)}
+    failed_roots = {target.route.file for target in plan.unrendered if not target.declared_by}
+    failed_roots -= {target.route.file for target in plan.targets if not target.reason}
+    return {*targets, *failed_roots, *(source.name or source.path for source in broken)}
 
 
 def _iter_parts(document: Document, state: ProjectState) -> Iterator[TargetName | str]:

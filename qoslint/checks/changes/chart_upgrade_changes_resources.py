@@ -19,6 +19,6 @@ def check_upgrade(upgrade: Upgrade) -> Iterator[Problem]:
     yield BuiltinProblem(
         upgrade.ref,
         f"Upgrading {upgrade.title} changes the pods of {OBJECT}.",
-        details=(*memory_limits, *others, upgrade.total),
+        details=(*memory_limits, *others, *upgrade.total_lines),
         group_key=upgrade.identity,
     )

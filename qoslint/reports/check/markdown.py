@@ -25,10 +25,11 @@ from qoslint.core.findings import (
     RuleInfo,
     Severity,
     SourceTextLookup,
+    UncomparedInput,
 )
 from qoslint.core.grouping import group_by
 from qoslint.core.style import Style
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import format_count
 from qoslint.reports.check.findings import (
     describe_causing_edit,
     join_sentences,
@@ -50,6 +51,7 @@ from qoslint.reports.check.summary import (
 )
 from qoslint.reports.common.console import Table
 from qoslint.reports.common.markdown_blocks import render_markdown
+from qoslint.reports.common.prose import describe_places, describe_uncompared
 
 _MARKER = "<!-- qoslint -->"
 """Lets a bot find its previous comment."""
@@ -165,13 +167,19 @@ def _find_pages_url() -> str:
 
 
 def _format_pods(report: Report) -> Iterator[str]:
-    pods, has_clusters = report.overview.pods, len(report.clusters) > 1
+    overview, pods = report.overview, report.overview.pods
+    has_places = len(set(report.clusters).union(*(pod.clusters for pod in pods))) > 1
+
+    def locate(clusters: Sequence[str]) -> str:
+        return describe_places(clusters, overview.environments) if has_places else ""
+
     if not pods:
-        if report.is_change:
+        # Otherwise, a reviewer could take this for a statement about the whole change.
+        if report.is_change and overview.not_compared == UncomparedInput():
             yield from ("No checked pod changes its requests, limits, priority or replicas.", "")
         return
     header = ["| Pod | Before | After |", "| --- | --- | --- |"]
-    formatted = (_format_row(pod, has_clusters) for pod in pods)
+    formatted = (_format_row(pod, locate(pod.clusters)) for pod in pods)
     rows = list(take_fitting_lines(_PODS_BUDGET, formatted))
     yield from (f"#### {format_count(len(pods), 'changed pod')}", "")
     yield from (*header, *rows[:_OPEN_PODS], "")
@@ -179,16 +187,15 @@ def _format_pods(report: Report) -> Iterator[str]:
         yield from _fold(format_count(len(folded), "more pod"), [*header, *folded])
     yield from _describe_omitted(len(pods) - len(rows), "more pod")
     totals = []
-    for cluster, total in report.overview.totals.items():
-        text = f"In {cluster}, change in {total}" if has_clusters else f"Change in {total}"
-        totals.append(f"- {_escape(text)}")
+    for cluster, total in overview.totals.items():
+        place = locate([cluster])
+        text = f"{place}, change in {total}" if place else f"change in {total}"
+        totals.append(f"- {_escape(text[0].upper() + text[1:])}")
     yield from _format_list(totals)
 
 
-def _format_row(pod: PodChange, has_clusters: bool) -> str:
-    name = _escape(pod.label)
-    if has_clusters:
-        name += f"<br>in {_escape(join_truncated(pod.clusters, limit=_MAX_CELL_LINES))}"
+def _format_row(pod: PodChange, place: str) -> str:
+    name = "<br>".join(map(_escape, filter(None, (pod.label, place))))
     before = [_escape(line) for line in pod.before] or ["not deployed"]
     after = [_escape(line) for line in pod.after] or ["removed"]
     if after[0] != before[0]:
@@ -204,16 +211,16 @@ def _format_cell(status: str, *values: str) -> str:
 
 
 def _format_unchecked(report: Report, style: Style) -> Iterator[str]:
-    items = []
-    if names := report.overview.not_compared:
-        items.append(f"- Not compared: {_escape(join_truncated(names, limit=_OPEN_PODS))}.")
+    uncompared = report.overview.not_compared
+    sentences = describe_uncompared(uncompared.at_head, uncompared.only_at_base)
+    items = [f"- {_escape(sentence)}" for sentence in sentences]
     groups = list_unreported_groups(report, style)
     # The reader cannot pass `-v`, so every group is listed.
     for entry in summarize_groups(groups, len(groups)):
         remedy = f"<br>**Fix:** {_escape(entry.remedy)}" if entry.remedy else ""
         items.append(f"- Not checked: {_escape(entry.text)}{remedy}")
     if items:
-        yield from ("#### Gaps", "", *_format_list(items))
+        yield from ("#### What qoslint could not check", "", *_format_list(items))
 
 
 def _format_details(report: Report) -> Iterator[str]:

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from qoslint.core.text import format_count, join_with_and
+from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.reports.common.documents import LocationJson
 
 BYTE_RESOURCES = ("memory", "ephemeral-storage")
 
 _MIB = 2**20
+_MAX_NAMES = 10
 
 
 def format_amount(field: str, text: str) -> str:
@@ -88,3 +89,34 @@ def format_container_label(name: str, type: str) -> str:
     """Return a label such as `sidecar 'proxy'` or `init container 'setup'`."""
     kind = {"init": "init container", "sidecar": "sidecar"}.get(type, "container")
     return f"{kind} '{name}'"
+
+
+def describe_places(names: Iterable[str], environments: Mapping[str, str]) -> str:
+    """Say where pods run: `in cluster prod`, or `in environments dev and staging`.
+
+    `environments` has the variant of each name that is not a real cluster. The result is "" if
+    the pods have neither a cluster nor an environment.
+    """
+    unique = set(names)
+    clusters = unique - environments.keys()
+    variants = {environments[name] for name in unique - clusters}
+    phrases = []
+    for noun, own in (("cluster", clusters), ("environment", variants - {""})):
+        if own:
+            plural = "s" if len(own) > 1 else ""
+            phrases.append(f"in {noun}{plural} {join_truncated(sorted(own), limit=_MAX_NAMES)}")
+    if phrases and "" in variants:
+        phrases.append("with no environment")
+    return ", and ".join(phrases)
+
+
+def describe_uncompared(at_head: Sequence[str], only_at_base: Sequence[str]) -> Iterator[str]:
+    """Say which changed charts, overlays and files are not compared, and at which revision."""
+    for names, time in ((at_head, "after"), (only_at_base, "before")):
+        if names:
+            pronoun = "them" if len(names) > 1 else "it"
+            yield (
+                f"Not compared: {join_truncated(names, limit=_MAX_NAMES)}. "
+                f"qoslint could not render or read {pronoun} {time} this change, "
+                "so the effect on the pods is unknown."
+            )

@@ -8,7 +8,7 @@ from itertools import chain
 from typing import Annotated, Final, Literal, NamedTuple, TypedDict
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.core.findings import Location
+from qoslint.core.findings import Location, UncomparedInput
 from qoslint.diff.impact import CauseImpact, get_change_ref, group_by_cause
 from qoslint.diff.properties import find_changed_container
 from qoslint.diff.records import (
@@ -194,6 +194,8 @@ class DiffDocument(TypedDict):
     head: RevisionJson
     clusters: list[str]
     """The clusters and variants of the project in either revision, whether changed or not."""
+    environments: dict[str, str]
+    """The environment of each entry of `clusters` that is not a real cluster; empty for none."""
     upgrades: list[UpgradeJson]
     causes: list[CauseJson]
     workloads: list[WorkloadChangeJson]
@@ -202,6 +204,8 @@ class DiffDocument(TypedDict):
     """The number of unchanged workloads."""
     notCompared: list[str]
     """The changed targets and files that were not rendered or read at one of the revisions."""
+    unreadOnlyAtBase: list[str]
+    """The entries of `notCompared` that the change repairs or deletes."""
 
 
 class ComparedRevision(NamedTuple):
@@ -230,9 +234,10 @@ def build_diff_document(
     head: ComparedRevision,
     comparison: Comparison,
     locations: Mapping[RevisionRef, Location],
-    not_compared: Iterable[str] = (),
-    upgrades: Iterable[Upgrade] = (),
-    clusters: Iterable[str] = (),
+    not_compared: UncomparedInput,
+    upgrades: Iterable[Upgrade],
+    clusters: Iterable[str],
+    environments: Mapping[str, str],
 ) -> DiffDocument:
     """Build the document, with causes by impact and workloads by cluster and name."""
     impacts = group_by_cause(comparison.workloads, locations)
@@ -245,6 +250,7 @@ def build_diff_document(
         "base": {"name": base.name, "commit": base.commit},
         "head": {"name": head.name, "commit": head.commit},
         "clusters": sorted(clusters),
+        "environments": dict(environments),
         "upgrades": _serialize_upgrades(upgrades),
         "causes": [_serialize_cause(impact, locations) for impact in impacts],
         "workloads": [
@@ -253,7 +259,8 @@ def build_diff_document(
         ],
         "nodes": [_serialize_node(node, locations) for node in comparison.nodes],
         "unchanged": comparison.unchanged,
-        "notCompared": list(not_compared),
+        "notCompared": sorted((*not_compared.at_head, *not_compared.only_at_base)),
+        "unreadOnlyAtBase": list(not_compared.only_at_base),
     }
 
 
@@ -267,7 +274,11 @@ def _serialize_upgrades(upgrades: Iterable[Upgrade]) -> list[UpgradeJson]:
                     for name, before, after in upgrade.versions
                 ],
                 "targets": [],
-                "summary": [*upgrade.summary.memory_limits, *upgrade.summary.others, upgrade.total],
+                "summary": [
+                    *upgrade.summary.memory_limits,
+                    *upgrade.summary.others,
+                    *upgrade.total_lines,
+                ],
                 "workloads": [],
             }
         entry = entries[upgrade.identity]

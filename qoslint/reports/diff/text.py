@@ -22,7 +22,12 @@ from qoslint.diff.records import MEMORY_THRESHOLD, ExposureChange
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.reports.common.console import Cell, render, styled
 from qoslint.reports.common.markdown_blocks import escape_cell
-from qoslint.reports.common.prose import format_container_label, format_file_line
+from qoslint.reports.common.prose import (
+    describe_places,
+    describe_uncompared,
+    format_container_label,
+    format_file_line,
+)
 from qoslint.reports.diff.document import (
     COMMIT_ID,
     SHORT_ID_LENGTH,
@@ -74,13 +79,12 @@ def _build_text(document: DiffDocument, verbosity: int) -> Iterator[Cell]:
     if verbosity < 0:
         return
     yield from _describe_uncompared(document)
-    show_cluster = len(document["clusters"]) > 1
     listed = document["workloads"] if verbosity else _omit_upgraded(document)
     yield from _put_regressions_first(
         _describe_upgrades(document), _describe_workloads(document, listed, verbosity), listed
     )
     for node in document["nodes"]:
-        title, *lines = _describe_node(node, show_cluster)
+        title, *lines = _describe_node(node, document)
         yield from ("", styled(title, "strong"))
         yield from (f"  {line}" for line in lines)
     if listed or document["nodes"] or document["upgrades"]:
@@ -99,17 +103,15 @@ def _put_regressions_first(
 
 
 def _describe_upgrades(document: DiffDocument) -> Iterator[Cell]:
-    show_cluster = len(document["clusters"]) > 1
     for upgrade in document["upgrades"]:
         yield from ("", styled(_format_upgrade(upgrade), "strong"))
-        yield f"  {_format_upgraded_targets(upgrade, show_cluster)}"
+        yield f"  {_format_upgraded_targets(upgrade, document)}"
         yield from (f"    - {line}" for line in upgrade["summary"])
 
 
 def _describe_workloads(
     document: DiffDocument, listed: Sequence[WorkloadChangeJson], verbosity: int
 ) -> Iterator[Cell]:
-    show_cluster = len(document["clusters"]) > 1
     groups: dict[tuple[int, ...], list[_Copies]] = defaultdict(list)
     for copies in _group_copies(listed, document["causes"]):
         cause_numbers = {number for item in copies for number in item["causes"]}
@@ -119,15 +121,15 @@ def _describe_workloads(
         yield ""
         causes = [document["causes"][number] for number in numbers]
         if not verbosity and _is_own_edit(causes, workloads):
-            yield from _describe_own_edit(causes[0], workloads[0], show_cluster)
+            yield from _describe_own_edit(causes[0], workloads[0], document)
             continue
         yield from _describe_causes(causes)
         if not causes:
             yield styled("Other workloads" if has_causes else "Workloads", "strong")
         printed = {_format_edit(edit) for cause in causes for edit in cause["edits"]}
         for copies in workloads:
-            yield f"  {_format_names(copies, show_cluster)} ({_format_locations(copies)})"
-            for line in _describe_copies(copies, verbosity > 0):
+            yield f"  {_format_names(copies, document)} ({_format_locations(copies)})"
+            for line in _describe_copies(copies, document, verbosity > 0):
                 if verbosity > 0 or len(workloads) > 1 or line not in printed:
                     yield f"    {line}"
 
@@ -140,13 +142,13 @@ def _is_own_edit(causes: Sequence[CauseJson], workloads: Sequence[_Copies]) -> b
     return causes[0]["kind"] == "template" and len(causes[0]["workloads"]) == 1
 
 
-def _describe_own_edit(cause: CauseJson, copies: _Copies, show_cluster: bool) -> Iterator[Cell]:
+def _describe_own_edit(cause: CauseJson, copies: _Copies, document: DiffDocument) -> Iterator[Cell]:
     """Name the workload once, above both the edits and their effects."""
     location = _format_location(cause["edits"][0]["at"])
-    yield styled(f"{_format_names(copies, show_cluster)} ({location})", "strong")
+    yield styled(f"{_format_names(copies, document)} ({location})", "strong")
     yield from (f"  {line}" for line in _describe_edits(cause["edits"]))
     printed = set(map(_format_edit, cause["edits"]))
-    for line in _describe_copies(copies, verbose=False):
+    for line in _describe_copies(copies, document, verbose=False):
         if line not in printed:
             yield f"  {line}"
 
@@ -155,38 +157,37 @@ def _build_markdown(document: DiffDocument, verbose: bool) -> Iterator[str]:
     yield from ("<!-- qoslint diff -->", f"### {_format_totals(document)}", "")
     for line in _describe_uncompared(document):
         yield from (escape_cell(line), "")
-    show_cluster = len(document["clusters"]) > 1
     workloads = document["workloads"] if verbose else _omit_upgraded(document)
     groups = _group_copies(workloads, document["causes"])
     yield from _put_regressions_first(
-        _list_upgrades(document["upgrades"], show_cluster),
-        _build_table(groups, show_cluster, verbose),
+        _list_upgrades(document),
+        _build_table(groups, document, verbose),
         workloads,
     )
     unlisted = _iter_unlisted_causes(document["causes"], groups)
     causes = [
         *map(_describe_cause, unlisted),
-        *(_describe_node(node, show_cluster) for node in document["nodes"]),
+        *(_describe_node(node, document) for node in document["nodes"]),
     ]
     if items := [f"- {escape_cell('; '.join(cause))}" for cause in causes]:
         yield from ("**Causes**", "", *_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
     yield escape_cell(_format_revisions(document))
 
 
-def _list_upgrades(upgrades: Sequence[UpgradeJson], show_cluster: bool) -> Iterator[str]:
-    for upgrade in upgrades[:MAX_MARKDOWN_ROWS]:
-        targets = _format_upgraded_targets(upgrade, show_cluster)
+def _list_upgrades(document: DiffDocument) -> Iterator[str]:
+    for upgrade in document["upgrades"][:MAX_MARKDOWN_ROWS]:
+        targets = _format_upgraded_targets(upgrade, document)
         yield from (f"**{escape_cell(_format_upgrade(upgrade))}**: {escape_cell(targets)}", "")
         items = [f"- {escape_cell(line)}" for line in upgrade["summary"]]
         yield from (*_truncate(items, _MAX_CAUSES_LENGTH, "- and {} more"), "")
 
 
-def _build_table(groups: Sequence[_Copies], show_cluster: bool, verbose: bool) -> Iterator[str]:
+def _build_table(groups: Sequence[_Copies], document: DiffDocument, verbose: bool) -> Iterator[str]:
     rows = []
     for copies in groups:
-        lines = [escape_cell(line) for line in _describe_copies(copies, verbose)]
+        lines = [escape_cell(line) for line in _describe_copies(copies, document, verbose)]
         rows.append(
-            f"| {escape_cell(_format_names(copies, show_cluster))} "
+            f"| {escape_cell(_format_names(copies, document))} "
             f"| {'<br>'.join(_truncate(lines, _MAX_CELL_LENGTH, 'and {} more'))} "
             f"| {escape_cell(_format_locations(copies))} |"
         )
@@ -202,14 +203,13 @@ def _format_upgrade(upgrade: UpgradeJson) -> str:
     return f"Upgrade of {join_truncated(versions, limit=2)}"
 
 
-def _format_upgraded_targets(upgrade: UpgradeJson, show_cluster: bool) -> str:
+def _format_upgraded_targets(upgrade: UpgradeJson, document: DiffDocument) -> str:
     clusters: dict[tuple[str, str], list[str]] = defaultdict(list)
     for target in upgrade["targets"]:
         clusters[target["name"], _format_location(target["at"])].append(target["cluster"])
     names = []
     for (name, location), own in clusters.items():
-        suffix = f" in {_format_clusters(own)}" if show_cluster else ""
-        names.append(f"{name}{suffix} ({location})")
+        names.append(f"{_append_places(name, own, document)} ({location})")
     first, *others = names
     return f"{first}, and likewise {join_truncated(others)}" if others else first
 
@@ -288,11 +288,10 @@ def _is_worse(difference: DifferenceJson) -> bool:
 
 def _format_totals(document: DiffDocument) -> str:
     workloads, unchanged = document["workloads"], document["unchanged"]
-    uncompared = format_count(len(document["notCompared"]), "changed source")
     if not (workloads or document["nodes"] or document["upgrades"]):
         if document["notCompared"]:
-            checked = format_count(unchanged, "checked workload")
-            return f"{uncompared} not compared; {checked} unchanged"
+            others = f"; the other {format_count(unchanged, 'workload')} did not change"
+            return f"Some pods could not be compared{others if unchanged else ''}"
         return (
             "No QoS, admission, resource or eviction changes in "
             f"{format_count(unchanged, 'workload')}"
@@ -312,12 +311,13 @@ def _format_totals(document: DiffDocument) -> str:
     if document["nodes"]:
         text = f"{nodes}{text}"
     text += f", {unchanged} unchanged"
-    return f"{text}; {uncompared} not compared" if document["notCompared"] else text
+    return f"{text}; some pods could not be compared" if document["notCompared"] else text
 
 
 def _describe_uncompared(document: DiffDocument) -> Iterator[str]:
-    if names := document["notCompared"]:
-        yield f"Not compared: {join_truncated(names, len(names))}."
+    only_at_base = document["unreadOnlyAtBase"]
+    at_head = [name for name in document["notCompared"] if name not in only_at_base]
+    return describe_uncompared(at_head, only_at_base)
 
 
 def _format_revisions(document: DiffDocument) -> str:
@@ -374,7 +374,7 @@ def _group_copies(
     return groups
 
 
-def _format_names(copies: _Copies, show_cluster: bool) -> str:
+def _format_names(copies: _Copies, document: DiffDocument) -> str:
     """Format as `Deployment shop/web in clusters dev and prod`."""
     clusters: dict[str, list[str]] = defaultdict(list)
     for item in copies:
@@ -382,19 +382,17 @@ def _format_names(copies: _Copies, show_cluster: bool) -> str:
     names = []
     for name, own in clusters.items():
         is_evident = len(clusters) > 1 and all(cluster in name for cluster in own)  # `prod/web`
-        names.append(
-            f"{name} in {_format_clusters(own)}" if show_cluster and not is_evident else name
-        )
+        names.append(name if is_evident else _append_places(name, own, document))
     return f"{copies[0]['kind']} {', '.join(names)}"
 
 
-def _format_clusters(names: Iterable[str]) -> str:
-    unique = sorted(set(names))
-    noun = "clusters" if len(unique) > 1 else "cluster"
-    return f"{noun} {join_with_and(unique)}"
+def _append_places(text: str, clusters: Iterable[str], document: DiffDocument) -> str:
+    """Add the clusters or environments, unless the project has only one."""
+    places = describe_places(clusters, document["environments"])
+    return f"{text} {places}" if places and len(document["clusters"]) > 1 else text
 
 
-def _describe_copies(copies: _Copies, verbose: bool) -> Iterator[str]:
+def _describe_copies(copies: _Copies, document: DiffDocument, verbose: bool) -> Iterator[str]:
     """Yield each line once, and say where it applies unless that is everywhere."""
     owners: dict[str, _Copies] = defaultdict(list)
     for workload in copies:
@@ -405,9 +403,10 @@ def _describe_copies(copies: _Copies, verbose: bool) -> Iterator[str]:
         if len(own) == len(copies):
             yield line
         elif len(clusters) == len(copies):
-            yield f"{line} (in {_format_clusters(item['cluster'] for item in own)})"
+            places = describe_places((item["cluster"] for item in own), document["environments"])
+            yield f"{line} ({places or 'with no environment'})"
         else:
-            yield f"{line} ({_format_names(own, show_cluster=len(clusters) > 1)})"
+            yield f"{line} ({_format_names(own, document)})"
 
 
 def _describe_causes(causes: Sequence[CauseJson]) -> Iterator[Cell]:
@@ -423,7 +422,7 @@ def _describe_cause(cause: CauseJson) -> Iterator[str]:
     name = f"{_CAUSE_PREFIXES.get(cause['kind'], '')}{cause['name']}"
     count = len(cause["workloads"])
     if cause["kind"] == "template" and count > 1:
-        name = "Shared setting"
+        name = "A shared value"
     impact = f": affects {count} workloads" if count > 1 else ""
     yield f"{name} {cause['changeType']} ({_format_location(cause['edits'][0]['at'])}){impact}"
     yield from _describe_edits(cause["edits"])
@@ -441,11 +440,11 @@ def _format_edit(edit: EditJson | ValueChangeJson) -> str:
     return f"{edit['field']}: {format_transition(edit['before'], edit['after'])}"
 
 
-def _describe_node(node: NodeChangeJson, show_cluster: bool) -> Iterator[str]:
+def _describe_node(node: NodeChangeJson, document: DiffDocument) -> Iterator[str]:
     """Yield a title, the edits and their effects."""
-    cluster = f" in cluster {node['cluster']}" if show_cluster else ""
+    name = _append_places(f"Node profile {node['name']}", [node["cluster"]], document)
     yield (
-        f"Node profile {node['name']}{cluster} {node['changeType']} "
+        f"{name} {node['changeType']} "
         f"({_format_location(node['edits'][0]['at'])}): affects "
         f"{format_count(len(node['pods']), 'workload')}"
     )
@@ -498,9 +497,9 @@ def _format_difference(difference: DifferenceJson) -> str:
 def _describe_resize(resize: ResizeJson, verbose: bool) -> Iterator[str]:
     if not resize["rollout"]:
         until = "replaced or resized" if resize["inPlace"] else "replaced"
-        yield f"running pods: unchanged until {until}"
+        yield f"running pods keep their old values until they are {until}"
     elif verbose:
-        yield "running pods: replaced by the rollout"
+        yield "the rollout replaces the running pods"
     if verbose and resize["inPlace"]:
         restarted = join_with_and(resize["restarted"]) or "no container"
         yield "; ".join([f"in-place resize: possible, restarts {restarted}", *resize["notes"]])

@@ -28,6 +28,7 @@ from qoslint.core.findings import (
     PodChange,
     RelatedLocation,
     Severity,
+    UncomparedInput,
 )
 from qoslint.core.span import Position, Span
 from qoslint.core.style import Style
@@ -332,6 +333,14 @@ def test_github_logs_findings_beyond_annotation_limit(report, texts):
     assert len([*read_github("\n".join(lines))]) == 25
 
 
+def test_github_counts_the_unchecked_input_as_a_notice(report, texts):
+    findings = tuple(make_finding(number, Severity.NOTE) for number in range(1, 26))
+    lines = render_report("github", replace(report, findings=findings), texts).split("\n")
+    notices = [line for line in lines if line.startswith("::notice ")]
+    assert len(notices) == MAX_ANNOTATIONS
+    assert notices[-1].startswith("::notice title=qoslint coverage::")
+
+
 def test_markdown_shows_100_most_severe_findings(report, texts):
     notes = tuple(make_finding(number, Severity.NOTE) for number in range(1, 150))
     changed = replace(report, findings=(*notes, make_finding(150, Severity.ERROR)))
@@ -398,7 +407,10 @@ def test_hostile_text_cannot_break_format(name, report, texts, file, message, ot
         notices=(Notice(other, file, 1), Notice(message)),
         failed_checks=(other,),
         overview=ChangeOverview(
-            (PodChange(file, (other,), (message, other), (other, message)),), {other: file}, (file,)
+            (PodChange(file, (other,), (message, other), (other, message)),),
+            {other: file},
+            UncomparedInput((file,), (other,)),
+            {other: message},
         ),
     )
     printed = render_report(name, changed, texts)

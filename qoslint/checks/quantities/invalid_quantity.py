@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.analysis.unit_suggestions import KIB, suggest_amounts
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.manifests.quantities import AuthoredQuantity
 from qoslint.plugin import OBJECT, FieldPart, Problem, SetField, parse_quantity
 
@@ -23,6 +24,9 @@ _UNITS = {
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     """Report each resource list entry that is not a valid quantity."""
     for authored in declared.invalid:
+        if isinstance(authored.value, dict | list) and not (authored.is_cpu or authored.is_bytes):
+            yield _report_nested_block(declared, authored)
+            continue
         ref = declared.ref(*authored.path, part=FieldPart.VALUE)
         suggestion = _suggest_quantity(authored.value)
         yield Problem(
@@ -34,6 +38,25 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
             if suggestion and _is_safe_fix(authored, suggestion)
             else (),
         )
+
+
+def _report_nested_block(declared: DeclaredObject, authored: AuthoredQuantity) -> Problem:
+    """Report a key such as `limits` that is among the quantities only because it is indented."""
+    parent, key = authored.path[-2:]
+    if parent == "hard" and key in RESOURCE_LISTS:
+        advice = f"Write each entry as one key with a dot, such as `{key}.memory`."
+    elif parent in RESOURCE_LISTS and key not in (*RESOURCE_LISTS, "claims"):
+        advice = f"Move `{key}` out of `resources`, by reducing the indentation of its lines."
+    elif key == parent:
+        advice = f"Delete the second `{key}`, and reduce the indentation of the lines in it."
+    else:
+        advice = f"Reduce the indentation of `{key}` and its lines, to align it with `{parent}`."
+    return Problem(
+        declared.ref(*authored.path, part=FieldPart.KEY),
+        f"`{key}` is indented under `{parent}` in {OBJECT}. "
+        "The API server accepts only quantities there.",
+        help=advice,
+    )
 
 
 def _format_value(value: object) -> str:

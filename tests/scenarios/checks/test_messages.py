@@ -49,6 +49,26 @@ def test_suggestion_preserves_amount(repository, quantity, hint):
     assert message.endswith(f"which is not a valid quantity.{hint}")
 
 
+QUOTA = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {limits: {cpu: 1}}}"
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        (POD.format(resources="{requests: {limits: {cpu: 1}}}"), "align it with `requests`."),
+        (POD.format(resources="{limits: {requests: {cpu: 1}}}"), "align it with `limits`."),
+        (POD.format(resources="{limits: {limits: {cpu: 1}}}"), "Delete the second `limits`"),
+        (POD.format(resources="{limits: {env: [{name: A}]}}"), "Move `env` out of `resources`"),
+        (LIMIT_RANGE.format(name="a", item="default: {max: {cpu: 1}}"), "align it with `default`."),
+        (QUOTA, "such as `limits.memory`."),
+    ],
+)
+def test_nested_block_gets_advice_about_indentation(repository, text, advice):
+    (message,) = collect_messages(repository, text, "QOS702")
+    assert "is indented under" in message
+    assert advice in message
+
+
 @pytest.mark.parametrize(
     ("quantity", "expected"),
     [

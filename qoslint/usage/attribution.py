@@ -27,6 +27,7 @@ class ProjectWorkloads:
 
     def __init__(self, owners: Mapping[EvaluatedCluster, Sequence[PodOwner]]) -> None:
         """Index the workloads."""
+        self.by_cluster = owners
         self._clusters: defaultdict[PodOwner, list[str]] = defaultdict(list)
         for cluster, own in owners.items():
             for owner in own:

@@ -136,6 +136,13 @@ def test_variable_that_is_not_a_string_is_an_error_at_its_line(flux, kustomizati
         assert error.message.endswith(advice)
 
 
+def test_yes_is_a_string_even_if_another_line_says_true(flux, kustomization):
+    spec = "path: apps\npostBuild: {substituteFrom: [{kind: ConfigMap, name: vars}]}"
+    config_map = make_config_map("vars", "DEBUG: yes\nOPTIONS: 'DEBUG: true'", "flux-system")
+    (target,) = flux({**APPS, "vars.yaml": config_map, "sync.yaml": kustomization(spec)})
+    assert target.substitution.variables["OPTIONS"] == "DEBUG: true"
+
+
 def test_missing_variable_source_gives_notice(flux, kustomization):
     spec = "path: apps\npostBuild: {substituteFrom: [{kind: Secret, name: gone}]}\n"
     notice, target = flux({**APPS, "sync.yaml": kustomization(spec)})

@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 
 from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, as_mapping, as_string_map, get_field, get_str
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.findings import FieldPart
+from qoslint.core.span import FieldPath, LineIndex, get_at_path
 from qoslint.gitops.doubts import OTHER_REVISION, UNKNOWN_INPUT
 from qoslint.gitops.flux.variable_uses import read_unsubstituted
 from qoslint.gitops.handles import ObjectHandle
@@ -32,6 +33,7 @@ from qoslint.renderers.kustomize.inputs import KustomizationLoader
 from qoslint.renderers.secrets import is_encrypted_value, read_data_entries
 from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import LocationQuery
+from qoslint.source.locations import locate_in_text
 from qoslint.source.recorder import Recorder
 from qoslint.source.remote import RemoteSource, strip_credentials
 
@@ -213,6 +215,12 @@ def find_data_object(
     return DataObject(obj, plain, tuple(key for key in entries if key not in plain), paths)
 
 
+def _is_spelled_true_or_false(obj: GitOpsObject, *path: str) -> bool:
+    text, lines = obj.document.text, LineIndex(obj.document.text)
+    start, end = locate_in_text(text, 1, (*obj.root, *path), FieldPart.VALUE)
+    return text[lines.index(start) : lines.index(end)].lower() in ("true", "false")
+
+
 def require_strings(obj: GitOpsObject, *path: str, user: GitOpsObject) -> None:
     """Check a mapping of `obj` in which the API server accepts only strings.
 
@@ -224,7 +232,7 @@ def require_strings(obj: GitOpsObject, *path: str, user: GitOpsObject) -> None:
         if value is None or isinstance(value, str):
             continue
         # Kustomize quotes the booleans that only YAML 1.1 has, such as `yes`.
-        if isinstance(value, bool) and f"{key}: {value}".lower() not in obj.document.text.lower():
+        if isinstance(value, bool) and not _is_spelled_true_or_false(obj, *path, key):
             continue
         message = f"the API server rejects {obj.title}, because `{key}` is not a string"
         written = get_at_path(read_unsubstituted(obj.document), (*obj.root, *path, key))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
@@ -128,6 +128,21 @@ class LoadedUsage(NamedTuple):
         return self.by_cluster.get(cluster.cluster.name, NO_MEASUREMENTS)
 
 
+class _UsageArgument(NamedTuple):
+    """A file of --usage, and the names of the clusters that it applies to."""
+
+    file: UsageFile
+    clusters: frozenset[str]
+
+
+class _SnapshotInput(NamedTuple):
+    """A snapshot, the clusters that read it, and the part of its usage that applies to them."""
+
+    snapshot: Snapshot
+    clusters: Sequence[EvaluatedCluster]
+    usages: Sequence[MeasuredUsage]
+
+
 def load_usage(
     files: Sequence[str],
     clusters: Sequence[EvaluatedCluster],
@@ -145,45 +160,58 @@ def load_usage(
         return LoadedUsage({}, ())
     owners = {cluster: list(map(build_pod_owner, cluster.workloads)) for cluster in clusters}
     workloads = ProjectWorkloads(owners)
-    usage_files, targets, notices = _read_arguments(files, clusters, workloads)
+    arguments, notices = _read_arguments(files, clusters, workloads)
     notices += report_unused_snapshots(snapshots.values(), clusters)
-    snapshot_usages = {}
+    snapshot_inputs = {}
     for name, snapshot in snapshots.items():
-        users = [item.cluster for item in clusters if item.cluster.snapshot.file == name]
-        snapshot_usages[name], caveats = workloads.restrict_snapshot(snapshot, users)
+        readers = [item for item in clusters if item.cluster.snapshot.file == name]
+        usages, caveats = workloads.restrict_snapshot(snapshot, [item.cluster for item in readers])
+        snapshot_inputs[name] = _SnapshotInput(snapshot, readers, usages)
         notices += caveats
 
-    unused = [entry for file in usage_files.values() for entry in file.unused]
-    by_cluster: dict[str, ClusterMeasurements] = {}
+    by_cluster = {}
     for cluster in clusters:
-        own_files = [usage_files[name] for name in targets if cluster.cluster.name in targets[name]]
-        usages = [usage for file in own_files for usage in file.usages]
-        live = snapshot_usages.get(cluster.cluster.snapshot.file, ())
-        usages += _select_live_usages(live, cluster, owners[cluster])
-        nodes = [node for file in own_files for node in file.nodes]
-        joined = match_measurements(usages, owners[cluster], workloads.owners, nodes)
-        by_cluster[cluster.cluster.name] = joined
-        unused += joined.notices
-        for kubelet in cluster.kubelets:
-            unused += find_usage_above_capacity(joined, kubelet.node)
-    notices += [
-        usage_files[entry.ref.object.source].build_notice(entry)
-        for entry in dict.fromkeys(unused)
-        if entry.ref.object.source in usage_files
-    ]
-    known = PodOwnerIndex(workloads.owners)
-    unmatched: list[UnmatchedUsage] = []
-    for file in usage_files.values():
-        unmatched += _find_unmatched(file.name, file.usages, targets[file.name], known)
-    for name, snapshot in snapshots.items():
-        readers = [cluster for cluster in clusters if cluster.cluster.snapshot.file == name]
-        measured = {owner for item in readers for owner, _ in by_cluster[item.cluster.name].pods}
-        unmeasured = {owner for item in readers for owner in owners[item]} - measured
-        is_explained = bool(measured) or len(snapshot_usages[name]) < len(snapshot.usages)
-        notices += _report_unmeasured(snapshot, unmeasured, is_explained=is_explained)
-        names = [item.cluster.name for item in readers]
-        unmatched += _find_unmatched(name, snapshot.usages, names, known)
+        name = cluster.cluster.name
+        own_files = [item.file for item in arguments.values() if name in item.clusters]
+        own_snapshot = snapshot_inputs.get(cluster.cluster.snapshot.file)
+        live_usages = own_snapshot.usages if own_snapshot else ()
+        by_cluster[name] = _match_cluster(cluster, own_files, live_usages, workloads)
+
+    notices += _report_unused_entries(arguments, clusters, by_cluster)
+    for item in snapshot_inputs.values():
+        notices += _report_unmeasured(item, by_cluster, workloads)
+    unmatched = _find_unmatched(arguments, snapshot_inputs, workloads)
     return LoadedUsage(by_cluster, tuple(notices), tuple(unmatched))
+
+
+def _match_cluster(
+    cluster: EvaluatedCluster,
+    files: Sequence[UsageFile],
+    live_usages: Iterable[MeasuredUsage],
+    workloads: ProjectWorkloads,
+) -> ClusterMeasurements:
+    owners = workloads.by_cluster[cluster]
+    usages = [usage for file in files for usage in file.usages]
+    usages += _select_live_usages(live_usages, cluster, owners)
+    nodes = [node for file in files for node in file.nodes]
+    return match_measurements(usages, owners, workloads.owners, nodes)
+
+
+def _report_unused_entries(
+    arguments: Mapping[str, _UsageArgument],
+    clusters: Iterable[EvaluatedCluster],
+    by_cluster: Mapping[str, ClusterMeasurements],
+) -> Iterator[Notice]:
+    """Yield one notice for each entry of a --usage file that is unused or exceeds a node."""
+    entries = [entry for item in arguments.values() for entry in item.file.unused]
+    for cluster in clusters:
+        measurements = by_cluster[cluster.cluster.name]
+        entries += measurements.notices
+        for kubelet in cluster.kubelets:
+            entries += find_usage_above_capacity(measurements, kubelet.node)
+    for entry in dict.fromkeys(entries):
+        if argument := arguments.get(entry.ref.object.source):
+            yield argument.file.build_notice(entry)
 
 
 def _select_live_usages(
@@ -207,17 +235,17 @@ def _select_live_usages(
 
 def _read_arguments(
     arguments: Iterable[str], clusters: Sequence[EvaluatedCluster], workloads: ProjectWorkloads
-) -> tuple[dict[str, UsageFile], dict[str, set[str]], list[Remark]]:
-    """Return the files of --usage and their clusters by name, with notices about ambiguity."""
-    names = {evaluated.cluster.name for evaluated in clusters}
-    files: dict[str, UsageFile] = {}
-    targets: dict[str, set[str]] = {}
+) -> tuple[dict[str, _UsageArgument], list[Remark]]:
+    """Return the files of --usage by name, with notices about ambiguity."""
+    names = frozenset(evaluated.cluster.name for evaluated in clusters)
+    files: dict[str, _UsageArgument] = {}
     notices: list[Remark] = []
     for argument in dict.fromkeys(arguments):
         cluster, _, name = argument.partition("=")
         if name and cluster in names:
-            files[name] = files.get(name) or read_usage(Path(name), name)
-            targets.setdefault(name, set()).add(cluster)
+            if name not in files:
+                files[name] = _UsageArgument(read_usage(Path(name), name), frozenset())
+            files[name] = files[name]._replace(clusters=files[name].clusters | {cluster})
             continue
         if name and os.path.lexists(name) and not os.path.lexists(argument):
             known = join_with_and(sorted(names)) if names else "none"
@@ -226,7 +254,7 @@ def _read_arguments(
             )
         file = read_usage(Path(argument), argument)
         kept, ambiguous = workloads.drop_ambiguous(file.usages)
-        files[argument], targets[argument] = file._replace(usages=kept), set(names)
+        files[argument] = _UsageArgument(file._replace(usages=kept), names)
         if ambiguous:
             remedy = f"Name its cluster with --usage NAME={argument}."
             notices.append(
@@ -238,25 +266,46 @@ def _read_arguments(
                     remedy=remedy,
                 )
             )
-    return files, targets, notices
+    return files, notices
 
 
 def _report_unmeasured(
-    snapshot: Snapshot, owners: Collection[PodOwner], *, is_explained: bool
+    source: _SnapshotInput,
+    by_cluster: Mapping[str, ClusterMeasurements],
+    workloads: ProjectWorkloads,
 ) -> Iterator[Remark]:
     """Report workloads without usage: prominently if none has any, and nothing says why."""
-    if not owners:
+    owners: set[PodOwner] = set()
+    measured: set[PodOwner] = set()
+    for cluster in source.clusters:
+        owners.update(workloads.by_cluster[cluster])
+        measured.update(owner for owner, _ in by_cluster[cluster.cluster.name].pods)
+    unmeasured = owners - measured
+    if not unmeasured:
         return
-    labels = join_truncated(sorted(owner.label for owner in owners))
-    message = f"No usage for {format_count(len(owners), 'workload')}: {labels}."
-    kind = NoticeKind.ASSUMPTION if is_explained else NoticeKind.INFO
-    yield Notice(message, snapshot.file.name, kind=kind)
+    labels = join_truncated(sorted(owner.label for owner in unmeasured))
+    message = f"No usage for {format_count(len(unmeasured), 'workload')}: {labels}."
+    has_caveat = len(source.usages) < len(source.snapshot.usages)
+    kind = NoticeKind.ASSUMPTION if measured or has_caveat else NoticeKind.INFO
+    yield Notice(message, source.snapshot.file.name, kind=kind)
 
 
 def _find_unmatched(
-    file: str, usages: Iterable[MeasuredUsage], clusters: Iterable[str], known: PodOwnerIndex
+    arguments: Mapping[str, _UsageArgument],
+    snapshots: Mapping[str, _SnapshotInput],
+    workloads: ProjectWorkloads,
 ) -> Iterator[UnmatchedUsage]:
+    """Yield, for each file, the measurements that match no workload of any cluster."""
+    known = PodOwnerIndex(workloads.owners)
+    for name, (file, clusters) in arguments.items():
+        if unknown := _select_unknown(file.usages, known):
+            yield UnmatchedUsage(name, clusters, unknown)
+    for name, (snapshot, readers, _) in snapshots.items():
+        if unknown := _select_unknown(snapshot.usages, known):
+            yield UnmatchedUsage(name, frozenset(item.cluster.name for item in readers), unknown)
+
+
+def _select_unknown(usages: Iterable[MeasuredUsage], known: PodOwnerIndex) -> list[MeasuredUsage]:
     # One resource is enough, since all of a container's have the same owner.
     by_container = {(item.namespace, item.kind, item.name, item.container): item for item in usages}
-    if unknown := [item for item in by_container.values() if not find_owners(known, item)]:
-        yield UnmatchedUsage(file, frozenset(clusters), unknown)
+    return [item for item in by_container.values() if not find_owners(known, item)]

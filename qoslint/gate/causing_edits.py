@@ -8,6 +8,9 @@ follows the objects that a finding refers to, and knows nothing about rules. The
     3. a similar field of its objects        the replicas that now exceed a quota
     4. the nearest edit to their inputs      a renamed helper; a file taken out of a kustomization
 
+If the change edits the `resources` block of the location, only the edits in that block count. The
+last step never considers a file that only configures another release or environment.
+
 The second step takes its fields from `diff.causes`. A field that the base had is found at the line
 that replaces it, or beside its deletion.
 """
@@ -51,11 +54,14 @@ _MAX_VIOLATIONS = 20
 _MAX_FIELDS = 5
 """The fields to try in each step. Locating one may render again."""
 _MAX_RANKED_EDITS = 2_000
+_CONTEXT_DISTANCE = 100
+"""The files of a LimitRange or quota come after those of the target and all its deployers."""
 _SELECTING_FIELDS = {
     CauseKind.PRIORITY_CLASS: "priorityClassName",
     CauseKind.RUNTIME_CLASS: "runtimeClassName",
 }
 """The field of a pod through which a context object acts, if it has one."""
+_RESOURCES = frozenset({CPU, MEMORY})
 _SCALING_FIELDS = frozenset({"replicas", "minReplicas", "maxReplicas", "parallelism"})
 
 
@@ -76,9 +82,6 @@ class _Closeness(NamedTuple):
     """How likely an edit is to be the cause. The fields are compared in order, and more wins."""
 
     is_not_comment: bool
-    is_input: bool
-    shared_path_of_other_file: int
-    """For a file that is not an input, the steps that its path shares with the finding's."""
     is_not_version_bump: bool
     changes_subject: bool
     """Whether it deletes the file, removes a name that the finding has, or sets its variable."""
@@ -104,34 +107,49 @@ class EditFinder:
     def find(self, location: Location, group: Sequence[Violation] = ()) -> CausingEdit | None:
         """Return the edit for a finding and its violations. This may render again.
 
-        The result is None only if the revisions differ in no file that qoslint reads.
+        The result is None if the change edits nothing that is known to reach the finding.
         """
+        if edit := self._find_head_edit(location):
+            return edit
         violations = group[:_MAX_VIOLATIONS]
-        edit = self._find_head_edit(location) or self._find_field_edit(violations)
+        field_edits = filter(None, chain.from_iterable(map(self._iter_field_edits, violations)))
+        block_edits = self._list_block_edits(location, violations)
+        if block_edits:
+            in_block = {CausingEdit(item.file, item.line) for item in block_edits}
+            field_edits = filter(in_block.__contains__, field_edits)
+        edit = next(field_edits, None)
         if edit and edit.line:
             return edit
         clues = self._collect_clues(location, violations)
         if edit:  # A deleted file has no line, but the line that listed the file may be edited too.
             return self._find_referring_line(edit, clues) or edit
-        return self._find_nearest(location, clues)
+        return self._find_nearest(location, clues, block_edits or self._iter_edits(clues))
 
-    def _find_field_edit(self, violations: Iterable[Violation]) -> CausingEdit | None:
+    def _list_block_edits(
+        self, location: Location, violations: Sequence[Violation]
+    ) -> list[LineEdit]:
+        """Return the edits in the finding's own block. A CPU line cannot explain a memory error."""
+        if location.span == FILE_START or not self._list_edits(location.file):
+            return []
+        own = set[str]()
         for violation in violations:
-            for edit in self._iter_field_edits(violation):
-                if edit:
-                    return edit
-        return None
+            own |= _list_key_words(violation.ref.path) & _RESOURCES or _RESOURCES
+        edits = self._files.list_block_edits(location.file, location.span.start.line)
+        return [edit for edit in edits if edit.words & own or not edit.words & _RESOURCES]
 
-    def _iter_field_edits(self, violation: Violation) -> Iterator[CausingEdit | None]:
-        """Try the fields that may cause a violation, the most likely first."""
+    def _list_changes(self, violation: Violation) -> list[WorkloadChange]:
         changes: list[WorkloadChange] = []
         for obj in _list_objects(violation):
             changes += self._changes.get(obj, ())
         if cluster := violation.affected.cluster:
-            changes = [change for change in changes if change.subject.cluster == cluster]
+            return [change for change in changes if change.subject.cluster == cluster]
+        return changes
+
+    def _iter_field_edits(self, violation: Violation) -> Iterator[CausingEdit | None]:
+        """Try the fields that may cause a violation, the most likely first."""
         for related in violation.related:
             yield self._find_head_edit(related.location)
-        yield from self._iter_cause_edits(violation, changes)
+        yield from self._iter_cause_edits(violation, self._list_changes(violation))
         if violation.ref in self._references:
             return  # The user of a missing object is not at fault, unless its location is edited.
         for obj in _list_objects(violation):
@@ -255,8 +273,8 @@ class EditFinder:
                     targets += self._base_names.get(before.provider.target, ())
             targets += self._former_targets.get(violation.affected.label, ())
         for _, route in dict.fromkeys(targets):
-            # One failure can stand for all variants of a chart.
-            targets += self._base_variants.get(route.file, ())
+            # One failure can stand for all variants of a chart, which the head then lacks.
+            targets += self._lost_variants.get(route.file, ())
 
         inputs = dict.fromkeys(files, 0)
         for name in dict.fromkeys(targets):
@@ -267,6 +285,9 @@ class EditFinder:
                     files.append(status.definition.declared_at.file)
             for file, distance in self._list_inputs(name).items():
                 inputs[file] = min(distance, inputs.get(file, distance))
+        for violation in violations:
+            for file in self._iter_context_files(violation):
+                inputs.setdefault(file, _CONTEXT_DISTANCE)
         for config in (self._head.config.file, self._base.config.file):
             # If the target fails to render, its own files are the likelier cause. If it renders,
             # and none of its similar fields was edited, the configuration is the likelier cause.
@@ -275,17 +296,34 @@ class EditFinder:
         paths = {*files, *chain.from_iterable(map(iter_parents, files))} - {""}
         return _Clues(inputs, frozenset(words), frozenset(paths), frozenset(variables))
 
+    def _iter_context_files(self, violation: Violation) -> Iterator[str]:
+        """Yield the files that supply the objects whose change affects the pods of a violation."""
+        yield from (related.location.file for related in violation.related)
+        for change in self._list_changes(violation)[:_MAX_VIOLATIONS]:
+            for cause in change.causes:
+                side, ref = cause.edits[0].ref
+                state = self._head if side is RevisionSide.HEAD else self._base
+                if document := _get_document(ref.object, state):
+                    yield document.source.path
+                    yield from self._list_inputs(name_target(document))
+
     def _read_line(self, location: Location) -> str:
         return LineIndex(self._head.read_text(location.file) or "").line(location.span.start.line)
 
     def _collect_inputs(self, name: TargetName) -> dict[str, int]:
-        """Return the files of a target at both revisions, and then those of its deployers."""
+        """Return the files of a target at both revisions, and then those of its deployers.
+
+        A deployer also reads the files that declare its other targets or give them values.
+        Those are left out.
+        """
         inputs: dict[str, int] = {}
         pending, seen = [(name, 0)], {name}
         for current, distance in pending:
             for state, status in self._statuses.get(current, ()):
                 for file in (*status.inputs, *status.unread_paths):
-                    inputs.setdefault(file, distance)
+                    declared = self._declared_targets.get(file, ())
+                    if not (distance and declared and seen.isdisjoint(declared)):
+                        inputs.setdefault(file, distance)
                 for file in status.files:
                     inputs.setdefault(file, distance + 1)
                 deployer = state.documents.get(status.declared_by) if status.declared_by else None
@@ -304,16 +342,16 @@ class EditFinder:
         return [LineEdit(file, 0, frozenset(), frozenset())]
 
     def _iter_edits(self, clues: _Clues) -> Iterator[LineEdit]:
-        """Yield a limited number of the change's edits, starting with the closest inputs."""
-        inputs = sorted(clues.inputs, key=clues.inputs.__getitem__)
-        files = dict.fromkeys((*inputs, *self._files.base_files, *self._files.new_files))
+        """Yield a limited number of the edits to the inputs, starting with the closest."""
+        files = sorted(clues.inputs, key=clues.inputs.__getitem__)
         return islice(chain.from_iterable(map(self._list_edits, files)), _MAX_RANKED_EDITS)
 
-    def _find_nearest(self, location: Location, clues: _Clues) -> CausingEdit | None:
-        """Prefer an input whose edit names the subject, then any such edit, then the closest."""
-
+    def _find_nearest(
+        self, location: Location, clues: _Clues, candidates: Iterable[LineEdit]
+    ) -> CausingEdit | None:
+        """Prefer an edit that names the subject, and then the closest."""
         measure = partial(self._measure_closeness, location, clues)
-        best = max(self._iter_edits(clues), key=measure, default=None)
+        best = max(candidates, key=measure, default=None)
         if best is None:
             return None
         if best.line:
@@ -324,7 +362,6 @@ class EditFinder:
         return self._find_referring_line(edit, clues) or edit
 
     def _measure_closeness(self, location: Location, clues: _Clues, edit: LineEdit) -> _Closeness:
-        is_input = edit.file in clues.inputs
         removed_names = len(edit.removed_words & clues.words) + _refers_to(edit, clues.paths)
         is_deleted = not edit.line and self._base.read_text(edit.file) is not None
         sets_variable = not edit.words.isdisjoint(clues.variables)
@@ -334,11 +371,9 @@ class EditFinder:
             line_distance = abs(edit.line - location.span.start.line)
         return _Closeness(
             is_not_comment=not edit.is_comment,
-            is_input=is_input,
-            shared_path_of_other_file=0 if is_input else shared_path,
             is_not_version_bump=not edit.is_version_bump,
             changes_subject=removed_names > 0 or is_deleted or sets_variable,
-            negative_input_distance=-clues.inputs.get(edit.file, 0),
+            negative_input_distance=-clues.inputs[edit.file],
             removed_names=removed_names,
             shared_words=len(_add_parts(edit.words) & clues.words),
             shared_path=shared_path,
@@ -387,11 +422,24 @@ class EditFinder:
         return group_by(names, lambda name: name[0])
 
     @cached_property
-    def _base_variants(self) -> Mapping[str, Sequence[TargetName]]:
-        """By their Chart.yaml or kustomization, the targets of the base that nothing deploys."""
+    def _lost_variants(self) -> Mapping[str, Sequence[TargetName]]:
+        """By their Chart.yaml or kustomization, the standalone targets that only the base has."""
         statuses = self._base.discovery.plan.targets
+        kept = {(status.name, status.route) for status in self._head.discovery.plan.targets}
         names = ((status.name, status.route) for status in statuses if not status.declared_by)
-        return group_by(names, lambda name: name[1].file)
+        return group_by((name for name in names if name not in kept), lambda name: name[1].file)
+
+    @cached_property
+    def _declared_targets(self) -> Mapping[str, Sequence[TargetName]]:
+        """The deployed targets that each file declares, or gives Helm values."""
+        names: dict[str, list[TargetName]] = {}
+        for name, pairs in self._statuses.items():
+            for _, status in pairs:
+                if status.declared_by:
+                    values_files = (layer.file for layer in status.values_layers)
+                    for file in (*status.files[-1:], *values_files):
+                        names.setdefault(file, []).append(name)
+        return names
 
     @cached_property
     def _base_documents(self) -> dict[object, Document]:
@@ -430,8 +478,8 @@ def _add_parts(words: frozenset[str]) -> frozenset[str]:
 
 def _is_other_resource(field: FieldChange, violation: Violation) -> bool:
     """Return whether a field is a CPU amount and the violation is about memory, or the reverse."""
-    own = _list_key_words(field.ref.ref.path) & {CPU, MEMORY}
-    other = _list_key_words(violation.ref.path) & {CPU, MEMORY}
+    own = _list_key_words(field.ref.ref.path) & _RESOURCES
+    other = _list_key_words(violation.ref.path) & _RESOURCES
     return bool(own and other) and own != other
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property
 from itertools import chain, islice, takewhile
 from typing import NamedTuple
@@ -25,7 +25,6 @@ _BLANKS = re.compile(r"[ \t]+")
 _WORD = re.compile(r"[\w./-]*\w")
 _IMAGE_FIELD = re.compile(r"[ -]*+(?:image|tag|newTag|digest): .*\w")
 _CHART_VERSION_FIELD = re.compile(r"(?:version|appVersion): .*\w")
-_MAX_REF_FIELDS = 4
 _MAX_LINE_LENGTH = 500
 """The part of a line that is searched for words."""
 
@@ -40,6 +39,8 @@ class LineEdit(NamedTuple):
     removed_words: frozenset[str]
     is_comment: bool = False
     """Whether both texts are only comments or blank."""
+    indent: int = 0
+    """The indentation of the new text, or of the text that it replaces if that is deeper."""
     is_version_bump: bool = False
     """Whether it only replaces an image or a chart's own version, as most changes do."""
 
@@ -120,6 +121,26 @@ class ChangedFiles:
             return False
         changes, text = self._diff_file(file, _remove_blanks), new[line - 1]
         return line in changes.edited and new.count(text) > old.count(text)
+
+    def list_block_edits(self, file: str, line: int) -> list[LineEdit]:
+        """Return the edits in the `resources` block that has a line of the head, if one does."""
+        edits = [edit for edit in self.index_edits(file).edits if not edit.is_comment]
+        lines = split_lines(self._read_head(file) or "") if edits else []
+        if not 0 < line <= len(lines):
+            return []
+        for first in _iter_enclosing_lines(lines, line):
+            if "resources" in _get_key(lines[first - 1]).lower():  # Also `proxyResources`.
+                break
+        else:
+            return []
+        indent, end = _measure_indent(lines[first - 1]), first + 1
+        for text in lines[first:]:
+            if _has_content(text) and _measure_indent(text) <= indent:
+                break
+            end += 1
+        # The line after the block belongs to it if the change took it out, by indenting it less.
+        inside = (edit for edit in edits if first <= edit.line <= end)
+        return [edit for edit in inside if edit.line == first or edit.indent > indent]
 
     def find_kept_line(self, file: str, line: int) -> int | None:
         """Return the new number of a base line, or None if any copy of the line is gone."""
@@ -269,17 +290,42 @@ def _get_key(line: str) -> str:
 def _build_edit(file: str, line: int, old_texts: Sequence[str], text: str) -> LineEdit:
     old_words = frozenset[str]().union(*map(split_words, old_texts))
     removed = old_words - split_words(text.partition("#")[0])
-    is_comment = all(item.lstrip()[:1] in ("", "#") for item in (*old_texts, text))
-    return LineEdit(file, line, old_words | split_words(text), removed, is_comment)
+    is_comment = not any(map(_has_content, (*old_texts, text)))
+    indent = max(map(_measure_indent, (*old_texts[:1], text)))
+    return LineEdit(file, line, old_words | split_words(text), removed, is_comment, indent)
+
+
+def _measure_indent(line: str) -> int:
+    return len(line) - len(line.lstrip(" -"))
+
+
+def _has_content(line: str) -> bool:
+    return line.lstrip()[:1] not in ("", "#")
+
+
+def _iter_enclosing_lines(lines: Sequence[str], line: int) -> Iterator[int]:
+    """Yield a 1-based line, and then those of the keys above it that contain it.
+
+    This goes by indentation, because templates and patches in strings have no parsed nodes.
+    """
+    yield line
+    indent = _measure_indent(lines[line - 1])
+    for number in range(line - 1, 0, -1):
+        if not indent:
+            return
+        text = lines[number - 1]
+        if _has_content(text) and _measure_indent(text) < indent:
+            indent = _measure_indent(text)
+            yield number
 
 
 def _is_version_bump(file: str, old_texts: Sequence[str], new: Sequence[str], line: int) -> bool:
-    # The `tag` or `digest` under `ref` of a Flux source selects a chart, which can change anything.
-    above = new[max(0, line - 1 - _MAX_REF_FIELDS) : line - 1]
-    if len(old_texts) != 1 or any(text.strip() == "ref:" for text in above):
-        return False
     field = _CHART_VERSION_FIELD if posixpath.basename(file) == "Chart.yaml" else _IMAGE_FIELD
-    return bool(field.match(old_texts[0]) and field.match(new[line - 1]))
+    if len(old_texts) != 1 or not (field.match(old_texts[0]) and field.match(new[line - 1])):
+        return False
+    # The `tag` or `digest` under `ref` of a Flux source selects a chart, which can change anything.
+    parents = islice(_iter_enclosing_lines(new, line), 1, 2)
+    return all(_get_key(new[number - 1]) != "ref" for number in parents)
 
 
 def _has_change(changes: ChangedLines, span: Span, margin: int) -> bool:

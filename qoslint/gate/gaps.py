@@ -143,7 +143,8 @@ def _find_stand_ins(
     if not origins:
         return set()
     plan = working.discovery.plan
-    entry_points = {item.route.file for item in (*plan.parts, *plan.targets)}
+    entry_points = {part.route.file for part in plan.parts}
+    entry_points.update(target.route.file for target in plan.targets)
     stand_ins = set()
     for evaluated in _iter_workloads(broken):
         obj = evaluated.workload.object

@@ -174,10 +174,7 @@ def test_pull_request_passes_without_code_scanning(clone, run_workflow):
     event = {"number": 1, "pull_request": sides}
     result = run_workflow("pull_request", event, has_code_scanning=False)
     assert result.status == 0, result.log
-    assert sorted(result.annotations) == [
-        ("warning", "QOS001", "web.yaml"),
-        ("warning", "qoslint", None),
-    ]
+    assert result.annotations == [("warning", "QOS001", "web.yaml")]
 
 
 def test_three_pushes_leave_one_current_comment(clone, run_workflow, workflow):

@@ -3,6 +3,7 @@
 import json
 import re
 import tarfile
+import textwrap
 
 import pytest
 
@@ -257,6 +258,80 @@ def test_the_tag_of_a_flux_source_is_not_a_routine_edit():
     old = "image:\n  tag: v1\n\n\n\nref:\n  tag: v1\n"
     files = ChangedFiles(["a.yaml"], {"a.yaml": old}.get, {"a.yaml": old.replace("v1", "v2")}.get)
     assert [edit.is_version_bump for edit in files.index_edits("a.yaml").edits] == [True, False]
+
+
+SIZE = """\
+resources:
+  limits:
+    cpu: 500m
+    memory: 512Mi
+  requests:
+    cpu: 50m
+    memory: 128Mi
+"""
+SWAPPED = SIZE.replace("limits", "_").replace("requests", "limits").replace("_", "requests")
+
+
+def list_error_edits(history):
+    findings = [item for item in check(history) if item["severity"] == "error"]
+    assert findings
+    return {(item["edit"]["file"], read_line(history, item["edit"])) for item in findings}
+
+
+@slow
+def test_an_error_is_annotated_in_its_own_block(history):
+    production = SIZE + "worker:\n" + textwrap.indent(SIZE, "  ")
+    history.commit(CHART | {"web/values-prod.yaml": production, "web/values-dev.yaml": SIZE})
+    production = SWAPPED + "worker: {}\n"
+    history.commit({"web/values-prod.yaml": production, "web/values-dev.yaml": "resources: {}\n"})
+    edits = [item["edit"] for item in check(history) if item["severity"] == "error"]
+    assert {edit["file"] for edit in edits} == {"web/values-prod.yaml"}
+    assert max(edit["line"] for edit in edits) <= SWAPPED.count("\n")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "lines"),
+    [
+        ("    cpu: 50m\n", "    cpu: 60m\n", [7]),
+        ("    memory: 128Mi\n", "", [7]),
+        ("  requests:\n", "requests:\n", [6]),
+        ("  limits:\n", "  limits:\n    # Measured.\n", []),
+        ("after: 1\n", "", []),
+        ("after: 1", "after: 2", []),
+        ("before: 1", "before: 2", []),
+    ],
+)
+def test_a_block_has_only_its_own_edits(old, new, lines):
+    text = f"before: 1\n{SIZE}after: 1\n"
+    files = ChangedFiles(["a.yaml"], {"a.yaml": text}.get, {"a.yaml": text.replace(old, new)}.get)
+    assert [edit.line for edit in files.list_block_edits("a.yaml", 4)] == lines
+
+
+@slow
+def test_a_failure_of_one_environment_is_not_annotated_in_another(history):
+    guard = '{{ if not .Values.host }}{{ fail "set the host" }}{{ end }}'
+    files = {"web/values.yaml": "host: a\n", "web/templates/guard.yaml": guard}
+    files |= {"web/values-prod.yaml": "a: 1\n", "web/values-dev.yaml": "host: dev\na: 1\n"}
+    history.commit(CHART | files)
+    history.commit({"web/values-prod.yaml": "a: 1\nhost: ''\n", "web/values-dev.yaml": "a: 1\n"})
+    assert list_error_edits(history) == {("web/values-prod.yaml", "host: ''")}
+
+
+@slow
+def test_a_failure_is_not_annotated_in_another_release_of_its_deployer(history):
+    guard = '{{ if not .Values.host }}{{ fail "set the host" }}{{ end }}'
+    source, release = RELEASE.split("---\n")
+    other = release.replace("name: web", "name: cart") + "    host: cart\n"
+    files = {"clusters/prod/sync.yaml": FLUX_SYNC, "clusters/prod/source.yaml": source}
+    files |= {"apps/web.yaml": release, "apps/cart.yaml": other, "web/values.yaml": "host: a\n"}
+    history.commit(CHART | files | {"apps/kustomization.yaml": "resources: [web.yaml, cart.yaml]"})
+    history.commit(
+        {
+            "web/templates/guard.yaml": guard.replace("not .Values.host", 'eq .Release.Name "web"'),
+            "apps/cart.yaml": other.replace("    host: cart\n", ""),
+        }
+    )
+    assert {file for file, _ in list_error_edits(history)} == {"web/templates/guard.yaml"}
 
 
 def test_removed_requests_give_one_finding_beside_the_deletion(history):

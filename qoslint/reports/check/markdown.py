@@ -119,7 +119,9 @@ def _format_findings(report: Report) -> Iterator[str]:
 
 def _format_finding(finding: Finding, rule: RuleInfo | None, report: Report) -> str:
     """Return a list item with the problem, the remedy and the links, each on a line."""
-    sentences = filter(None, [finding.message, describe_other_objects(finding)])
+    where = _describe_places(finding.clusters, report)
+    others = describe_other_objects(replace(finding, clusters=()))
+    sentences = filter(None, [finding.message, where and f"This applies {where}.", others])
     lines = [f"**{str(finding.severity).capitalize()}:** {_escape(join_sentences(*sentences))}"]
     lines += [f"• {_escape(line)}" for line in finding.details]
     if remedy := finding.help or (rule and rule.help):
@@ -134,6 +136,11 @@ def _format_finding(finding: Finding, rule: RuleInfo | None, report: Report) -> 
     places.append(_link(name, _find_rule_url(rule) if rule else ""))
     lines.append(" · ".join(places))
     return "- " + "<br>".join(lines)
+
+
+def _describe_places(clusters: Sequence[str], report: Report) -> str:
+    environments = {row.name: row.variant for row in report.checked if row.variant is not None}
+    return describe_places(clusters, {**environments, **report.overview.environments})
 
 
 def _link_line(file: str, line: int, report: Report) -> str:
@@ -171,7 +178,7 @@ def _format_pods(report: Report) -> Iterator[str]:
     has_places = len(set(report.clusters).union(*(pod.clusters for pod in pods))) > 1
 
     def locate(clusters: Sequence[str]) -> str:
-        return describe_places(clusters, overview.environments) if has_places else ""
+        return _describe_places(clusters, report) if has_places else ""
 
     if not pods:
         # Otherwise, a reviewer could take this for a statement about the whole change.

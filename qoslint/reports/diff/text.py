@@ -290,7 +290,7 @@ def _format_totals(document: DiffDocument) -> str:
     workloads, unchanged = document["workloads"], document["unchanged"]
     if not (workloads or document["nodes"] or document["upgrades"]):
         if document["notCompared"]:
-            others = f"; the other {format_count(unchanged, 'workload')} did not change"
+            others = f", and {format_count(unchanged, 'other workload')} did not change"
             return f"Some pods could not be compared{others if unchanged else ''}"
         return (
             "No QoS, admission, resource or eviction changes in "

@@ -132,7 +132,7 @@ def test_totals_count_replicas_and_daemon_sets_apart(create_job, history):
     history.commit(build(2, "64Mi")).commit(build(5, "100Mi"))
     result = run(create_job(since="HEAD~1", fetch="false", comment="true"))
     assert "| Burstable<br>replicas 2 | Burstable<br>replicas 5 |" in result.summary
-    assert "memory +3Gi; on each node: cpu unchanged, memory +36Mi" in result.summary
+    assert "total requests: memory +3Gi; requests on each node: memory +36Mi" in result.summary
     assert Path(result.outputs["comment-file"]).read_text("utf-8") == result.summary
     assert result.outputs["is-news"] == "true"
     history.commit({"README.md": "No pod changes."})
@@ -170,7 +170,7 @@ def test_summary_does_not_call_an_unrendered_chart_unchanged(create_job, history
     history.commit({"web.yaml": REMOTE_RELEASE, "api.yaml": POD % "api"})
     history.commit({"web.yaml": REMOTE_RELEASE.replace("1.0.0", "2.0.0")})
     summary = run(create_job(since="HEAD~1", fetch="false")).summary
-    assert "No checked pod changes" in summary
+    assert "No checked pod changes" not in summary
     assert "Not compared: HelmRelease shop/web" in summary
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.scenarios.builders import make_limit_range
-from tests.scenarios.diff.builders import FLUX_SYNC, POD, make_application
+from tests.scenarios.diff.builders import FLUX_SYNC, INVALID_POD, POD, make_application
 
 pytestmark = pytest.mark.slow
 
@@ -176,6 +176,20 @@ def test_row_of_a_rejected_pod_has_only_the_edit(history, section, amount):
     assert "total requests" not in summary
     repaired = summarize(history.commit(files))
     assert f"| rejected<br>app: {after} | **Burstable**<br>app: {before} |" in repaired
+
+
+def test_findings_name_only_real_environments(history):
+    history.commit(ENVIRONMENTS)
+    too_small = "resources: {requests: {memory: 1Gi}, limits: {memory: 1Mi}}"
+    summary = summarize(
+        history.commit({"web/values-prod.yaml": too_small, "bad.yaml": INVALID_POD})
+    )
+    findings = summary.partition("<details>")[0]
+    assert "2 errors" in findings
+    assert (
+        findings.count("This applies") == findings.count("This applies in environment prod.") == 1
+    )
+    assert "cluster" not in findings
 
 
 def test_totals_and_rows_name_only_real_environments_and_what_changes(history):

@@ -130,7 +130,6 @@ Upgrade of web 1.0.0 → 2.0.0
   Application argocd/web (charts/web/Chart.yaml:3)
     - added to Deployment shop/web-web: init container 'migrate' with no requests or limits
     - Deployment shop/web-web: Guaranteed → Burstable
-    - total requests: cpu unchanged, memory unchanged
 
 Compared HEAD~1 (1702d448a40c) with the working tree.
 """

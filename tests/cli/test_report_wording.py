@@ -109,7 +109,7 @@ def test_diff_names_an_edited_workload_and_its_line_once(qoslint, repository):
     repository.commit()
     repository.write({"prod/web.yaml": before.replace("2", "1")})
     assert qoslint("diff").stdout.split("\n\n")[1].splitlines() == [
-        "Deployment shop/web in cluster prod (prod/web.yaml:14)",
+        "Deployment shop/web in environment prod (prod/web.yaml:14)",
         "  container 'app' requests.cpu: 2 → 1",
         "  container 'app' requests.memory: 2Gi → 1Gi",
     ]
@@ -169,7 +169,7 @@ def test_diff_names_the_cluster_and_the_edited_line_of_regressions_first(qoslint
     for name, limit in (("api", "2Gi"), ("web", "512Mi")):
         repository.write({f"{name}/values-prod.yaml": LIMITED % limit})
     for output in (qoslint("diff").stdout, qoslint("diff", "-o", "markdown").stdout):
-        assert output.count("in cluster prod") == 2
+        assert output.count("in environment prod") == 2
         assert output.index("web/values-prod.yaml:1") < output.index("api/values-prod.yaml:1")
         assert "templates/" not in output
 

@@ -68,6 +68,8 @@ def make_document(workloads, causes=1, name="PriorityClass low"):
         "clusters": sorted({entry["cluster"] for entry in workloads}),
         "unchanged": 3,
         "notCompared": [],
+        "unreadOnlyAtBase": [],
+        "environments": {},
     }
 
 

@@ -61,7 +61,7 @@ LimitRange shop/defaults deleted (limits.yaml:3 before the change): affects 2 wo
     container 'app' limits.cpu: 500m → none
     container 'app' limits.memory: 512Mi → none
     container 'app' oom_score_adj on n16: 985 → 1000
-    running pods: unchanged until replaced
+    running pods keep their old values until they are replaced
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
   Deployment shop/web (web.yaml:3)
     QoS class: Burstable → BestEffort
@@ -70,7 +70,7 @@ LimitRange shop/defaults deleted (limits.yaml:3 before the change): affects 2 wo
     container 'app' limits.cpu: 500m → none
     container 'app' limits.memory: 512Mi → none
     container 'app' oom_score_adj on n16: 985 → 1000
-    running pods: unchanged until replaced
+    running pods keep their old values until they are replaced
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
 Compared HEAD~1 (78aa37f3c847) with the working tree.
@@ -103,7 +103,7 @@ LimitRange shop/caps changed (limits.yaml:8 before the change)
     container 'app' requests.cpu: 2 → none
     container 'app' limits.cpu: 2 → none
     container 'app' oom_score_adj on n16: -997 → 938
-    running pods: unchanged until replaced
+    running pods keep their old values until they are replaced
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
 Compared HEAD~1 (99a6664e15af) with the working tree.

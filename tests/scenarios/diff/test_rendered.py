@@ -67,12 +67,12 @@ def test_base_edit_changes_all_overlays(history):
         == """\
 4 workloads changed (4 with a new QoS class), 0 unchanged
 
-Shared setting changed (base/api.yaml:15 before the change): affects 4 workloads
+A shared value changed (base/api.yaml:15 before the change): affects 4 workloads
   container 'app' limits.cpu: 1 → none
   Deployment dev/api, prod/api, staging/api, test/api (base/api.yaml:15 before the change)
     QoS class: Guaranteed → Burstable
     container 'app' limits.cpu: 1 → none
-    running pods: replaced by the rollout
+    the rollout replaces the running pods
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
 Compared HEAD~1 (b0dcadfd9180) with the working tree.
@@ -123,7 +123,7 @@ Pod spec of Deployment shop/web-web changed (charts/web/templates/web.yaml:12)
   Deployment shop/web-web (charts/web/templates/web.yaml:12)
     QoS class: Guaranteed → Burstable
     init container 'migrate' added
-    running pods: replaced by the rollout
+    the rollout replaces the running pods
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
 Upgrade of web 1.0.0 → 2.0.0
@@ -155,20 +155,20 @@ def test_chart_value_is_shared_cause(history):
         == """\
 2 workloads changed (2 with a new QoS class), 0 unchanged
 
-Shared setting changed (charts/web/values.yaml:2 before the change): affects 2 workloads
+A shared value changed (charts/web/values.yaml:2 before the change): affects 2 workloads
   container 'web' requests.cpu: 500m → none
   container 'web' limits.cpu: 500m → none (charts/web/values.yaml:3 before the change)
   Deployment default/web-web (charts/web/values.yaml:2 before the change)
     QoS class: Guaranteed → Burstable
     container 'web' requests.cpu: 500m → none
     container 'web' limits.cpu: 500m → none
-    running pods: replaced by the rollout
+    the rollout replaces the running pods
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
   Deployment default/web-worker (charts/web/values.yaml:2 before the change)
     QoS class: Guaranteed → Burstable
     container 'web' requests.cpu: 500m → none
     container 'web' limits.cpu: 500m → none
-    running pods: replaced by the rollout
+    the rollout replaces the running pods
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
 Compared HEAD~1 (48f490062449) with the working tree.

@@ -61,7 +61,7 @@ Injection by istio added (api.yaml:13)
     container 'istio-proxy' added
     container 'app' oom_score_adj on n16: -997 → 938
     eviction: can now exceed its memory request, and is then evicted first
-    running pods: replaced by the rollout
+    the rollout replaces the running pods
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 
 Compared HEAD~1 (e51585e1c980) with the working tree.
@@ -161,7 +161,7 @@ Pod spec of Deployment shop/api changed (api.yaml:17)
   Deployment shop/api (api.yaml:17)
     container 'app' requests.memory: 1Gi → 2Gi
     container 'app' limits.memory: 1Gi → 2Gi
-    running pods: replaced by the rollout
+    the rollout replaces the running pods
     in-place resize: possible, restarts no container
 
 Compared HEAD~1 (e42fb67e1ea9) with the working tree.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from typing import TypeAlias
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -29,6 +30,8 @@ from qoslint.diff.records import (
     WorkloadChange,
 )
 from qoslint.diff.upgrades import count_replicas, describe_total
+
+_Values: TypeAlias = dict[PropertyKey, PropertyValue]
 
 _REPLICAS = PropertyKey("replicas")
 _DEFAULTS = (None, 0, "PreemptLowerPriority")
@@ -88,13 +91,10 @@ def _rank_harm(change: WorkloadChange) -> int:
 
 def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the status and the differing values of the old pod, and of the new one."""
-    # Admission stops at a rejection, so the defaults and sidecars of only one side would differ.
-    is_as_written = change.has_rejected_or_unknown_pod
-    collect = _collect_written_values if is_as_written else _collect_values
-    old = collect(change.before) if change.before else {}
-    new = collect(change.after) if change.after else {}
+    old, new = _collect_both_sides(change)
     keys = [key for key in dict.fromkeys((*new, *old)) if old.get(key) != new.get(key)]
-    if not keys and not is_as_written:  # Only the node differs, so show the effect of that.
+    if not keys and not change.has_rejected_or_unknown_pod:
+        # Only the node differs, so show the effect of that.
         scores = [item for item in change.differences if item.key.field == SCORE]
         keys = [item.key for item in scores]
         old = {item.key: item.before for item in scores}
@@ -113,10 +113,28 @@ def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str,
     return tuple(sides[0]), tuple(sides[1])
 
 
-def _collect_written_values(evaluated: EvaluatedWorkload) -> dict[PropertyKey, PropertyValue]:
+def _collect_both_sides(change: WorkloadChange) -> tuple[_Values, _Values]:
+    """Return the values of the old pod and of the new one, as far as they can be compared.
+
+    Admission stops at a rejection, so that pod may lack its priority, defaults and sidecars. The
+    row then has the values in the manifests, and the defaults that both pods got.
+    """
+    old, new = _collect_values(change.before), _collect_values(change.after)
+    if not change.has_rejected_or_unknown_pod:
+        return old, new
+    shared = [key for key in new if key.container and key in old]
+    return (
+        _collect_written_values(change.before) | {key: old[key] for key in shared},
+        _collect_written_values(change.after) | {key: new[key] for key in shared},
+    )
+
+
+def _collect_written_values(evaluated: EvaluatedWorkload | None) -> _Values:
     """Return the replicas, PriorityClass and amounts in the manifest, which may be invalid."""
+    if evaluated is None:
+        return {}
     spec = evaluated.workload.pod_spec
-    values: dict[PropertyKey, PropertyValue] = {
+    values: _Values = {
         _REPLICAS: evaluated.workload.replicas,
         PropertyKey("priorityClassName"): get_str(spec, "priorityClassName") or None,
     }
@@ -137,10 +155,11 @@ def _iter_written_amounts(owner: Fields, container: str) -> Iterator[tuple[Prope
                 yield PropertyKey(f"{prefix}{section}.{resource}", container), str(amount)
 
 
-def _collect_values(evaluated: EvaluatedWorkload) -> dict[PropertyKey, PropertyValue]:
+def _collect_values(evaluated: EvaluatedWorkload | None) -> _Values:
     """Return the replicas, priority and amounts of a pod after admission."""
-    assert evaluated.effective is not None
-    values: dict[PropertyKey, PropertyValue] = {_REPLICAS: count_replicas(evaluated)}
+    if evaluated is None or evaluated.effective is None:
+        return {}
+    values: _Values = {_REPLICAS: count_replicas(evaluated)}
     values |= get_pod_properties(evaluated.effective, ())
     for _, container in evaluated.effective.pod.containers_with_paths():
         values |= iter_resource_properties(container.resources, container.name)
@@ -148,9 +167,7 @@ def _collect_values(evaluated: EvaluatedWorkload) -> dict[PropertyKey, PropertyV
     return {key: value for key, value in values.items() if key not in (ADMITTED, QOS_CLASS)}
 
 
-def _format_values(
-    values: dict[PropertyKey, PropertyValue], keys: Sequence[PropertyKey], is_paired: bool
-) -> Iterator[str]:
+def _format_values(values: _Values, keys: Sequence[PropertyKey], is_paired: bool) -> Iterator[str]:
     """Yield a line for the pod and for each container: `app: requests.cpu 1, limits.cpu none`."""
     for container, own in group_by(keys, lambda key: key.container).items():
         if container and PropertyKey(CONTAINER, container) in own and not _has_any(values, own):
@@ -168,5 +185,5 @@ def _format_values(
             yield ", ".join(parts)
 
 
-def _has_any(values: dict[PropertyKey, PropertyValue], keys: Sequence[PropertyKey]) -> bool:
+def _has_any(values: _Values, keys: Sequence[PropertyKey]) -> bool:
     return any(key in values for key in keys)

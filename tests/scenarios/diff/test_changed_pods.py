@@ -178,6 +178,14 @@ def test_row_of_a_rejected_pod_has_only_the_edit(history, section, amount):
     assert f"| rejected<br>app: {after} | **Burstable**<br>app: {before} |" in repaired
 
 
+def test_row_of_a_rejected_pod_has_the_default_that_rejects_it(history):
+    limits = make_limit_range("defaults", "shop", "default: {memory: 2Gi}")
+    pod = POD.replace(RESOURCES, "      resources: {requests: {memory: 1Gi}}\n")
+    history.commit({"pod.yaml": pod, "limits.yaml": limits})
+    summary = summarize(history.commit({"limits.yaml": limits.replace("2Gi", "512Mi")}))
+    assert "<br>app: limits.memory 2Gi | **rejected**<br>app: limits.memory 512Mi |" in summary
+
+
 def test_findings_name_only_real_environments(history):
     history.commit(ENVIRONMENTS)
     too_small = "resources: {requests: {memory: 1Gi}, limits: {memory: 1Mi}}"

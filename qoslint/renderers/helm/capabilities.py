@@ -19,9 +19,10 @@ from qoslint.source.text_fields import find_kinds
 _CRD_SCHEMA = re.compile(
     r"""
     ^([ ]++)openAPIV3Schema:[ \r]*+\n
-    (?: \1[ ].*+\n?           # a line that is indented further
-      | [ \r]*+(?:\#.*+)?\n   # a comment, or a blank line, which `nindent` fills with spaces
-    )*+
+    (?>(?:
+        \1[ ].*+\n?             # a line that is indented further
+        | [ \r]*+(?:\#.*+)?\n   # a comment, or a blank line, which `nindent` fills with spaces
+    )*)
     """,
     re.MULTILINE | re.VERBOSE,
 )

@@ -16,6 +16,7 @@ from qoslint.core.span import walk_fields
 from qoslint.engine.fixes import apply_fixes
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.bounds import SizeBounds
+from qoslint.fixing.resizing.patches import PatchWriter
 from qoslint.fixing.resizing.planning import ResizePlanner, merge_suggestions
 from qoslint.fixing.resizing.snippets import build_snippets
 from qoslint.fixing.resizing.summary import ResizePass, ResizeSummary, summarize_resizes
@@ -37,7 +38,7 @@ from qoslint.rendering.field_sources import get_document_target
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import LocationQuery
 from qoslint.source.edit.fields import SourceFiles
-from qoslint.source.edit.rewrite import FileRewrite, prepare_rewrite
+from qoslint.source.edit.rewrite import FileRewrite, is_read_only, prepare_rewrite
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
@@ -198,6 +199,8 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
             return f"{file} is encrypted with git-crypt"
         if file in unseen_readers:
             return f"{unseen_readers[file]} reads {file} too, but could not be rendered"
+        if is_read_only(draft.state.config.root / file):
+            return f"{file} is read-only"
         return f"{file} is generated" if is_generated(files.read_text(file)) else ""
 
     proposals = merge_suggestions(chain.from_iterable(draft.run.baseline_match.new), requests)
@@ -205,6 +208,7 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
     planner = ResizePlanner(
         SizeBounds(before, requests, (proposal.measured for proposal in suppressed)),
         build_field_sources(draft.state, files, lambda file: not explain_uneditable(file)),
+        PatchWriter(before, files, explain_uneditable),
         explain_uneditable,
     )
     trials = ResizeTrials(planner, files, lambda texts: ProjectSizes(draft.try_edits(texts)))

@@ -88,6 +88,31 @@ class FieldSources:
             sources[query] = [*self._find_override(query, sources[query]), *sources[query]]
         return sources
 
+    def find_patchable(
+        self, queries: Iterable[LocationQuery]
+    ) -> dict[LocationQuery, LocationQuery]:
+        """Return the field that a Kustomize patch would set for each scalar, if there is one.
+
+        That is the scalar itself, or a key in the inline values of a release that an overlay builds.
+        """
+        fields, in_charts = {}, {}
+        for query in queries:
+            target = get_document_target(query.document)
+            if _is_built(query.document):
+                fields[query] = query
+            elif target and target.declared_by in self._documents:
+                in_charts[query] = target
+        for query, location in locate_queries(in_charts).items():
+            target, key = in_charts[query], location.values_key
+            if not (key and isinstance(chart := target.spec, ChartSpec)):
+                continue
+            if self._is_set_in_file(chart, key) or _is_parameter(chart, key):
+                continue
+            for field in self._find_in_declaration(target, key):
+                if isinstance(field, LocationQuery) and _is_built(field.document):
+                    fields[query] = field
+        return {query: field for query, field in fields.items() if not _is_in_text(field)}
+
     def _find_override(self, query: LocationQuery, found: list[SourceField]) -> list[SourceField]:
         """Return a place that fewer targets read than the first of `found`, or nothing."""
         target = get_document_target(query.document)
@@ -240,7 +265,7 @@ class FieldSources:
         target, key = get_document_target(query.document), location.values_key
         if target is None or not isinstance(chart := target.spec, ChartSpec):
             return [self._find_existing(query, location)]
-        if any(parse_parameter_path(item.name) == key for item in chart.parameters):
+        if _is_parameter(chart, key):
             return [self._find_parameter(target, key)]  # A parameter overrides all values.
         current = None
         if not (location.remote_file or _is_chart_file(chart, location.file)):
@@ -376,6 +401,21 @@ def get_document_target(document: Document | InvalidDocument) -> RenderTarget | 
     if rendered and isinstance(rendered.source_map, CachedSourceMap):
         return rendered.source_map.find_target(document)
     return None
+
+
+def _is_built(document: Document | InvalidDocument) -> bool:
+    target = get_document_target(document)
+    return target is not None and isinstance(target.spec, Overlay)
+
+
+def _is_in_text(field: LocationQuery) -> bool:
+    """Return whether a field is in a string of YAML, into which no patch can reach."""
+    parents = (get_at_path(field.data, field.path[:depth]) for depth in range(len(field.path)))
+    return any(isinstance(parent, str) for parent in parents)
+
+
+def _is_parameter(chart: ChartSpec, key: FieldPath) -> bool:
+    return any(parse_parameter_path(item.name) == key for item in chart.parameters)
 
 
 def _find_source_path(application: object, target: RenderTarget) -> FieldPath:

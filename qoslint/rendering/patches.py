@@ -23,7 +23,6 @@ from qoslint.source.paths import join_path
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _MERGED_API_VERSIONS = ("v1", "apps/v1", "batch/v1")
-"""For other kinds Kustomize knows no merge keys, so a patch would replace the whole list."""
 
 
 class _Patch(NamedTuple):
@@ -79,6 +78,11 @@ class OverlayPatches:
                 yield field
 
 
+def has_merge_keys(built: object) -> bool:
+    """Return whether Kustomize merges an object's containers by name, or replaces the list."""
+    return get_str(built, "apiVersion") in _MERGED_API_VERSIONS
+
+
 def format_pointer(path: FieldPath) -> str:
     """Format a path as a JSON pointer (RFC 6901)."""
     return "".join("/" + str(step).replace("~", "~0").replace("/", "~1") for step in path)
@@ -117,12 +121,11 @@ def _find_in_patch(
             data = as_mapping(data).get(step)
             continue
         name = get_str(get_at_path(built, path[: depth + 1]), "name")
-        if not name or get_str(built, "apiVersion") not in _MERGED_API_VERSIONS:
+        if not name or not has_merge_keys(built):
             return None
         items = {get_str(item, "name"): index for index, item in enumerate(as_list(data))}
-        # Kustomize puts the items of a patch first, and init containers run in their order.
-        is_moved = name not in items and step != len(items)
-        if is_moved and path[depth - 1] == "initContainers":
+        # Kustomize puts the items of a patch first, which would change the order of the containers.
+        if name not in items and step != len(items):
             return None
         steps.append(items.get(name, NewItem((("name", name),))))
         data = as_list(data)[items[name]] if name in items else None

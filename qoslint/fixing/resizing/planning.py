@@ -1,8 +1,9 @@
 """Conversion of suggested sizes into edits of source fields.
 
-Each amount goes to the narrowest source that can be edited. Several containers can still get it
-from one field. If the overlays dev and prod have no patches, share a base that requests 1Gi, and
-need 200Mi and 600Mi, the base gets 600Mi. If prod was not measured, the base stays as it is.
+Each amount goes to the narrowest source that can be edited, which for a shared base is a new patch
+in the overlay. Several containers can still get it from one field. If two workloads of a chart
+share a value of 1Gi, and need 200Mi and 600Mi, the value becomes 600Mi. If the second one was not
+measured, the value stays as it is.
 Containers that are connected by shared fields form a `Resize`, applied whole or not at all.
 """
 
@@ -13,7 +14,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
 from operator import attrgetter
-from typing import NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -24,12 +25,16 @@ from qoslint.core.findings import FieldRef
 from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.bounds import SizeBounds
+from qoslint.fixing.resizing.patches import PatchField, PatchWriter
 from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.fields import NewItem, SourceField
 from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import MeasuredRequest
+
+Destination: TypeAlias = SourceField | PatchField
+"""Where an amount is written."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -67,8 +72,8 @@ class Resize:
     """Proposals that share source fields, and the text to write to each field."""
 
     proposals: tuple[Proposal, ...]
-    values: Mapping[SourceField, str]
-    neighbors: Mapping[SourceField, LocationQuery]
+    values: Mapping[Destination, str]
+    neighbors: Mapping[Destination, LocationQuery]
     """The containers' other amounts, for a chart that drops its defaults once any is set."""
 
 
@@ -77,7 +82,7 @@ class _Need(NamedTuple):
     amount: int
 
 
-_ProposalFields: TypeAlias = dict[Proposal, dict[LocationQuery, SourceField]]
+_ProposalFields: TypeAlias = dict[Proposal, dict[LocationQuery, Destination]]
 """The source of each of a proposal's amounts."""
 
 
@@ -103,14 +108,21 @@ class ResizePlanner:
     """A planner for one state of the project."""
 
     def __init__(
-        self, bounds: SizeBounds, sources: FieldSources, explain_uneditable: Callable[[str], str]
+        self,
+        bounds: SizeBounds,
+        sources: FieldSources,
+        patches: PatchWriter,
+        explain_uneditable: Callable[[str], str],
     ) -> None:
         """Edit only the files for which `explain_uneditable` gives no reason."""
         self.bounds = bounds
+        self.patches = patches
         self.skipped: dict[Proposal, str] = {}
         """The reason why each proposal is not applied."""
         self.unplaced: list[Proposal] = []
         """The skipped proposals whose amounts are right, and only lack a place to be written."""
+        self._obstacles: dict[Proposal, str] = {}
+        """The reason why a proposal does not get the patch that it needs."""
         self._sources = sources
         self._explain_uneditable = explain_uneditable
 
@@ -123,7 +135,7 @@ class ResizePlanner:
             else:
                 allowed.append(proposal)
         fields = self._find_fields(allowed)
-        amounts: dict[SourceField, int] = {}
+        amounts: dict[Destination, int] = {}
         for proposal, by_query in fields.items():
             for query, amount in proposal.list_amounts().items():
                 amounts[by_query[query]] = max(amounts.get(by_query[query], 0), amount)
@@ -136,6 +148,8 @@ class ResizePlanner:
         self.skipped[proposal] = reason
         if self.is_safe_as_snippet(proposal, harmed):
             self.unplaced.append(proposal)
+            if (obstacle := self._obstacles.get(proposal, reason)) != reason:
+                self.skipped[proposal] = f"{reason}, and {obstacle}"
 
     def is_safe_as_snippet(self, proposal: Proposal, harmed: Iterable[Document] = ()) -> bool:
         """Return whether writing it by hand spares `harmed`, and leaves other containers enough."""
@@ -144,20 +158,20 @@ class ResizePlanner:
         if target and isinstance(target.spec, Overlay):  # A patch selects one container.
             return not any(document is own for document in others)
         amounts = proposal.list_amounts() if proposal.is_reduction else {}
-        for query, sources in self._sources.find(amounts).items():
+        for query, sources in self._find_destinations(amounts).items():
             for need in chain(*(self._needs.get(source, ()) for source in sources)):
                 if need.amount > amounts[query]:
                     others.append(need.evaluated.workload.object.document)
         return all(get_document_target(document) != target for document in others)
 
-    def find_read_fields(self, keys: Iterable[WorkloadKey]) -> dict[WorkloadKey, set[SourceField]]:
+    def find_read_fields(self, keys: Iterable[WorkloadKey]) -> dict[WorkloadKey, set[Destination]]:
         """Return the source fields that can set the amounts of some workloads."""
         queries = set()
         for key in keys:
             for evaluated, ref, _ in self.bounds.iter_minimums(key):
                 queries.add((key, build_query(evaluated, ref)))
-        found = self._sources.find(query for _, query in queries)
-        fields: dict[WorkloadKey, set[SourceField]] = {}
+        found = self._find_destinations(query for _, query in queries)
+        fields: dict[WorkloadKey, set[Destination]] = {}
         for key, query in queries:
             fields.setdefault(key, set()).update(found[query])
         return fields
@@ -180,13 +194,38 @@ class ResizePlanner:
                 return "a template parameter sets the amount"
         return "lowering needs --downsize" if proposal.is_reduction and not downsize else ""
 
+    def _find_destinations(
+        self, queries: Iterable[LocationQuery]
+    ) -> dict[LocationQuery, list[Destination]]:
+        """Return the places that can set each amount, narrowest first."""
+        found = self._sources.find(queries)
+        patchable = self._sources.find_patchable(found)
+        destinations: dict[LocationQuery, list[Destination]] = {}
+        for query, sources in found.items():
+            destinations[query] = [item for item in sources if not _is_parent_addition(item)]
+            if query in patchable and (patch := self.patches.propose(patchable[query], sources)):
+                destinations[query].insert(0, patch)
+        return destinations
+
     def _find_fields(self, proposals: Sequence[Proposal]) -> _ProposalFields:
-        found = self._sources.find(query for item in proposals for query in item.list_amounts())
+        found = self._find_destinations(
+            query for item in proposals for query in item.list_amounts()
+        )
+        obstacles = self.patches.find_obstacles(
+            item for item in chain(*found.values()) if isinstance(item, PatchField)
+        )
         fields: _ProposalFields = {}
         for proposal in proposals:
             by_query = {}
             for query in proposal.list_amounts():
-                sources = [source for source in found[query] if not _is_parent_addition(source)]
+                sources = found[query]
+                if (
+                    sources
+                    and isinstance(sources[0], PatchField)
+                    and obstacles[sources[0].document]
+                ):
+                    self._obstacles[proposal] = obstacles[sources[0].document]
+                    sources = sources[1:]
                 reasons = [self._explain_uneditable(source.file) for source in sources]
                 if "" in reasons:
                     by_query[query] = sources[reasons.index("")]
@@ -198,12 +237,12 @@ class ResizePlanner:
                 fields[proposal] = by_query
         return fields
 
-    def _protect_sharers(self, fields: _ProposalFields, amounts: dict[SourceField, int]) -> None:
+    def _protect_sharers(self, fields: _ProposalFields, amounts: dict[Destination, int]) -> None:
         """Raise `amounts` to what every user of a field needs, and skip pointless reductions."""
         reductions = [proposal for proposal in fields if proposal.is_reduction]
         if not reductions:
             return
-        largest_users: dict[SourceField, str] = {}
+        largest_users: dict[Destination, str] = {}
         for source, amount in amounts.items():
             need = max(self._needs.get(source, ()), key=attrgetter("amount"), default=None)
             if need and need.amount > amount:
@@ -217,7 +256,7 @@ class ResizePlanner:
                 self.refuse(proposal, reason)
 
     @cached_property
-    def _needs(self) -> dict[SourceField, list[_Need]]:
+    def _needs(self) -> dict[Destination, list[_Need]]:
         """The least amount that each user of a source field can do with."""
         written = []
         for key in self.bounds.sizes.workloads:
@@ -225,8 +264,8 @@ class ResizePlanner:
                 query = build_query(evaluated, ref)
                 if isinstance(get_at_path(query.data, query.path), str | int | float):
                     written.append((query, _Need(evaluated, amount)))
-        found = self._sources.find(query for query, _ in written)
-        needs: dict[SourceField, list[_Need]] = {}
+        found = self._find_destinations(query for query, _ in written)
+        needs: dict[Destination, list[_Need]] = {}
         for query, need in written:
             for source in found[query]:
                 needs.setdefault(source, []).append(need)
@@ -252,10 +291,10 @@ def _is_parent_addition(source: SourceField) -> bool:
 
 
 def _build_resize(
-    group: Sequence[Proposal], fields: _ProposalFields, amounts: Mapping[SourceField, int]
+    group: Sequence[Proposal], fields: _ProposalFields, amounts: Mapping[Destination, int]
 ) -> Resize:
-    values: dict[SourceField, str] = {}
-    neighbors: dict[SourceField, LocationQuery] = {}
+    values: dict[Destination, str] = {}
+    neighbors: dict[Destination, LocationQuery] = {}
     for proposal in group:
         for query, source in fields[proposal].items():
             values[source] = proposal.measured.resource.format_amount(amounts[source])
@@ -265,7 +304,7 @@ def _build_resize(
 
 def _group_connected(fields: _ProposalFields) -> Iterator[list[Proposal]]:
     """Group the proposals that share a field, directly or through others."""
-    users: dict[SourceField, list[Proposal]] = {}
+    users: dict[Destination, list[Proposal]] = {}
     for proposal, by_query in fields.items():
         for source in by_query.values():
             users.setdefault(source, []).append(proposal)
@@ -281,12 +320,13 @@ def _group_connected(fields: _ProposalFields) -> Iterator[list[Proposal]]:
 
 
 def _iter_neighbors(
-    query: LocationQuery, source: SourceField
-) -> Iterator[tuple[SourceField, LocationQuery]]:
+    query: LocationQuery, source: Destination
+) -> Iterator[tuple[Destination, LocationQuery]]:
     """Yield the rendered amounts around a field, placed around its source in the same way."""
     if source.path is None or source.path[-2:] != query.path[-2:]:
         return
     for section in RESOURCE_LISTS:
         for name in as_mapping(get_at_path(query.data, (*query.path[:-2], section))):
-            field = replace(source, path=(*source.path[:-2], section, name))
+            path: Any = (*source.path[:-2], section, name)  # Of the same type as before.
+            field = replace(source, path=path)
             yield field, query._replace(path=(*query.path[:-2], section, name))

@@ -15,13 +15,13 @@ from itertools import chain
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.schema import Json
+from qoslint.core.span import FieldPath
 from qoslint.renderers.kustomize.kustomization import merge_additions
 from qoslint.renderers.parsing import ResourceId, get_resource_id
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.location_cache import CachedSourceMap
-from qoslint.source.document import LocationQuery
+from qoslint.source.document import Document
 
 _MARKER_PREFIX = "qoslint-selector-"
 
@@ -40,10 +40,10 @@ class Selector(NamedTuple):
 
 @dataclass(frozen=True, eq=False)
 class NewPatch:
-    """A patch to print, which sets a field of a rendered object."""
+    """A patch that sets fields of a rendered object."""
 
-    field: LocationQuery
-    value: Json
+    document: Document
+    values: Mapping[FieldPath, str]
     host: RenderTarget
     """The overlay that gets the patch, or the release that gets it in a post renderer."""
     name: str
@@ -58,7 +58,7 @@ class NewPatch:
     @property
     def candidates(self) -> tuple[Selector, ...]:
         """The possible selectors, shortest first."""
-        identity = get_resource_id(self.field.data)
+        identity = get_resource_id(self.document.data)
         selector = Selector(identity.kind, self.name)
         return selector, selector._replace(namespace=identity.namespace or "default")
 
@@ -76,7 +76,7 @@ class SelectorTrial:
 
     def find_selector(self, patch: NewPatch) -> Selector | None:
         """Return the shortest selector that was shown to reach only the patched object, if any."""
-        selections, own = self._try_target(patch.host, patch), get_resource_id(patch.field.data)
+        selections, own = self._try_target(patch.host, patch), get_resource_id(patch.document.data)
         return next((item for item in patch.candidates if selections.get(item) == [own]), None)
 
     def may_reach_sibling(self, patch: NewPatch, selector: Selector) -> bool:
@@ -85,7 +85,7 @@ class SelectorTrial:
 
     def _try_target(self, target: RenderTarget, patch: NewPatch) -> _Selections:
         if target.id not in self._selections:
-            rendered = patch.field.document.source.rendered
+            rendered = patch.document.source.rendered
             source_map = rendered and rendered.source_map
             assert isinstance(source_map, CachedSourceMap), "only a rendered object gets a patch"
             selectors = sorted(self._selectors[target.id])

@@ -2,31 +2,28 @@
 
 from __future__ import annotations
 
-import copy
 import posixpath
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, get_field, get_str
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
+from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import Location
-from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.project_sizes import ProjectSizes
+from qoslint.fixing.resizing.patches import draft_patch, format_patch, nest_values
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
-from qoslint.fixing.resizing.selectors import NewPatch, Selector, SelectorTrial, build_outer_overlay
+from qoslint.fixing.resizing.selectors import NewPatch, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
 from qoslint.renderers.kustomize.kustomization import (
     choose_kustomization_file,
-    merge_additions,
-    strip_affixes,
 )
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.field_sources import get_document_target
-from qoslint.rendering.patches import format_pointer
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceFiles
@@ -52,14 +49,13 @@ def build_snippets(
     for proposal in planner.unplaced:
         key = proposal.measured.evaluated, proposal.measured.container
         groups.setdefault(key, []).append(proposal)
-    # A snippet replaces the whole block, and must not undo the container's other edits.
-    for proposal in proposals:
-        group = groups.get((proposal.measured.evaluated, proposal.measured.container))
-        if group and proposal not in planner.skipped and planner.is_safe_as_snippet(proposal):
-            group.append(proposal)
-    locations = locate_queries(
-        query for group in groups.values() for item in group for query in item.list_amounts()
-    )
+    applied = (item for item in proposals if item not in planner.skipped)
+    written = {query for item in applied for query in item.list_amounts()}
+    queries = [query for item in planner.unplaced for query in item.list_amounts()]
+    neighbors = [
+        item for query in queries for item in _iter_neighbors(query) if item not in written
+    ]
+    locations = locate_queries([*queries, *neighbors])
     drafts = []
     for group in groups.values():
         texts = {}
@@ -82,15 +78,22 @@ def build_snippets(
 
 def _finish_patch(patch: NewPatch, trial: SelectorTrial) -> Snippet:
     """Format a patch with a selector that the trial confirms, or else only describe the patch."""
-    path, selector = patch.field.path, trial.find_selector(patch)
+    selector = trial.find_selector(patch)
     if selector is None:
+        block = next(iter(patch.values))[:-2]
         place = (
-            f"{patch.private_place or patch.place}, as a patch of `{format_field_path(path[:-1])}` "
-            f"that selects only this {get_resource_id(patch.field.data).kind} "
+            f"{patch.private_place or patch.place}, as a patch of `{format_field_path(block[:-1])}` "
+            f"that selects only this {get_resource_id(patch.document.data).kind} "
             "(by a label that no other has, since its name may not be enough)"
         )
-        return Snippet(place, tuple(format_block({str(path[-1]): patch.value}, 0, 2)))
-    lines = _format_patch(patch.field, patch.value, selector)
+        values = {path[len(block) - 1 :]: text for path, text in patch.values.items()}
+        return Snippet(place, tuple(_format_values(values)))
+    lines: tuple[str, ...] = (
+        "patches:",
+        f"  - target: {format_flow(selector.to_fields())}",
+        "    patch: |-",
+        *(f"      {line}" for line in format_patch(patch.document, patch.values, selector)),
+    )
     if not isinstance(patch.host.spec, Overlay):
         lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in lines))
     place = patch.private_place if trial.may_reach_sibling(patch, selector) else patch.place
@@ -129,26 +132,19 @@ def _draft_snippet(
     project: ProjectSizes,
 ) -> Snippet | NewPatch:
     first = next(iter(texts))
-    block_query, location = first._replace(path=first.path[:-2]), locations[first]
-    # The whole block, because a chart may drop its defaults once any amount is set.
-    block: Json = copy.deepcopy(as_mapping(get_at_path(first.data, block_query.path)))
-    for query, text in texts.items():
-        section, resource = map(str, query.path[-2:])
-        block[section] = {**as_mapping(block.get(section)), resource: text}
-
-    if target := get_document_target(first.document):
+    document, location = first.document, locations[first]
+    assert isinstance(document, Document), "only a valid document has fields"
+    amounts = {query.path: text for query, text in texts.items()}
+    if target := get_document_target(document):
         if isinstance(target.spec, Overlay):
-            return _draft_overlay_patch(block_query, block, target, files, project)
+            return _place_overlay_patch(draft_patch(document, amounts, files), files, project)
         if all(locations[query].values_key for query in texts):
-            values: dict[FieldPath, Json] = {
-                locations[query].values_key: text for query, text in texts.items()
-            }
-            if location.values_key[-2:] == first.path[-2:]:
-                values = {location.values_key[:-2]: block}
+            values = {locations[query].values_key: text for query, text in texts.items()}
+            values = _list_endangered_defaults(first, locations) | values
             return _draft_values_snippet(values, location.file, target, files, project)
         if target.deployer == "HelmRelease":
             place = f"`spec` of {target.name} in {_describe_file(target.declared_at.file, files)}"
-            return NewPatch(block_query, block, target, get_resource_id(first.data).name, place)
+            return NewPatch(document, amounts, target, get_resource_id(first.data).name, place)
 
     place = f"{location.file}:{location.span.start.line}"
     if location.remote_file:
@@ -164,11 +160,40 @@ def _draft_snippet(
             )
         else:
             place = f"a copy of {place} for this environment alone"
-    return Snippet(place, tuple(format_block({str(block_query.path[-1]): block}, 0, 2)))
+    return Snippet(place, tuple(_format_values({path[-3:]: amounts[path] for path in amounts})))
+
+
+def _iter_neighbors(query: LocationQuery) -> Iterator[LocationQuery]:
+    """Yield the amounts in the same `resources` of a chart's output."""
+    target = get_document_target(query.document)
+    if target and isinstance(target.spec, ChartSpec):
+        for section in RESOURCE_LISTS:
+            for name in as_mapping(get_at_path(query.data, (*query.path[:-2], section))):
+                yield query._replace(path=(*query.path[:-2], section, name))
+
+
+def _list_endangered_defaults(
+    query: LocationQuery, locations: Mapping[LocationQuery, Location]
+) -> dict[FieldPath, str]:
+    """Return, by key, the container's amounts that no values file in the repository sets.
+
+    A chart may drop such defaults once any amount is set, so a snippet has to repeat them.
+    """
+    key, defaults = locations[query].values_key, {}
+    if key[-2:] != query.path[-2:]:
+        return {}
+    for neighbor in _iter_neighbors(query):
+        location, own_key = locations.get(neighbor), (*key[:-2], *neighbor.path[-2:])
+        if location is None:
+            continue  # This run writes it.
+        is_value = location.exact and location.values_key == own_key
+        if not is_value or is_under_templates(location.file):
+            defaults[own_key] = str(get_at_path(neighbor.data, neighbor.path))
+    return defaults
 
 
 def _draft_values_snippet(
-    values: Mapping[FieldPath, Json],
+    values: Mapping[FieldPath, str],
     source: str,
     target: RenderTarget,
     files: SourceFiles,
@@ -181,14 +206,13 @@ def _draft_values_snippet(
         return Snippet(source, tuple(_format_values(values)))
     file = target.declared_at.file
     release = project.documents.get(target.declared_by) if target.declared_by else None
-    (key, value), *others = values.items()
-    # A patch sets one key, and cannot reach an item of a list in the chart's defaults.
-    is_patchable = not others and all(isinstance(step, str) for step in key)
+    # A patch cannot reach an item of a list in the chart's defaults.
+    is_patchable = all(isinstance(step, str) for key in values for step in key)
     if target.deployer == "HelmRelease" and isinstance(release, Document) and is_patchable:
         overlay = get_document_target(release)
         if overlay and isinstance(overlay.spec, Overlay) and project.is_shared(file, overlay):
-            query = LocationQuery(release, ("spec", "values", *key))
-            return _draft_overlay_patch(query, value, overlay, files, project)
+            fields = {("spec", "values", *key): text for key, text in values.items()}
+            return _place_overlay_patch(draft_patch(release, fields, files), files, project)
     file = _describe_file(file, files)
     place = f"the Helm values of {target.name} alone, which {file} declares"
     if target.deployer == "ApplicationSet":
@@ -197,28 +221,18 @@ def _draft_values_snippet(
     return Snippet(place, tuple(_format_values(values)))
 
 
-def _draft_overlay_patch(
-    query: LocationQuery,
-    block: Json,
-    target: RenderTarget,
-    files: SourceFiles,
-    project: ProjectSizes,
-) -> NewPatch:
-    assert isinstance(query.document, Document), "only a valid document has fields"
-    assert isinstance(target.spec, Overlay), "only an overlay has a kustomization"
-    built_name = get_resource_id(query.data).name
-    file = choose_kustomization_file(target.directory, files.read_text)
-    content = as_mapping(files.get_value(files.find_document(file)))
-    name = strip_affixes(built_name, merge_additions(content, target.spec.additions))
-    patch = NewPatch(query, block, target, name, place=file)
+def _place_overlay_patch(patch: NewPatch, files: SourceFiles, project: ProjectSizes) -> NewPatch:
+    """Move a patch out of a kustomization that is not the user's, or that others share."""
+    file, target = patch.place, patch.host
     if _is_own_file(file, target, files, project):
         return patch
     if target.deployer in ("Application", "ApplicationSet"):
         return _move_to_argo_source(patch, files, project)
     if target.deployer:
-        return replace(patch, place=_describe_flux_place(query.document, target, files, project))
+        return replace(patch, place=_describe_flux_place(patch.document, target, files, project))
     place = f"a new overlay that builds on {target.directory or '.'}"
-    return NewPatch(query, block, build_outer_overlay(target), built_name, place)
+    built_name = get_resource_id(patch.document.data).name
+    return replace(patch, host=build_outer_overlay(target), name=built_name, place=place)
 
 
 def _move_to_argo_source(patch: NewPatch, files: SourceFiles, project: ProjectSizes) -> NewPatch:
@@ -261,48 +275,13 @@ def _is_own_file(
     return is_editable and not project.is_shared(file, target)
 
 
-def _format_patch(query: LocationQuery, block: Json, selector: Selector) -> tuple[str, ...]:
-    """Format a JSON patch, or a merge patch if the parent of `resources` is missing."""
-    has_parent = get_at_path(query.data, query.path[:-1]) is not None
-    # A merge patch would replace a whole list of a custom resource.
-    if not has_parent and all(isinstance(step, str) for step in query.path):
-        header: Json = {
-            "apiVersion": get_str(query.data, "apiVersion"),
-            "kind": selector.kind,
-            "metadata": {"name": selector.name},
-        }
-        lines = [*format_block(header, 0, 2), *_format_values({query.path: block})]
-    else:
-        lines = _format_operations(query, block)
-    return (
-        "patches:",
-        f"  - target: {format_flow(selector.to_fields())}",
-        "    patch: |-",
-        *(f"      {line}" for line in lines),
-    )
-
-
-def _format_operations(query: LocationQuery, block: Json) -> list[str]:
-    """Format a JSON patch. If it adds a parent, it fails rather than replace one added later."""
-    path, value = query.path, block
-    while get_at_path(query.data, path[:-1]) is None:
-        path, value = path[:-1], {path[-1]: value}
-    pointer, lines = format_pointer(path), []
-    if path != query.path:
-        lines += ["- op: test", f"  path: {pointer}", "  value: null"]
-    return [*lines, "- op: add", f"  path: {pointer}", *format_block({"value": value}, 2, 2)]
-
-
-def _format_values(values: Mapping[FieldPath, Json]) -> Iterator[str]:
+def _format_values(values: Mapping[FieldPath, str]) -> Iterator[str]:
     """Nest the keys. Those in a list item are shown below a comment that names the item."""
-    by_item: dict[FieldPath, Json] = {}
+    by_item: dict[FieldPath, dict[FieldPath, str]] = {}
     for key, value in values.items():
-        depth = max((n for n, step in enumerate(key, 1) if isinstance(step, int)), default=0)
-        mapping = by_item.setdefault(key[:depth], {})
-        for step in key[depth:-1]:
-            mapping = mapping.setdefault(step, {})
-        mapping.update({key[-1]: value} if key[depth:] else as_mapping(value))
-    for item, mapping in by_item.items():
+        depth = max((n for n, step in enumerate(key[:-1], 1) if isinstance(step, int)), default=0)
+        by_item.setdefault(key[:depth], {})[key[depth:]] = value
+    for item, own in by_item.items():
         if item:
             yield f"# in {format_field_path(item)}"
-        yield from format_block(mapping, 0, 2)
+        yield from format_block(nest_values(own), 0, 2)

@@ -14,7 +14,8 @@ from itertools import chain
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey, find_side_effects
 from qoslint.core.span import get_at_path
 from qoslint.fixing.project_sizes import ProjectSizes, Readmit
-from qoslint.fixing.resizing.planning import Proposal, Resize, ResizePlanner
+from qoslint.fixing.resizing.patches import PatchField, explain_other_change
+from qoslint.fixing.resizing.planning import Destination, Proposal, Resize, ResizePlanner
 from qoslint.k8s.api.pod import Resources
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError
@@ -87,6 +88,10 @@ class ResizeTrials:
             if change.is_harmful or not self._planner.bounds.is_measured(change.document):
                 reason = f"it would also change {change.field} of {change.label}"
                 return self._halve(batch, reason, [change.document])
+        written = chain.from_iterable(item.values for item in (*self._accepted, *batch))
+        patched = [field for field in written if isinstance(field, PatchField)]
+        if reason := explain_other_change(patched, after):
+            return self._halve(batch, reason)
         self._accepted += batch
         self._texts = texts
         return []
@@ -105,17 +110,24 @@ class ResizeTrials:
                 self._planner.refuse(proposal, reason, harmed)
 
     def _apply(self, resizes: Sequence[Resize]) -> dict[str, str] | None:
-        values: dict[SourceField, str] = {}
+        values: dict[Destination, str] = {}
         for resize in resizes:
             if resize in self._completed:
                 for field, neighbor in resize.neighbors.items():
-                    if self._files.get_value(field) is None:
+                    if self._get_value(field) is None:
                         values.setdefault(field, str(get_at_path(neighbor.data, neighbor.path)))
             values.update(resize.values)
+        in_files = {key: text for key, text in values.items() if isinstance(key, SourceField)}
+        in_patches = {key: text for key, text in values.items() if isinstance(key, PatchField)}
         try:
-            return self._files.set_values(values)
+            return self._planner.patches.add_patches(self._files.set_values(in_files), in_patches)
         except UnsafeEditError:
             return None
+
+    def _get_value(self, field: Destination) -> object:
+        if isinstance(field, PatchField):
+            return get_at_path(field.document.data, field.path)
+        return self._files.get_value(field)
 
     def _assign_blame(
         self, batch: Sequence[Resize], effects: Mapping[WorkloadKey, str], after: ClusterSizes

@@ -74,6 +74,8 @@ def is_json_equal(left: object, right: object) -> bool:
             left.keys() == right.keys()
             and all(is_json_equal(left[key], right[key]) for key in left)
         )
+    if isinstance(left, str):
+        return left == right
     if type(left) is not type(right):
         return False
     if isinstance(left, list) and isinstance(right, list):

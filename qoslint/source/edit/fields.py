@@ -50,6 +50,8 @@ class NewItem(NamedTuple):
 
     entries: tuple[tuple[str, str], ...]
     """The keys and values that identify the item, such as its name."""
+    number: int = 0
+    """Tells apart the items that have the same entries."""
 
 
 SourcePath: TypeAlias = tuple[str | int | NewItem, ...]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import stat
+from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
@@ -20,6 +21,15 @@ class FileRewrite(NamedTuple):
     path: str
     before: bytes
     after: bytes
+
+
+def is_read_only(file: Path) -> bool:
+    """Return whether a file is protected from writing, or its directory lets nothing replace it."""
+    try:
+        real = file.resolve(strict=True)
+        return not (real.stat().st_mode & stat.S_IWUSR and os.access(real.parent, os.W_OK))
+    except (OSError, RuntimeError, ValueError):
+        return False
 
 
 def prepare_rewrite(tree: WorkTree, path: str, before: str, after: str) -> FileRewrite:

@@ -46,6 +46,12 @@ class Splice(NamedTuple):
     text: str
 
 
+class TextBlock(str):
+    """Lines of YAML, each already formatted, to be written as a literal block."""
+
+    __slots__ = ()
+
+
 class _Range(NamedTuple):
     """The offsets of a list item, or of a mapping entry with its value."""
 
@@ -138,6 +144,8 @@ def format_flow(value: EditValue, quote: str = "") -> str:
         return "{" + ", ".join(_format_flow_entries(value, quote)) + "}"
     if isinstance(value, list):
         return "[" + ", ".join(format_flow(item, quote) for item in value) + "]"
+    if isinstance(value, TextBlock):
+        return json.dumps(value, ensure_ascii=False)
     return format_scalar(value, quote)
 
 
@@ -147,8 +155,13 @@ def _format_flow_entries(mapping: Mapping[str, EditValue], quote: str = "") -> I
         yield f"{format_scalar(key, quote)}: {format_flow(value, quote)}"
 
 
-def format_block(mapping: Mapping[str, EditValue], indent: int, step: int) -> Iterator[str]:
-    """Yield the lines of a block mapping, indenting each level by `step` more spaces."""
+def format_block(
+    mapping: Mapping[str, EditValue], indent: int, step: int, dash_step: int | None = None
+) -> Iterator[str]:
+    """Yield the lines of a block mapping, indenting each level by `step` more spaces.
+
+    `dash_step` replaces `step` for the dashes of the mapping's own lists.
+    """
     for key, value in mapping.items():
         name = " " * indent + format_scalar(key)
         if isinstance(value, Mapping) and value:
@@ -156,12 +169,17 @@ def format_block(mapping: Mapping[str, EditValue], indent: int, step: int) -> It
             yield from format_block(value, indent + step, step)
         elif isinstance(value, list) and value:
             yield f"{name}:"
-            yield from _format_items(value, indent + step, step)
+            yield from format_items(
+                value, indent + (step if dash_step is None else dash_step), step
+            )
+        elif isinstance(value, TextBlock):
+            yield f"{name}: |-"
+            yield from (" " * (indent + step) + line for line in value.split("\n"))
         else:
             yield f"{name}: {format_flow(value)}"
 
 
-def _format_items(items: Sequence[EditValue], indent: int, step: int) -> Iterator[str]:
+def format_items(items: Sequence[EditValue], indent: int, step: int) -> Iterator[str]:
     """Yield the lines of a block list of mappings, whose dashes are indented by `indent`."""
     for item in items:
         if not isinstance(item, Mapping):
@@ -316,7 +334,7 @@ class _SplicePlanner:
         elif missing:
             if in_flow or column is None:
                 raise UnsafeEditError
-            lines = format_block(missing, column, indent_step)
+            lines = format_block(missing, column, indent_step, self._detect_dash_step(node, column))
             yield self._append_lines(self._find_place_for_keys(field, node), lines)
 
     def _find_place_for_keys(self, field: _EditedField, node: YamlNode) -> int:
@@ -373,8 +391,8 @@ class _SplicePlanner:
         if self._is_flow(node):
             end, quote = node.items[-1].end, self._get_default_quote()
             return Splice(end, end, "".join(f", {format_flow(item, quote)}" for item in items))
-        column = self._get_column(self._text.rfind("-", 0, node.items[0].start))
-        return self._append_lines(self._find_end(node), _format_items(items, column, indent_step))
+        column = self._get_dash_column(node)
+        return self._append_lines(self._find_end(node), format_items(items, column, indent_step))
 
     def _replace_value(self, field: _EditedField, value: EditValue) -> Iterator[Splice]:
         data, node = field.data, field.node
@@ -385,6 +403,10 @@ class _SplicePlanner:
             return
         if isinstance(data, dict | list) and data:
             raise UnsafeEditError
+        is_empty_in_block = data in (None, []) and field.column is not None
+        if is_empty_in_block and isinstance(value, list) and value and isinstance(value[0], dict):
+            yield from self._nest_block(field, format_items(value, (field.column or 0) + 2, 2))
+            return
         if node.start == node.end:
             yield self._insert_after_colon(field, format_flow(value, self._get_default_quote()))
             return
@@ -411,13 +433,19 @@ class _SplicePlanner:
             else:
                 yield self._insert_after_colon(field, new)
         else:  # `key:`, `key: null` or `key: {}` in a block becomes a nested block.
-            colon = self._find_colon_end(entry)
-            if self._text[colon : max(colon, node.start)].strip(" \t"):
-                raise UnsafeEditError
-            if old:
-                yield Splice(colon, node.end, "")
             lines = format_block(value, field.column + field.indent_step, field.indent_step)
-            yield self._append_lines(max(colon, node.end), lines)
+            yield from self._nest_block(field, lines)
+
+    def _nest_block(self, field: _EditedField, lines: Iterator[str]) -> Iterator[Splice]:
+        """Replace the empty value of a key with lines below that key."""
+        if field.entry is None:
+            raise UnsafeEditError
+        node, colon = field.node, self._find_colon_end(field.entry)
+        if self._text[colon : max(colon, node.start)].strip(" \t"):
+            raise UnsafeEditError
+        if node.start < node.end:
+            yield Splice(colon, node.end, "")
+        yield self._append_lines(max(colon, node.end), lines)
 
     def _insert_after_colon(self, field: _EditedField, new: str) -> Splice:
         if field.entry is None:
@@ -470,6 +498,16 @@ class _SplicePlanner:
         if field.column is not None and 0 < column - field.column <= _MAX_INDENT:
             return column, column - field.column
         return column, field.indent_step
+
+    def _detect_dash_step(self, node: YamlNode, column: int) -> int | None:
+        """Return how far a block mapping indents the dashes of its lists, if it has any."""
+        for *_, value in node.entries:
+            if value.items and not self._is_flow(value):
+                return self._get_dash_column(value) - column
+        return None
+
+    def _get_dash_column(self, node: YamlNode) -> int:
+        return self._get_column(self._text.rfind("-", 0, node.items[0].start))
 
     def _get_column(self, index: int) -> int:
         """Return the 0-based column of an offset."""

@@ -98,6 +98,7 @@ def report_missing_class(
         heading=heading,
         entry_text=f"{name!r} for {OBJECT}",
         doubts=rejection.doubts if rejection else (),
+        may_be_defined_elsewhere=severity is Severity.WARNING and not (rejection or suggestion),
     )
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from qoslint.cli.check_options import CheckOptions
 from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
+from qoslint.cli.shown_paths import ShownPaths
 from qoslint.cli.streams import print_stderr, wrap_for_stderr
 from qoslint.config.loader import Config
 from qoslint.core.findings import NoticeKind, Report
@@ -27,18 +28,18 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
     """Rewrite the files, or print a diff. Return the findings that the files then have."""
     with show_progress():
         result = fix(project.run_spec, resize=options.unsafe_fixes, downsize=options.downsize)
-    tree = WorkTree(project.config.root)
+    tree, shown = WorkTree(project.config.root), ShownPaths(project)
     for rewrite in result.rewrites:
         if options.dry_run:
-            _print_diff(rewrite)
+            _print_diff(rewrite._replace(path=shown.convert(rewrite.path)))
         else:
             apply_rewrite(tree, rewrite)
-    lines = list(_explain_unfixed(result))
+    lines = list(_explain_unfixed(result, shown))
     if options.dry_run and result.resized:  # No report follows that would say why nothing changes.
         lines += _describe_unused_usage(result.initial.report, project.config)
     if not options.dry_run:
         lines += (
-            f"fixed {format_location(item.location)}: {item.rule} {item.field}"
+            f"fixed {format_location(shown.convert_location(item.location))}: {item.rule} {item.field}"
             for item in result.fixed
         )
     if result.resized:
@@ -55,9 +56,10 @@ def _print_diff(rewrite: FileRewrite) -> None:
     write_output("".join(f"{line}\n" for line in format_unified_diff(rewrite.path, before, after)))
 
 
-def _explain_unfixed(result: FixResult) -> Iterator[str]:
+def _explain_unfixed(result: FixResult, shown: ShownPaths) -> Iterator[str]:
     for finding, reason in result.skipped.items():
-        yield f"not fixed {format_location(finding.location)}: {finding.rule}: {reason}"
+        location = shown.convert_location(finding.location)
+        yield f"not fixed {format_location(location)}: {finding.rule}: {reason}"
     if result.resized:
         return
     others = [item for item in result.remaining.report.findings if not item.is_resizable]

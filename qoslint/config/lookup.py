@@ -49,7 +49,7 @@ class ProjectInputs(NamedTuple):
     def directory(self) -> str | None:
         """The directory of the config file, else the work tree. None if there is neither."""
         if self.file is None:
-            return "." if find_git_root(self.root) or _find_github_workspace(self.root) else None
+            return "." if find_work_tree(self.root) else None
         # A file that --config names may be anywhere, so its directory need not hold the manifests.
         directory = self.file.directory or "."
         paths = (path for path in self.paths if path != STDIN)
@@ -82,11 +82,7 @@ def find_project(
         named, context = [], (*context, *named)
     starts = [*map(_require_existing, named)] or [Path.cwd()]
     ancestor = Path(os.path.commonpath([_get_directory(path) for path in starts]))
-    root = (
-        find_git_root(ancestor)
-        or _find_github_workspace(ancestor)
-        or _find_root_without_git(ancestor)
-    )
+    root = find_work_tree(ancestor) or _find_root_without_git(ancestor)
     context_paths, external = split_context(context, root)
     local_context = [_require_existing(path) for path in context if not is_git_url(path)]
     for path in (*starts, *(path for path in local_context if path.is_relative_to(root))):
@@ -136,6 +132,11 @@ def _require_existing(path: str) -> Path:
 
 def _get_directory(path: Path) -> Path:
     return path if path.is_dir() and not path.is_symlink() else path.parent
+
+
+def find_work_tree(directory: Path) -> Path | None:
+    """Return the Git work tree or the GitHub workspace that contains a directory, if any."""
+    return find_git_root(directory) or _find_github_workspace(directory)
 
 
 def _find_github_workspace(directory: Path) -> Path | None:

@@ -189,6 +189,8 @@ class BuiltinProblem(Problem):
     """What is lost, if a change that causes the problem may fail."""
     consequence: str = ""
     """A detail with `OBJECT` for another finding, if that one names the cause of this problem."""
+    may_be_defined_elsewhere: bool = False
+    """Whether it is about a missing object that a release which was not checked may define."""
 
     @classmethod
     def from_problem(cls, problem: Problem) -> BuiltinProblem:

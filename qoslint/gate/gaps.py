@@ -21,7 +21,7 @@ from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FILE_START
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
 from qoslint.diff.records import WorkloadChange
-from qoslint.discovery.inference.left_out import name_left_out, report_left_out
+from qoslint.discovery.inference.left_out import LeftOut, name_left_out, report_left_out
 from qoslint.gate.files import ChangedFiles
 from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.selection.types import TargetName, name_target
@@ -252,18 +252,30 @@ def select_change_notices(
 ) -> Iterator[Notice]:
     """Yield the notices, making the rendering assumptions that a change adds visible.
 
-    A hint about the configuration is left to the full run, unless the change causes the hint.
+    A note that the base has too is left to the full run, or to `-v`.
     """
     new = _list_new_assumptions(base, head)
+    old_messages = {notice.message for notice in base.notices}
     left_out = head.selected.left_out
     summaries = [item for item in report_left_out(left_out) if item.kind is NoticeKind.HINT]
     for notice in notices:
         if notice in summaries:
-            yield name_left_out(left_out)
+            yield from name_left_out([item for item in left_out if _is_new(item, base, head)])
         elif notice in new and not notice.may_hide_pods:  # The others are gaps.
             yield replace(notice, kind=NoticeKind.HINT)
-        elif notice.kind is not NoticeKind.HINT or notice not in base.discovery.assumptions:
+        elif notice.kind is NoticeKind.HINT and notice in base.discovery.assumptions:
+            continue
+        elif notice.message in old_messages:
+            yield replace(notice, kind=NoticeKind.ASSUMPTION)
+        else:
             yield notice
+
+
+def _is_new(item: LeftOut, base: ProjectState, head: ProjectState) -> bool:
+    """Return whether a change edits a file that is left out, or causes it to be left out."""
+    change = head.selection.change
+    is_edited = change is None or item.file in change.files
+    return is_edited or all(old.file != item.file for old in base.discovery.left_out)
 
 
 def _list_new_assumptions(base: ProjectState, head: ProjectState) -> list[Notice]:

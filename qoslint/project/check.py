@@ -52,6 +52,7 @@ from qoslint.project.exclusion_advice import suggest_error_exclusion
 from qoslint.project.selection.types import Selection, TargetName, get_route
 from qoslint.project.state import ProjectState
 from qoslint.project.tracing import list_shown_violations, trace_for_filters, trace_reported
+from qoslint.project.unchecked_definers import lower_if_defined_elsewhere
 from qoslint.project.undeployed_values import suggest_exclusion
 from qoslint.source.document import InvalidDocument
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
@@ -121,8 +122,9 @@ def run_rules(
     for cluster in checked.clusters:
         workloads += [item.workload for item in cluster.workloads]
     run = run_checks(rules, lambda kind: kind.iter_subjects(check_input), workloads)
+    problems = [lower_if_defined_elsewhere(item, state) for item in run.problems]
     violations = trace_for_filters(
-        run.problems, state, suppressions, scanned.commented_sources, unchanged_releases
+        problems, state, suppressions, scanned.commented_sources, unchanged_releases
     )
 
     filtered = apply_suppressions(

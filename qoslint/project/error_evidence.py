@@ -128,7 +128,10 @@ class ErrorEvidence:
 
     @cached_property
     def _inputs(self) -> set[TargetName]:
-        """The targets that render, and the directories with plain manifests that affect pods."""
+        """The targets that render, and the directories with plain manifests that affect pods.
+
+        The file of a deployer that qoslint does not run counts too, unless it deploys a target.
+        """
         config = self._state.config
         relevant = build_kind_filter(config.plugins.kinds, config.clusters).relevant
         inputs = set()
@@ -137,6 +140,9 @@ class ErrorEvidence:
                 inputs.add(_identify_input("", part.route))
             elif part.target and part.target.reason is None:
                 inputs.add(_identify_input(part.target.name, part.route))
+        for file, tool in self._state.discovery.tools.items():
+            if not tool.named:
+                inputs.add((file, Route(file)))
         return inputs
 
     @cached_property

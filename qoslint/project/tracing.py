@@ -21,7 +21,7 @@ That count is exact. Violations at one line are one finding, so only *separate* 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -82,7 +82,7 @@ def trace_for_filters(
             untraced[index] = violation
 
     needed = [problem for index, problem in enumerate(problems) if index not in untraced]
-    traced = iter(locate_problems(needed, partial(locate_refs, documents=state.documents)))
+    traced = iter(locate_problems(needed, partial(_locate_refs, state=state)))
     violations = []
     for index, problem in enumerate(problems):
         violation = untraced.get(index) or next(traced)
@@ -123,13 +123,21 @@ def trace_reported(
 ) -> dict[Violation, Violation]:
     """Return a traced violation for each of `reported` that is untraced."""
     problems = {item: item.untraced for item in reported if item.untraced}
-    locate = partial(locate_refs, documents=state.documents)
+    locate = partial(_locate_refs, state=state)
     traced = {}
     for old, new in zip(problems, locate_problems([*problems.values()], locate), strict=True):
         if old.evidence:
             new = new.with_evidence(old.evidence)
         traced[old] = replace(new, is_separate=old.is_separate)
     return traced
+
+
+def _locate_refs(refs: Iterable[FieldRef], state: ProjectState) -> Mapping[FieldRef, Location]:
+    if not state.discovery.plan.targets:
+        return locate_refs(refs, state.documents)
+    from qoslint.project.helm_values import locate_lines_to_edit  # It imports the renderers.
+
+    return locate_lines_to_edit(refs, state)
 
 
 def list_shown_violations(groups: ViolationGroups) -> list[Violation]:

@@ -62,8 +62,8 @@ class RenderOptions(NamedTuple):
     """The required version, such as `3.19.0`; "" accepts any supported one."""
     kubernetes: Callable[[str], str] = lambda file: _DEFAULT_KUBERNETES
     """A function from a file to the Kubernetes version of its cluster."""
-    release_namespace: str = "default"
-    """The namespace of a chart for which neither a deployer nor `charts` states one."""
+    release_namespace: str | None = None
+    """The namespace of a chart for which neither a deployer nor `charts` states one, if known."""
     remotes: Mapping[str, str] = MappingProxyType({})
     """The directories of vendored repositories and charts, by URL."""
     charts: Mapping[str, tuple[ChartEnvironment, ...]] = MappingProxyType({})

@@ -202,6 +202,8 @@ class DroppedSettings(NamedTuple):
     """The kind, namespace and name of the built object."""
     container: str
     """The name of the container, or "" if the part is not one."""
+    replaces_resources: bool
+    """Whether the patch replaces exactly `resources`, which is how people drop a limit."""
 
 
 class RepeatedPatchKey(NamedTuple):

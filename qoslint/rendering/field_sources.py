@@ -58,15 +58,18 @@ class FieldSources:
         files: SourceFiles,
         can_edit: Callable[[str], bool],
         vendored: Iterable[str],
+        unloaded_inputs: Iterable[str] = (),
     ) -> None:
         """Where there is a choice, prefer the files that `can_edit` accepts.
 
         The defaults of charts under the `vendored` paths are overridden, not edited.
+        `unloaded_inputs` has each file once for every target that reads it, but has no documents.
         """
         self._documents = {(item.source.id, item.number): item for item in documents}
         self._files = files
         self._can_edit = can_edit
         self._vendored = set(vendored)
+        self._unloaded_readers = Counter(unloaded_inputs)
         self._patches: dict[str, OverlayPatches] = {}
 
     def find(self, queries: Iterable[LocationQuery]) -> dict[LocationQuery, list[SourceField]]:
@@ -93,7 +96,7 @@ class FieldSources:
     ) -> dict[LocationQuery, LocationQuery]:
         """Return the field that a Kustomize patch would set for each scalar, if there is one.
 
-        That is the scalar itself, or a key in the inline values of a release that an overlay builds.
+        That is the scalar itself, or one of the inline values of a release that an overlay builds.
         """
         fields, in_charts = {}, {}
         for query in queries:
@@ -112,6 +115,17 @@ class FieldSources:
                 if isinstance(field, LocationQuery) and _is_built(field.document):
                     fields[query] = field
         return {query: field for query, field in fields.items() if not _is_in_text(field)}
+
+    def locate_new_value(self, query: LocationQuery, location: Location) -> Location:
+        """Move the location of a remote chart's unset value to the file that would get it."""
+        field = next(filter(None, self._find_value(query, location)), None)
+        if not isinstance(field, SourceField) or not field.keys or field.file == location.file:
+            return location
+        root = replace(field, path=())
+        existing = field.keys[: _count_steps(self._files.get_value(root), field.keys)]
+        line = self._files.locate(replace(field, path=existing)).start.line
+        span = get_line_span(self._files.read_text(field.file), line)
+        return replace(location, file=field.file, span=span)
 
     def _find_override(self, query: LocationQuery, found: list[SourceField]) -> list[SourceField]:
         """Return a place that fewer targets read than the first of `found`, or nothing."""
@@ -337,7 +351,8 @@ class FieldSources:
 
     def _rank_layer(self, layer: ValuesLayer) -> tuple[bool, int]:
         is_editable = layer.document is not None or self._can_edit(layer.file)
-        return not is_editable, self._layer_readers[layer]
+        unloaded = self._unloaded_readers[layer.file] if layer.is_file else 0
+        return not is_editable, self._layer_readers[layer] + unloaded
 
     def _list_layers(self, chart: ChartSpec) -> list[ValuesLayer]:
         """Return the sources of values in the repository, in increasing precedence."""

@@ -30,7 +30,7 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
             "`spec: {hard: {pods: 1000}, scopeSelector: {matchExpressions: [{scopeName: "
             f"PriorityClass, operator: In, values: [{pod.priority_class_name}]}}]}}}}`."
         ),
-        severity=Severity.NOTE if workload.kind == "DaemonSet" and not is_gke else None,
+        severity=None if is_gke else Severity.NOTE,
     )
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.core.findings import BuiltinProblem, LossKind, LostValues
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import PatchUse
-from qoslint.plugin import OBJECT, Problem
+from qoslint.plugin import OBJECT, Problem, Severity
 
 
 def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
@@ -16,11 +16,11 @@ def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
     part, advice = use.dropped.part, use.dropped.advice
     owner = f"{part} of {OBJECT}" if part else OBJECT
     settings = join_truncated(map(str, use.settings))
+    message = f"This patch drops {settings} from {owner}."
+    if use.dropped.replaces_resources:  # A change is then judged by its effect on the pod.
+        yield Problem(use.ref, message, help=advice, severity=Severity.NOTE)
+        return
     # A patch that writes settings of its own may be meant to state all of them.
     kind = LossKind.DISPLACED if use.patch.settings else LossKind.DROPPED
-    yield BuiltinProblem(
-        use.ref,
-        f"This patch drops {settings} from {owner}.",
-        help=advice,
-        lost=LostValues(kind, frozenset(use.settings)),
-    )
+    lost = LostValues(kind, frozenset(use.settings))
+    yield BuiltinProblem(use.ref, message, help=advice, lost=lost)

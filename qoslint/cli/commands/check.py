@@ -15,6 +15,7 @@ from qoslint.cli.help import GroupedCommand
 from qoslint.cli.output import Output, write_output
 from qoslint.cli.own_files import hide_from_deployers
 from qoslint.cli.progress import show_progress
+from qoslint.cli.shown_paths import ShownPaths
 from qoslint.cli.streams import print_stderr
 from qoslint.config.baseline_file import format_baseline
 from qoslint.config.loader import Config
@@ -220,7 +221,7 @@ def _check_working_tree(options: CheckOptions, needs: Needs) -> CheckRun:
     may_be_empty = options.allow_empty or options.staged or options.cluster
     if _is_empty(result.report) and not may_be_empty:
         raise UsageError(f"nothing to check {_describe_paths(options.paths)} (see --allow-empty)")
-    return CheckRun(result, project)
+    return CheckRun(ShownPaths(project).convert_check(result), project)
 
 
 def complete_report(report: Report, options: CheckOptions) -> Report:

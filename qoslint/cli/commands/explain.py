@@ -19,6 +19,7 @@ from qoslint.cli.options import (
     usage_option,
 )
 from qoslint.cli.output import Output
+from qoslint.cli.shown_paths import ShownPaths
 from qoslint.cluster.admission.cluster_evaluation import UnknownWorkloadError
 from qoslint.config.lookup import read_stdin
 from qoslint.config.overrides import Options
@@ -95,6 +96,7 @@ def command(
         else:
             project = load(paths, context=context, **options)
             eviction = output.run(lambda: project.explain_eviction(text, name, **filters))
+            eviction = ShownPaths(project).convert_document(eviction)
         output.print(eviction, render_eviction_explanation)
     elif name is None:
         raise UsageError("specify a rule, a workload or --evicted MESSAGE")
@@ -120,7 +122,7 @@ def command(
             # A similar workload name takes precedence over a similar rule name.
             hint = error.suggestion or format_suggestion(name, rules)
             raise UnknownWorkloadError(error.problem, hint) from error
-        output.print(document, render_explanation)
+        output.print(ShownPaths(project).convert_document(document), render_explanation)
     return 0
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 
@@ -189,7 +189,7 @@ def find_workload(
     that a table has shortened, such as `shop/pay…gateway`.
 
     Raises:
-        UsageError: The name is unknown or ambiguous.
+        UsageError: The name is unknown, or matches several workloads of one cluster.
     """
     workloads = [
         (workload, cluster)
@@ -202,7 +202,7 @@ def find_workload(
     ]
     matches = matches or _match_pod_name(name, workloads)
     full_names = list(dict.fromkeys(_format_workload_name(workload) for workload, _ in matches))
-    if len(full_names) > 1:
+    if len(full_names) > 1 and not _is_one_per_cluster([workload for workload, _ in matches]):
         raise UsageError(
             f"{name!r} matches {len(full_names)} workloads: {_format_names(full_names)}"
         )
@@ -212,6 +212,13 @@ def find_workload(
             _suggest_workload(name, [workload for workload, _ in workloads]),
         )
     return tuple(matches)
+
+
+def _is_one_per_cluster(matches: Sequence[EvaluatedWorkload]) -> bool:
+    """Return whether they are one workload, in a namespace of its own in each environment."""
+    names = {item.workload.object.name for item in matches}
+    instances = {(item.cluster, _format_workload_name(item)) for item in matches}
+    return len(names) == 1 and len(instances) == len({item.cluster for item in matches})
 
 
 def _match_pod_name(

@@ -66,9 +66,9 @@ def report_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
         yield Notice(message, path, kind=NoticeKind.ASSUMPTION)
 
 
-def name_left_out(items: Sequence[LeftOut]) -> Notice:
-    """Return the notice for a change, whose author must learn which edits were not checked."""
-    files = sorted({item.file for item in items if item.kind is not LeftOutKind.DEFAULTS})
-    verb = "seems" if len(files) == 1 else "seem"
-    message = f"Left out {join_truncated(files)}, which {verb} unused or for tests."
-    return Notice(message, kind=NoticeKind.HINT)
+def name_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
+    """Yield the notice for a change, whose author must learn which edits were not checked."""
+    if files := sorted({item.file for item in items if item.kind is not LeftOutKind.DEFAULTS}):
+        verb = "seems" if len(files) == 1 else "seem"
+        message = f"Left out {join_truncated(files)}, which {verb} unused or for tests."
+        yield Notice(message, kind=NoticeKind.HINT)

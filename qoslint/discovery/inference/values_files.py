@@ -15,7 +15,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
@@ -94,18 +94,33 @@ class ChartMatcher:
         home = self._find_home(path)
         return [home] if home in self._charts else self._charts_under[home]
 
-    def find_enclosing_charts(self, paths: Iterable[str]) -> dict[str, str]:
-        """Return the chart around each file, if the chart reads a key with the file's settings."""
+    def find_enclosing_charts(
+        self, paths: Iterable[str], listed: Mapping[str, Collection[str]]
+    ) -> dict[str, str]:
+        """Return the chart around each file, if the chart reads a key with the file's settings.
+
+        `listed` has, by directory, the charts whose configured values are there. A file beside
+        those values belongs to their chart.
+        """
         found = {}
         for path in paths:
+            neighbors = sorted(listed.get(posixpath.dirname(path), ()))
+            neighbors = [chart for chart in neighbors if chart in self._charts]
             chart = find_enclosing(path, self._charts)
             # The values of a subchart have other keys in its parent.
-            if chart is None or path.startswith(posixpath.join(chart, "charts/")):
-                continue
-            key = "reads settings", chart, path, self._charts_key
-            if self._recorder.get_row(key, partial(self._is_read_by, chart, path)):
-                found[path] = chart
+            if chart is not None and not path.startswith(posixpath.join(chart, "charts/")):
+                if self._reads_settings(chart, path):
+                    found[path] = chart
+            elif len(neighbors) == 1:
+                found[path] = neighbors[0]
+            elif readers := [chart for chart in neighbors if self._reads_settings(chart, path)]:
+                name = posixpath.basename(path)
+                found[path] = max(readers, key=lambda chart: posixpath.basename(chart) in name)
         return found
+
+    def _reads_settings(self, chart: str, path: str) -> bool:
+        key = "reads settings", chart, path, self._charts_key
+        return self._recorder.get_row(key, partial(self._is_read_by, chart, path))
 
     def _is_read_by(self, chart: str, path: str) -> bool:
         _, *parts = _KEY_LINE.split(self._checkout.read_text(path) or "")

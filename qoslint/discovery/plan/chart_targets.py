@@ -39,15 +39,22 @@ def iter_root_charts(
         chart = ChartSpec(
             directory,
             _derive_release_name(name),
-            options.release_namespace,
+            options.release_namespace or "default",
             options.kubernetes(file),
         )
         for environment in environments:
             title = f"{directory or file} ({environment.name})"
-            yield _build_environment_target(title, environment, chart, file, read)
+            placed = _add_namespace(environment, options)
+            yield _build_environment_target(title, placed, chart, file, read)
         if not environments and not _is_subchart(directory, charts):
             spec = chart._replace(is_standalone=True)
-            yield RenderTarget(directory or file, file, spec, assumed_release=chart.release)
+            yield RenderTarget(
+                directory or file,
+                file,
+                spec,
+                namespace=options.release_namespace,
+                assumed_release=chart.release,
+            )
 
 
 def resolve_remote_releases(
@@ -70,13 +77,18 @@ def resolve_remote_releases(
         spec = ChartSpec(
             directory or "",
             _derive_release_name(chart.name),
-            options.release_namespace,
+            options.release_namespace or "default",
             options.kubernetes(file),
         )
-        target = _build_environment_target(name, environment, spec, file, repository.read)
+        placed = _add_namespace(environment, options)
+        target = _build_environment_target(name, placed, spec, file, repository.read)
         if directory is None and isinstance(target, RenderTarget):
             target = _describe_missing_chart(release, target, repository)
         yield replace(target, destination=destination)
+
+
+def _add_namespace(environment: ChartEnvironment, options: RenderOptions) -> ChartEnvironment:
+    return environment._replace(namespace=environment.namespace or options.release_namespace)
 
 
 def _describe_missing_chart(

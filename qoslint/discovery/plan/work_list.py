@@ -505,8 +505,12 @@ class WorkList:
         return report_missing_files(result, graph, self._gitops.repository, self._runner.context)
 
     def find_enclosing_charts(self, files: Iterable[str]) -> dict[str, str]:
-        """Return the chart around each file, if the chart could read the file's settings."""
-        return self._standalone.matcher.find_enclosing_charts(files)
+        """Return the chart that each file belongs to, if it could read the file's settings."""
+        listed: dict[str, set[str]] = {}
+        for chart, environments in self._options.charts.items():
+            for file in chain.from_iterable(item.values for item in environments):
+                listed.setdefault(posixpath.dirname(file), set()).add(chart)
+        return self._standalone.matcher.find_enclosing_charts(files, listed)
 
     def list_template_data(self, chart: str) -> Sequence[str]:
         """Return the files that the templates of the chart in a directory may read."""

@@ -80,13 +80,13 @@ def _finish_patch(patch: NewPatch, trial: SelectorTrial) -> Snippet:
     """Format a patch with a selector that the trial confirms, or else only describe the patch."""
     selector = trial.find_selector(patch)
     if selector is None:
-        block = next(iter(patch.values))[:-2]
+        container = next(iter(patch.values))[:-3]
         place = (
-            f"{patch.private_place or patch.place}, as a patch of `{format_field_path(block[:-1])}` "
+            f"{patch.private_place or patch.place}, as a patch of `{format_field_path(container)}` "
             f"that selects only this {get_resource_id(patch.document.data).kind} "
             "(by a label that no other has, since its name may not be enough)"
         )
-        values = {path[len(block) - 1 :]: text for path, text in patch.values.items()}
+        values = {path[len(container) :]: text for path, text in patch.values.items()}
         return Snippet(place, tuple(_format_values(values)))
     lines: tuple[str, ...] = (
         "patches:",

@@ -142,8 +142,7 @@ def _build_chart_spec(
         )
     layers = (*collect_layers(files.iter_layers(helm)), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
-    if is_mounted(directory):
-        parameters = tuple(_locate_parameter(item, source) for item in parameters)
+    parameters = tuple(_locate_parameter(item, source) for item in parameters)
     texts = (*(layer.text for layer in layers), *(item.value for item in parameters))
     return ChartSpec(
         directory=directory,
@@ -254,7 +253,7 @@ def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[H
 
 
 def _locate_parameter(parameter: HelmParameter, source: ApplicationSource) -> HelmParameter:
-    """Add the line of a parameter. A finding would otherwise blame the remote chart's default."""
+    """Add the line of a parameter. A finding would otherwise blame the value that it overrides."""
     entries = as_list(get_field(source.data, "helm", "parameters"))
     last_indexes = {
         get_str(entry, "name"): index

@@ -20,6 +20,7 @@ from qoslint.core.findings import Severity
 from qoslint.project.check import check_state
 from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal
 from qoslint.project.state import ProjectState
+from qoslint.source.document import Route
 
 LoadProposal: TypeAlias = Callable[[Proposal], ProjectState]
 """A function that loads the project with a proposal as its configuration."""
@@ -86,13 +87,18 @@ def _compare_outcomes(expected: _Outcome, actual: _Outcome) -> list[_Fact]:
 
 def _describe_outcome(state: ProjectState) -> _Outcome:
     required, others = Counter(_iter_pods(state)), set()
-    files = {target.name: target.route.file for target in state.discovery.plan.targets}
+    targets = state.discovery.plan.targets
+    files = {target.name: target.route.file for target in targets}
     clusters_by_file: dict[str, set[str]] = defaultdict(set)
     for item in state.inventory.items:
         if item.is_supporting:
             clusters_by_file[item.object.file].update(state.selector.router.find_names(item.route))
     for finding in check_state(state).report.findings:
         entries = [*finding.clusters, *(files[name] for name in finding.targets if name in files)]
+        if not finding.clusters:  # Such as an object that creates no pods.
+            named = (item for item in targets if item.name in finding.targets)
+            for route in [item.route for item in named] or [Route(finding.location.file)]:
+                entries += state.selector.router.find_names(route)
         for note in finding.related:  # Such as the LimitRange of another variant that may apply.
             entries += clusters_by_file[note.location.file]
         label = f"{finding.rule} in {finding.location.file}"

@@ -178,15 +178,21 @@ def _is_named_by_keys(finding: Finding) -> bool:
 
 
 def _choose_entries(findings: Sequence[Finding], limit: int) -> list[_Alike]:
+    """Return the entries to show, in their order. Each file gets one before any gets a second."""
     entries: list[_Alike] = []
+    turns = []
     per_line: Counter[str] = Counter()
+    per_file: Counter[str] = Counter()
     traced = [finding for finding in findings if finding.listing.is_traced]
     for alike in group_by(traced, _identify_entry).values():
-        place = format_location(alike[0].location)
-        per_line[place] += 1
-        if per_line[place] <= _MAX_ENTRIES_PER_LINE:
+        location = alike[0].location
+        per_line[format_location(location)] += 1
+        if per_line[format_location(location)] <= _MAX_ENTRIES_PER_LINE:
+            per_file[location.file] += 1
             entries.append(alike)
-    return entries[:limit]
+            turns.append(per_file[location.file])
+    chosen = sorted(range(len(entries)), key=turns.__getitem__)[:limit]
+    return [entries[index] for index in sorted(chosen)]
 
 
 def _build_list(

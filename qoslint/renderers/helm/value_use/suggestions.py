@@ -15,6 +15,7 @@ from qoslint.renderers.helm.resource_settings import (
     find_block,
     is_preset_key,
     is_priority_key,
+    is_resources_key,
     split_words,
 )
 
@@ -37,14 +38,14 @@ _MAIN_COMPONENTS = frozenset({"app", "controller", "main", "master", "primary", 
 
 
 def suggest_keys(
-    key: FieldPath, name: FieldPath, effective: Iterable[FieldPath], *, is_declared: bool
+    key: FieldPath, name: FieldPath, effective: Collection[FieldPath], *, is_declared: bool
 ) -> list[FieldPath]:
     """Return the best replacements for `name`, which is the setting `key` or its block.
 
     `effective` has the keys of the settings that reach the output. `is_declared` tells that the
     chart's defaults have the key, so that its component exists and no other one is meant.
     """
-    candidates = [other for other in effective if _is_same_kind(key, other)]
+    candidates = [other for other in _drop_nested(effective) if _is_same_kind(key, other)]
     if is_declared or len(candidates) > 1:
         candidates = [other for other in candidates if is_related(key, other)]
     ranks = {other: _rank(key, other) for other in candidates}
@@ -60,9 +61,10 @@ def list_destinations(
     """Return every key that could replace `name`, which holds the settings `keys`. Best first."""
     fitting: dict[FieldPath, tuple[float, ...]] = {}
     others: dict[FieldPath, tuple[float, ...]] = {}
+    candidates = _drop_nested(effective)
     for key in keys:
         inner = key[len(name) :]
-        for other in effective:
+        for other in candidates:
             if not _is_same_kind(key, other):
                 continue
             destination = _strip_suffix(other, inner)
@@ -72,6 +74,15 @@ def list_destinations(
                 fitting.setdefault(destination, _rank(key, other))
     ranks = fitting or others
     return sorted(sorted(ranks, key=str), key=ranks.__getitem__, reverse=True)
+
+
+def _drop_nested(effective: Collection[FieldPath]) -> list[FieldPath]:
+    """Leave out the keys that reach the output only inside the `resources` of another key.
+
+    A template that copies `resources` as a whole also copies `resources.pullPolicy.limits.memory`.
+    """
+    blocks = {key[:-2] for key in effective if is_resources_key(key[:-2])}
+    return [key for key in effective if blocks.isdisjoint(key[:end] for end in range(len(key) - 2))]
 
 
 def is_certain_match(key: FieldPath, other: FieldPath, chart_names: Collection[str]) -> bool:

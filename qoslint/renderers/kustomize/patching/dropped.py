@@ -83,6 +83,7 @@ def iter_dropped_settings(
                 locate_patch_field(patch, write.field),
                 (kind, namespace, name),
                 _get_container_name(owner),
+                write.effect is Effect.REPLACE and path[-1:] == ("resources",),
             ),
         )
 

@@ -38,10 +38,9 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
     if options.dry_run and result.resized:  # No report follows that would say why nothing changes.
         lines += _describe_unused_usage(result.initial.report, project.config)
     if not options.dry_run:
-        lines += (
-            f"fixed {format_location(shown.convert_location(item.location))}: {item.rule} {item.field}"
-            for item in result.fixed
-        )
+        for item in result.fixed:
+            location = shown.convert_location(item.location)
+            lines.append(f"fixed {format_location(location)}: {item.rule} {item.field}")
     if result.resized:
         lines += describe_resizes(result.resized, wrap_for_stderr)
     if not options.dry_run:

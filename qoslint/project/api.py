@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar, Unpack
 from qoslint.cluster.admission.assumptions import report_assumptions
 from qoslint.cluster.admission.cluster_evaluation import (
     EvaluatedCluster,
+    find_in_environments,
     find_workload,
     include_context,
     iter_namespaces,
@@ -254,7 +255,7 @@ class Project:
 
         assignments = tuple(map(parse_what_if, what_if))
         selected = self._select_clusters(cluster, namespace)
-        found = find_workload(workload, selected, namespace)
+        found = find_in_environments(workload, selected, namespace)
         whole = {owner: include_context(owner) for _, owner in found}
         clusters = [whole.get(item, item) for item in selected]
         matches = tuple((match, whole[owner]) for match, owner in found)

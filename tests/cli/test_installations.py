@@ -188,3 +188,53 @@ def test_refused_resize_names_the_template_that_breaks(qoslint, repository):
     repository.write({**files, ".qoslint.yaml": config, "top.txt": format_top("finance/ledger")})
     result = qoslint("check", "--usage", "top.txt", "--fix", "--unsafe-fixes")
     assert "templates/web.yaml would no longer render" in result.stderr
+
+
+CONTEXT = {
+    "quota": "kind: ResourceQuota\nspec: {hard: {requests.memory: 512Mi}}",
+    "required limit": "kind: ResourceQuota\nspec: {hard: {limits.cpu: 8}}",
+    "range": "kind: LimitRange\nspec: {limits: [{type: Container, default: {memory: 512Mi}}]}",
+}
+BARE = DEPLOYMENT.replace(", namespace: {{ .Release.Namespace }}", "") % "web"
+PLAIN = BARE.replace("{{ toJson .Values.resources }}", LARGE)
+IN_CHART = "charts: [{path: chart, environments: {%s: {namespace: media, values: [%s]}}}]"
+IN_CLUSTER = "clusters: [{name: %s, namespace: media, complete: false}]"
+LAYOUTS = {
+    "chart": (build_chart(resources=LARGE), IN_CHART % ("default", "")),
+    "chart without a namespace": (
+        build_chart(resources=LARGE) | {"chart/templates/web.yaml": BARE},
+        IN_CHART % ("default", ""),
+    ),
+    "values file": (
+        build_chart() | {"chart/values-prod.yaml": f"resources: {LARGE}"},
+        IN_CHART % ("prod", "values-prod.yaml"),
+    ),
+    "manifest": ({"web.yaml": PLAIN}, IN_CLUSTER % "default"),
+    "overlay": (
+        {
+            "overlays/prod/web.yaml": PLAIN,
+            "overlays/prod/kustomization.yaml": "resources: [web.yaml]",
+        },
+        IN_CLUSTER % "prod",
+    ),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("context", CONTEXT)
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_assumed_namespace_gives_the_result_of_a_stated_one(qoslint, repository, layout, context):
+    files, setting = LAYOUTS[layout]
+    policy = f"apiVersion: v1\nmetadata: {{name: a, namespace: media}}\n{CONTEXT[context]}\n"
+    repository.write({f"repo/{name}": text for name, text in files.items()} | {"a.yaml": policy})
+
+    def check():
+        result = qoslint("check", "--context=../a.yaml", "-o", "json", cwd=repository.root / "repo")
+        report = json.loads(result.stdout)
+        findings = [(item["rule"], item["severity"], item["at"]) for item in report["findings"]]
+        return findings, report["pods"]
+
+    assumed = check()
+    repository.write({"repo/.qoslint.yaml": setting})
+    assert assumed == check()
+    assert assumed[0], "each of these policies has a finding"

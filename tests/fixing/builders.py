@@ -38,10 +38,17 @@ def overlays(base, prod_patch=None):
     return files
 
 
+def generated_overlays(base, prod_patch=None):
+    """Return overlays that cannot get a new patch, so that only their shared base can be edited."""
+    files = overlays(base, prod_patch)
+    return {name: GENERATED + text if "overlays" in name else text for name, text in files.items()}
+
+
 def read_snippet(output, place):
     return textwrap.dedent(output.partition(f"{place}:\n")[2].partition("\n\n")[0]) + "\n"
 
 
+GENERATED = "# DO NOT EDIT\n"
 PROD = "overlays/prod/kustomization.yaml"
 
 

@@ -1,4 +1,4 @@
-"""A patch that `--fix` prints, once pasted, changes the measured workload and no other."""
+"""A patch that `--fix` writes or prints changes the measured workload and no other."""
 
 import json
 from unittest.mock import Mock
@@ -57,8 +57,7 @@ NAMESAKES = {
     ],
 )
 def test_patch_selects_one_object(repository, resize, files, measured):
-    _, output = resize(files, {measured: PEAK})
-    repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
+    assert list(resize(files, {measured: PEAK})[0]) == [PROD]
     assert list_resized(repository) == [measured]
 
 
@@ -146,7 +145,7 @@ def test_patch_of_a_flux_controller_avoids_the_generated_files(repository, resiz
 
 
 @pytest.mark.parametrize("count", [2, 40])
-def test_only_printed_patches_are_tried_and_together(resize, monkeypatch, count):
+def test_only_needed_patches_are_tried_and_together(resize, monkeypatch, count):
     trial = Mock(wraps=selectors._build_selections)
     monkeypatch.setattr(selectors, "_build_selections", trial)
     names = {f"web{number}" for number in range(count)}
@@ -160,7 +159,7 @@ def test_only_printed_patches_are_tried_and_together(resize, monkeypatch, count)
 @pytest.mark.parametrize(
     ("order", "is_edited"), [(["app", "setup"], True), (["setup", "app"], False)]
 )
-def test_edit_of_a_patch_keeps_the_order_of_init_containers(resize, order, is_edited):
+def test_edit_of_a_patch_keeps_the_order_of_init_containers(repository, resize, order, is_edited):
     header = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: shop}\n"
     sidecar = {
         "image": "a:1",
@@ -182,6 +181,8 @@ def test_edit_of_a_patch_keeps_the_order_of_init_containers(resize, order, is_ed
         "prod/kustomization.yaml": "resources: [../base]\npatches: [{path: web.yaml}]\n",
         "prod/web.yaml": f"{header}spec:\n  replicas: 2\n",
     }
-    changed, output = resize(files, {"shop/web": PEAK})
-    assert bool(changed) == is_edited
-    assert ("/initContainers/1/resources" in output) != is_edited
+    changed, _ = resize(files, {"shop/web": PEAK})
+    assert list(changed) == ["prod/web.yaml" if is_edited else "prod/kustomization.yaml"]
+    [built] = Project(repository.build_run_spec()).state.discovery.documents
+    containers = get_at_path(built.data, ("spec", "template", "spec", "initContainers"))
+    assert [item["name"] for item in containers] == order

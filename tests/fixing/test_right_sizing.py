@@ -8,7 +8,17 @@ import pytest
 
 from qoslint.source.document import load_yaml
 from tests.builders import build_object, deployment
-from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, overlays, read_snippet
+from tests.fixing.builders import (
+    GENERATED,
+    PROD,
+    REMOTES,
+    URL,
+    application_set,
+    chart,
+    generated_overlays,
+    overlays,
+    read_snippet,
+)
 from tests.remote.download.builders import (
     application,
     argo_object,
@@ -219,18 +229,23 @@ def test_wide_table_has_names_on_their_own_lines(resize):
     assert f"\nDeployment shop/{name} [app]\n  memory  100Mi/900Mi  464Mi/900Mi" in output
 
 
+DEV = "overlays/dev/kustomization.yaml"
+
+
 @pytest.mark.slow
 class TestKustomize:
     @pytest.mark.parametrize("base", [100, 700, 2000])
     def test_shared_line_gets_the_largest_need(self, resize, base):
         usage = {"dev/web": {**PEAK, "memory": "200Mi"}, "prod/web": PEAK}
-        changed, _ = resize(overlays(memory(base)), usage, "--downsize")
+        changed, _ = resize(generated_overlays(memory(base)), usage, "--downsize")
         assert changed == {"base/web.yaml": deployment("web", memory(464))}
 
     @pytest.mark.parametrize("paths", [[], ["base", "overlays/dev"], ["--cluster=dev"]])
     def test_unmeasured_sharer_keeps_the_line(self, resize, repository, paths):
         repository.write({".qoslint.yaml": "{}"})
-        changed, output = resize(overlays(memory(2000)), {"dev/web": PEAK}, "--downsize", *paths)
+        changed, output = resize(
+            generated_overlays(memory(2000)), {"dev/web": PEAK}, "--downsize", *paths
+        )
         assert not changed
         assert "shared with Deployment prod/web" in output
 
@@ -238,33 +253,38 @@ class TestKustomize:
     def test_one_run_is_enough(self, resize, base, prod):
         # Either prod stops reading the base, or dev raises the base far above prod's need.
         files = overlays(memory(base), "- {op: replace, path: /spec/replicas, value: 6}\n")
+        files[DEV] = GENERATED + files[DEV]
         usage = {"dev/web": PEAK, "prod/web": {**PEAK, "memory": prod}}
         assert list(resize(files, usage, "--downsize")[0]) == ["base/web.yaml", PROD]
 
     def test_base_of_an_overlay_that_does_not_build_is_not_edited(self, resize):
         files = overlays(memory(2000), "- {op: replace, path: /no/such/field, value: 1}\n")
         options = "--downsize", "--fail-on=never"
+        assert list(resize(files, {"dev/web": PEAK}, *options, cluster="dev")[0]) == [DEV]
+        files[DEV] = GENERATED + files[DEV]
         changed, output = resize(files, {"dev/web": PEAK}, *options, cluster="dev")
         assert not changed
         assert "overlays/prod reads base/web.yaml too" in output
-        assert "merge this into overlays/dev/kustomization.yaml" in output
+        assert "merge this into a new overlay that builds on overlays/dev" in output
 
     def test_overlay_outside_the_configured_clusters_does_not_change(self, resize):
         config = {".qoslint.yaml": "clusters: [{name: dev, paths: [overlays/dev]}]"}
-        changed, output = resize({**overlays(memory(100)), **config}, {"dev/web": PEAK})
+        changed, output = resize({**generated_overlays(memory(100)), **config}, {"dev/web": PEAK})
         assert not changed
         assert "requests.memory of Deployment web of overlays/prod" in output
 
     def test_sharer_stays_guaranteed(self, resize):
         patch = deployment("web", "{requests: {memory: 420Mi}}")
-        files = overlays("{requests: {memory: 400Mi}, limits: {cpu: 1, memory: 420Mi}}", patch)
+        files = generated_overlays(
+            "{requests: {memory: 400Mi}, limits: {cpu: 1, memory: 420Mi}}", patch
+        )
         files["other.yaml"] = deployment("other", memory(100))
         changed, output = resize(files, {"dev/web": PEAK, "shop/other": PEAK})
         assert list(changed) == ["other.yaml"]
         assert "prod/web would no longer be Guaranteed" in output
 
     def test_resizes_that_harm_each_others_workloads_are_told_apart(self, resize):
-        files = overlays("{requests: {cpu: 10m, memory: 100Mi}}")
+        files = generated_overlays("{requests: {cpu: 10m, memory: 100Mi}}")
         files["base/kustomization.yaml"] = "resources: [web.yaml, limits.json]\n"
         files["base/limits.json"] = json.dumps(limit_range(max={"cpu": "1"}))
         changed, output = resize(files, {"dev/web": PEAK, "prod/web": {"cpu": "2"}})
@@ -292,7 +312,7 @@ class TestKustomize:
                 "          resources:\n            requests:\n              memory: 464Mi\n",
             ),
             (
-                "- {op: replace, path: /spec/replicas, value: 6}\n",
+                "- {op: replace, path: /spec/template/spec/containers/0/image, value: a}\n",
                 "- op: add\n  path: /spec/template/spec/containers/0/resources/requests/memory\n"
                 "  value: 464Mi\n",
             ),
@@ -307,7 +327,9 @@ class TestKustomize:
     def test_patch_that_selects_another_workload_too_is_not_own(self, resize):
         files = overlays(memory(100), "- {op: replace, path: /spec/replicas, value: 6}\n")
         files["base/web.yaml"] += deployment("api", memory(200))
-        assert list(resize(files, {"dev/web": PEAK, "prod/web": PEAK})[0]) == ["base/web.yaml"]
+        changed, _ = resize(files, {"prod/web": PEAK})
+        assert list(changed) == [PROD]
+        assert len(load_yaml(changed[PROD])["patches"]) == 2
 
     def test_patch_overrides_a_generated_base(self, resize):
         files = overlays(memory(100), "- {op: replace, path: /spec/replicas, value: 6}\n")
@@ -316,7 +338,7 @@ class TestKustomize:
         assert list(resize(files, {"prod/web": PEAK})[0]) == [PROD]
 
     def test_missing_key_joins_its_relatives_in_a_shared_patch(self, resize):
-        files = overlays(None)
+        files = generated_overlays(None)
         files["base/kustomization.yaml"] += "patches: [{path: size.yaml}]\n"
         files["base/size.yaml"] = deployment("web", "{requests: {cpu: 10m}}")
         assert list(resize(files, {"dev/web": PEAK, "prod/web": PEAK})[0]) == ["base/size.yaml"]
@@ -336,7 +358,7 @@ class TestKustomize:
         files[PROD] += "components: [../../extra]\n"
         files["overlays/qa/kustomization.yaml"] = files[PROD].replace("prod", "qa")
         usage = {f"{name}/web": PEAK for name in ("dev", "qa", "prod")}
-        assert list(resize(files, usage)[0]) == ["base/web.yaml"]
+        assert set(resize(files, usage)[0]) == {DEV, PROD, "overlays/qa/kustomization.yaml"}
 
     def test_patch_of_a_component_that_others_use_is_not_own(self, resize):
         files = overlays(memory(100))
@@ -349,26 +371,26 @@ class TestKustomize:
         files["api/kustomization.yaml"] = "resources: [api.yaml]\ncomponents: [../extra]\n"
         files[PROD] += "components: [../../extra]\n"
         usage = {f"{name}/web": PEAK for name in ("dev", "qa", "prod")}
-        assert list(resize(files, usage)[0]) == ["base/web.yaml"]
+        assert set(resize(files, usage)[0]) == {DEV, PROD, "overlays/qa/kustomization.yaml"}
 
     @pytest.mark.parametrize("options", [[], ["--cluster=prod"]])
     def test_other_users_of_a_shared_line_are_named(self, resize, options):
         usage = {"prod/web": PEAK, "dev/web": {"memory": "90Mi"}}
-        _, output = resize(overlays(memory(100)), usage, *options)
+        _, output = resize(generated_overlays(memory(100)), usage, *options)
         assert re.search(r"Resized in dev.*\n.*\n(.*\n)?.*memory \(1\) +100Mi", output)
         assert "(1) Changes only because it shares the edited line" in output
 
     @pytest.mark.parametrize("base", [None, memory(100), memory(400, 420)])
     def test_unmeasured_environment_does_not_change(self, resize, repository, base):
-        files = overlays(base)
+        files = generated_overlays(base)
         changed, output = resize(files, {"prod/web": PEAK})
         assert not changed
         assert "also change Deployment dev/web in dev, which was not measured" in output
-        repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
+        repository.write({PROD: files[PROD] + read_snippet(output, "builds on overlays/prod")})
         assert resize({}, {"prod/web": PEAK})[1] == "0 containers resized in 0 files.\n"
 
     def test_unmeasured_environment_with_an_unknown_pod_does_not_change(self, resize):
-        files = overlays(memory(100), deployment("web", "{limits: {cpu: '${CPU}'}}"))
+        files = generated_overlays(memory(100), deployment("web", "{limits: {cpu: '${CPU}'}}"))
         changed, output = resize(files, {"dev/web": PEAK})
         assert not changed
         assert "prod/web in prod, which was not measured" in output
@@ -380,29 +402,29 @@ class TestKustomize:
         assert not changed
         assert "merge this into a new overlay that builds on overlays/prod:" in output
 
-    def test_printed_patch_works(self, resize, repository):
+    def test_generated_base_is_patched_under_its_own_name(self, resize):
         files = overlays(None)
         files["base/web.yaml"] = (
             "# Code generated by a tool. DO NOT EDIT.\n" + files["base/web.yaml"]
         )
         files[PROD] += "namePrefix: x-\n"
-        changed, output = resize(files, {"prod/x-web": PEAK})
-        assert not changed
-        repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
+        assert list(resize(files, {"prod/x-web": PEAK})[0]) == [PROD]
         assert resize({}, {"prod/x-web": PEAK})[1] == "0 containers resized in 0 files.\n"
 
     def test_printed_patch_keeps_the_edits_that_were_made(self, resize):
-        files = overlays("{requests: {cpu: 10m, memory: 2000Mi}}")
+        files = generated_overlays("{requests: {cpu: 10m, memory: 2000Mi}}")
         usage = {"prod/web": {**PEAK, "cpu": "100m"}, "dev/web": {"cpu": "5m"}}
         changed, output = resize(files, usage, "--downsize")
         assert "{cpu: 120m, memory: 2000Mi}" in changed["base/web.yaml"]
-        (patch,) = load_yaml(read_snippet(output, PROD))["patches"]
-        (operation,) = load_yaml(patch["patch"])
-        assert operation["value"] == {"requests": {"cpu": "120m", "memory": "464Mi"}}
+        (patch,) = load_yaml(read_snippet(output, "builds on overlays/prod"))["patches"]
+        (container,) = load_yaml(patch["patch"])["spec"]["template"]["spec"]["containers"]
+        assert container == {"name": "app", "resources": {"requests": {"memory": "464Mi"}}}
 
     def test_base_outside_the_path_is_not_edited(self, resize, repository):
         repository.write({".qoslint.yaml": "{}"})
-        changed, output = resize(overlays(memory(100)), {"prod/web": PEAK}, "overlays/prod")
+        changed, output = resize(
+            generated_overlays(memory(100)), {"prod/web": PEAK}, "overlays/prod"
+        )
         assert not changed
         assert "base/web.yaml is outside the paths" in output
 
@@ -714,16 +736,15 @@ class TestHelm:
         assert ("merge this into the Helm values of" in output) is (measured == "a")
 
     @pytest.mark.parametrize("dev", ["", "components: [missing]\n"])
-    def test_release_in_a_shared_base_gets_a_patch_that_works(self, resize, repository, dev):
+    def test_release_in_a_shared_base_gets_a_patch_that_works(self, resize, dev):
         files = {**REMOTES, **chart(), "base/source.yaml": flux_source("GitRepository", URL)}
         files["base/a.yaml"] = release(*chart_spec("*", "GitRepository"), name="a")
         files["base/kustomization.yaml"] = "resources: [source.yaml, a.yaml]\n"
         for name in ("dev", "prod"):
             files[f"overlays/{name}/kustomization.yaml"] = "resources: [../../base]\n"
         files["overlays/dev/kustomization.yaml"] += dev
-        changed, output = resize(files, {"shop/a": PEAK}, "--fail-on=never", cluster="prod")
-        assert not changed
-        repository.write({PROD: files[PROD] + read_snippet(output, PROD)})
+        changed, _ = resize(files, {"shop/a": PEAK}, "--fail-on=never", cluster="prod")
+        assert list(changed) == [PROD]
         _, output = resize({}, {"shop/a": PEAK}, "--fail-on=never", cluster="prod")
         assert output == "0 containers resized in 0 files.\n"
 
@@ -740,9 +761,10 @@ class TestHelm:
         files["overlays/dev/kustomization.yaml"] = base = "resources: [../../base]\n"
         files[PROD] = base + "patches: [{path: patch.yaml, target: {kind: HelmRelease, name: a}}]\n"
         files["overlays/prod/patch.yaml"] = "- {op: add, path: /spec/timeout, value: 5m}\n"
-        changed, output = resize(files, {"shop/a": PEAK}, cluster="prod")
-        assert not changed
-        assert "values:" in read_snippet(output, PROD)
+        changed, _ = resize(files, {"shop/a": PEAK}, cluster="prod")
+        assert list(changed) == [PROD]
+        _, added = load_yaml(changed[PROD])["patches"]
+        assert load_yaml(added["patch"])["spec"] == {"values": load_yaml(ADDED)}
 
     def test_release_that_kustomize_builds(self, resize):
         files = {**REMOTES, **chart(), "apps/source.yaml": flux_source("GitRepository", URL)}
@@ -942,7 +964,7 @@ def test_patch_of_a_list_item_fails_rather_than_replace_later_fields(repository,
     files["top.txt"] = "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nshop web-0 app 100m 400Mi\n"
     command = ("check", "--usage=prod=top.txt", "--fix", "--unsafe-fixes")
     repository.write(files)
-    repository.write({PROD: files[PROD] + read_snippet(qoslint(*command).stderr, PROD)})
+    qoslint(*command)
     assert "No findings" in qoslint("check", "--usage=prod=top.txt", "--cluster=prod").stdout
 
     repository.write({"base/a.yaml": format_cache({"name": "app", "main": {"tag": "v2"}})})

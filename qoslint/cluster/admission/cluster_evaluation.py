@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import lru_cache
 
@@ -19,6 +19,7 @@ from qoslint.cluster.nodes.profile import NodeProfile, ProfileError
 from qoslint.core.errors import UsageError, find_closest_match
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
 from qoslint.k8s.api.features import Features, resolve_features
 
 
@@ -189,8 +190,47 @@ def find_workload(
     that a table has shortened, such as `shop/pay…gateway`.
 
     Raises:
-        UsageError: The name is unknown, or matches several workloads of one cluster.
+        UsageError: The name is unknown or ambiguous.
     """
+    matches = _match_workloads(name, clusters, namespace)
+    _require_one_name(name, matches)
+    return matches
+
+
+def find_in_environments(
+    name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None = None
+) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
+    """Look up a workload like `find_workload`, but let each environment have its own namespace.
+
+    An environment is a cluster, or a namespace that is named after one, such as `shop-staging`.
+
+    Raises:
+        UsageError: The name is unknown, or matches several workloads of one environment.
+    """
+    matches = _match_workloads(name, clusters, namespace)
+    workloads = [workload for workload, _ in matches]
+    environments = group_by(
+        workloads, lambda item: (item.cluster, *ENVIRONMENT_WORD.findall(item.namespace))
+    )
+    has_rivals = any(len({*map(_format_workload_name, own)}) > 1 for own in environments.values())
+    if has_rivals or len({item.workload.object.name for item in workloads}) > 1:
+        _require_one_name(name, matches)
+    return matches
+
+
+def _require_one_name(
+    name: str, matches: Iterable[tuple[EvaluatedWorkload, EvaluatedCluster]]
+) -> None:
+    full_names = list(dict.fromkeys(_format_workload_name(workload) for workload, _ in matches))
+    if len(full_names) > 1:
+        raise UsageError(
+            f"{name!r} matches {len(full_names)} workloads: {_format_names(full_names)}"
+        )
+
+
+def _match_workloads(
+    name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None
+) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
     workloads = [
         (workload, cluster)
         for cluster in clusters
@@ -201,24 +241,12 @@ def find_workload(
         (workload, cluster) for workload, cluster in workloads if _matches_name(name, workload)
     ]
     matches = matches or _match_pod_name(name, workloads)
-    full_names = list(dict.fromkeys(_format_workload_name(workload) for workload, _ in matches))
-    if len(full_names) > 1 and not _is_one_per_cluster([workload for workload, _ in matches]):
-        raise UsageError(
-            f"{name!r} matches {len(full_names)} workloads: {_format_names(full_names)}"
-        )
     if not matches:
         raise UnknownWorkloadError(
             f"unknown workload {name!r}",
             _suggest_workload(name, [workload for workload, _ in workloads]),
         )
     return tuple(matches)
-
-
-def _is_one_per_cluster(matches: Sequence[EvaluatedWorkload]) -> bool:
-    """Return whether they are one workload, in a namespace of its own in each environment."""
-    names = {item.workload.object.name for item in matches}
-    instances = {(item.cluster, _format_workload_name(item)) for item in matches}
-    return len(names) == 1 and len(instances) == len({item.cluster for item in matches})
 
 
 def _match_pod_name(

@@ -108,16 +108,17 @@ def test_advice_about_a_hook_is_a_note_unless_configured(severities):
 
 
 @pytest.mark.parametrize(
-    ("file", "image", "expected"),
-    [
-        ("a.yaml", "web", ["warning"]),
-        ("vendor/a.yaml", "web", ["note"]),
-        ("a.yaml", "csi-attacher", []),
-    ],
+    ("file", "expected"), [("a.yaml", ["warning"]), ("vendor/a.yaml", ["note"])]
 )
-def test_system_class_of_a_third_party(file, image, expected, severities):
-    text = flow_workload(SIZED, extra=SYSTEM_CLASS).replace("image: i", f"image: {image}")
-    assert severities({file: text}) == [("QOS306", severity) for severity in expected]
+def test_system_class_of_a_third_party(file, expected, severities):
+    text = flow_workload(SIZED, extra=SYSTEM_CLASS)
+    found = severities({file: text}, "--node=gke/n2-standard-4", "--select=QOS306")
+    assert found == [("QOS306", severity) for severity in expected]
+
+
+def test_system_class_of_a_csi_driver(severities):
+    text = flow_workload(SIZED, extra=SYSTEM_CLASS).replace("image: i", "image: csi-attacher")
+    assert not severities({"a.yaml": text})
 
 
 @pytest.mark.slow

@@ -65,7 +65,7 @@ REPLICAS = "- {op: replace, path: /spec/replicas, value: 6}"
         "patches: # none yet\nnameSuffix: ''\n",
         "Patches:\n",
         "# The end, without a line break",
-        f"patches:\n  - target: {{name: web}}\n    patch: |\n      {REPLICAS}\n\n# Next\nimages: []\n",
+        f"patches:\n  - target: {{name: web}}\n    patch: |\n      {REPLICAS}\n\n# A\nvars: []\n",
         f"patches:\n- target: {{name: web}}\n  patch: |-\n    {REPLICAS}",
         f"patches: [{{target: {{name: web}}, patch: '{REPLICAS}'}}]\n",
         f"patchesJson6902:\n- target: {{name: web}}\n  patch: |\n    {REPLICAS}\n",
@@ -113,8 +113,7 @@ def test_base_with_one_overlay_is_edited_in_place(resize):
 def test_other_containers_keep_their_place_and_fields(repository, resize, kind):
     proxy, app = (build_memory_container(name, "100Mi", "900Mi") for name in ("proxy", "app"))
     files = overlays(None) | build_base(proxy, app, **kind)
-    name = kind.get("kind", "Deployment")
-    changed, _ = resize(files, {}, usage_by_container={f"prod/{name}/web/app": PEAK})
+    changed, _ = resize(files, {f"prod/{kind.get('kind', 'Deployment')}/web": PEAK})
     assert list(changed) == [PROD]
     assert "900Mi" not in changed[PROD]
     assert list_containers(repository) == [proxy, build_memory_container("app", "464Mi", "900Mi")]

@@ -119,7 +119,7 @@ def test_parameters_are_escaped_and_forced_strings_come_later(argo, application)
     """
     files = {"charts/web/files/config.txt": "x = 1,2\n"}
     chart = _get_only_chart(argo({**CHART, **files, "app.yaml": application(source)}))
-    assert chart.parameters == (
+    assert tuple(item._replace(location=None) for item in chart.parameters) == (
         HelmParameter("args", "a\\,b"),
         HelmParameter("list", "{a,b}"),
         HelmParameter("prefix", "{a\\,b}c"),

@@ -28,6 +28,7 @@ from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fi
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.selectors import NewPatch, Selector, SelectorTrial
 from qoslint.renderers.kustomize.kustomization import (
+    PATCH_FIELDS,
     choose_kustomization_file,
     merge_additions,
     strip_affixes,
@@ -38,7 +39,7 @@ from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.field_sources import get_document_target
 from qoslint.rendering.patches import format_pointer, has_merge_keys
-from qoslint.source.document import Document, LocationQuery
+from qoslint.source.document import Document, LocationQuery, try_load_yaml
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
 from qoslint.source.edit.splices import TextBlock, format_block, format_items
@@ -100,7 +101,7 @@ class PatchWriter:
         Raises:
             UnsafeEditError: The list of patches cannot be edited.
         """
-        files = SourceFiles(lambda file: texts.get(file) or self._files.read_text(file))
+        files = SourceFiles(lambda file: _end_patch(texts.get(file) or self._files.read_text(file)))
         entries = {}
         by_object = group_by(values, lambda field: (field.file, field.document))
         for number, ((file, document), fields) in enumerate(by_object.items()):
@@ -143,6 +144,14 @@ class PatchWriter:
         operations = self._files.get_value(SourceField(source.file, source.start, source.end, ()))
         is_used = any(get_str(item, "path").startswith(container) for item in as_list(operations))
         return not is_used and any(map(str.isdecimal, container.split("/")))
+
+
+def _end_patch(kustomization: str) -> str:
+    """End a patch on the last line. Appending to it would add a line break to its text."""
+    keys = list(as_mapping(try_load_yaml(kustomization)))
+    is_open = keys and spell_field(keys[-1]) in PATCH_FIELDS and not kustomization.endswith("\n")
+    newline = "\r\n" if "\r\n" in kustomization else "\n"
+    return kustomization + newline if is_open else kustomization
 
 
 def _get_overlay(document: Document) -> RenderTarget:

@@ -39,7 +39,7 @@ class LocationJson(TypedDict):
     """A position in a source file. Lines and columns start at 1."""
 
     file: str
-    """Path relative to the root."""
+    """Relative to the root. Outside Git, `check` and `explain` start at the current directory."""
     line: int
     column: int
     """In code points."""

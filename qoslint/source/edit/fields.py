@@ -163,7 +163,7 @@ def _iter_differences(
     path: FieldPath, old: object, new: object
 ) -> Iterator[tuple[FieldPath, object]]:
     """Yield the path and new value of each field that was changed, added or removed."""
-    if isinstance(old, list) and isinstance(new, list):
+    if old and isinstance(old, list) and isinstance(new, list):
         old, new = dict(enumerate(old)), dict(enumerate(new))
     if not (isinstance(old, dict) and isinstance(new, dict)):
         if not is_json_equal(old, new):

@@ -46,4 +46,4 @@ def test_chart_variant_and_certainty(repository, matcher, path, text, expected):
 def test_values_of_a_subchart_are_not_offered_to_its_parent(repository, matcher):
     files = dict.fromkeys(["apps/web/large.yaml", "apps/web/charts/db/large.yaml"], SIZED)
     repository.write(files)
-    assert matcher.find_enclosing_charts(files) == {"apps/web/large.yaml": "apps/web"}
+    assert matcher.find_enclosing_charts(files, {}) == {"apps/web/large.yaml": "apps/web"}

@@ -45,10 +45,11 @@ def days_ago(days):
 
 
 def snapshot(usage=None, **sections):
-    """Return a snapshot file. The keys of `usage` are `namespace/name` of Deployments."""
-    entries = {
-        f"{key.replace('/', '/Deployment/')}/app": entry for key, entry in (usage or {}).items()
-    }
+    """Return a snapshot file. The keys of `usage` are `namespace/[Kind/]name`."""
+    entries = {}
+    for key, entry in (usage or {}).items():
+        workload = key.replace("/", "/Deployment/") if key.count("/") == 1 else key
+        entries[f"{workload}/app"] = entry
     header = {"snapshotVersion": 1, "date": days_ago(0), "kubernetes": "1.34"}
     return json.dumps({**header, "usage": entries, **sections}, indent=1)
 

@@ -60,10 +60,10 @@ def outputs(tmp_path_factory):
     directory = tmp_path_factory.mktemp("example")
     shutil.copytree(EXAMPLE, directory / "gitops")
     previous_cwd = Path.cwd()
-    os.chdir(directory)
+    os.chdir(directory / "gitops")
     try:
         results = [
-            CliRunner().invoke(cli, ["check", "gitops", "--format", name], standalone_mode=False)
+            CliRunner().invoke(cli, ["check", "--format", name], standalone_mode=False)
             for name in ("json", "text")
         ]
     finally:

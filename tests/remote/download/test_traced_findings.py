@@ -9,7 +9,7 @@ import pytest
 from qoslint.renderers.helm.renderers import build_helm_request
 from qoslint.renderers.helm.sourcemap import trials
 from tests.builders import pod
-from tests.remote.download.builders import application, chart_files
+from tests.remote.download.builders import application, argo_object, chart_files
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
@@ -108,6 +108,28 @@ def check_releases(project, server):
         return output, sorted({call.args[0].chart.release for call in renders.call_args_list})
 
     return run
+
+
+@pytest.mark.parametrize(
+    ("own_values", "line"), [("name: a\napp:\n  replicas: 2\n", 2), ("name: a\n", 1), ("", 1)]
+)
+def test_missing_request_is_reported_in_the_own_values_file(project, server, own_values, line):
+    server.add_chart("web", "1.0.0", pack(chart_files()))
+    config = "{fetch: {allowHosts: [127.0.0.1]}, remotes: {'https://git.example/repo': .}}"
+    files = {".qoslint.yaml": config, "common.yaml": "app:\n  replicas: 1\n"}
+    for name in "ab":
+        values = f"helm: {{valueFiles: [$v/common.yaml, $v/values/{name}.yaml]}}"
+        chart = f"{{repoURL: '{server.url}', chart: web, targetRevision: 1.0.0, {values}}}"
+        sources = f"sources: [{chart}, {{repoURL: 'https://git.example/repo', ref: v}}]"
+        files |= {
+            f"{name}.yaml": argo_object(sources, name=name),
+            f"values/{name}.yaml": own_values,
+        }
+    project.write(files)
+    for paths, names in (((), "ab"), (("a.yaml",), "a")):
+        report = json.loads(project.run("check", "--fetch", "--format=json", *paths).stdout)
+        places = [(item["at"]["file"], item["at"]["line"]) for item in report["findings"]]
+        assert places == [(f"values/{name}.yaml", line) for name in names]
 
 
 def test_text_traces_the_five_releases_that_it_lists(check_releases):

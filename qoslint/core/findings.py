@@ -403,6 +403,8 @@ class Notice:
     kind: NoticeKind = NoticeKind.INFO
     may_hide_pods: bool = False
     """Whether it answers a template's condition. A change that adds such a condition has a gap."""
+    concerns_every_change: bool = False
+    """Whether a check of a change prints it although the base has it too."""
     is_usage_mismatch: bool = False
     """Whether it is about a measurement that matches no workload or container, or several."""
     assumed_remote: tuple[str, str] | None = None

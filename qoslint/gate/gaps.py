@@ -265,7 +265,7 @@ def select_change_notices(
             yield replace(notice, kind=NoticeKind.HINT)
         elif notice.kind is NoticeKind.HINT and notice in base.discovery.assumptions:
             continue
-        elif notice.message in old_messages:
+        elif notice.message in old_messages and not notice.concerns_every_change:
             yield replace(notice, kind=NoticeKind.ASSUMPTION)
         else:
             yield notice

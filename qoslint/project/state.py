@@ -246,7 +246,8 @@ def _report_unused_configs(state: ProjectState) -> Iterator[Notice]:
             remedy = (
                 "rename it to .qoslint.yaml" if file.endswith(".yml") else "check its directory"
             )
-            yield Notice(f"This configuration file is ignored; to use it, {remedy}.", file)
+            message = f"This configuration file is ignored; to use it, {remedy}."
+            yield Notice(message, file, concerns_every_change=True)
 
 
 def _list_inputs(state: ProjectState) -> Iterator[str]:

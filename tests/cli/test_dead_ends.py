@@ -191,7 +191,7 @@ class TestOutsideGit:
 
 def test_change_repeats_no_note_that_it_did_not_cause(qoslint, repository):
     web = deployment("web", SIZED)
-    repository.write({"b.yaml": web}).commit()
+    repository.write({"b.yaml": web, ".qoslint.yaml": "clusters: [{name: a, paths: [.]}]"}).commit()
     repository.write({"a.yaml": web.replace("128Mi", "256Mi")})
     assert "defined 2 times" in qoslint("check", "--since=HEAD").stdout
     repository.commit().write({"a.yaml": web.replace("128Mi", "200Mi")})

@@ -42,13 +42,12 @@ from qoslint.core.findings import (
     OBJECT,
     FieldPart,
     FieldRef,
-    LossKind,
-    LostValues,
     ObjectId,
     Problem,
     RelatedField,
 )
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.discovery.result import RepeatedSetting
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.features import KubernetesVersion
@@ -89,8 +88,8 @@ class DeclaredObject:
     kind: WorkloadKind | None = None
     unused_defaults: tuple[AuthoredQuantity, ...] = ()
     """The pairs of a request and a lower limit in a chart's defaults that no pod gets."""
-    repeated_key: tuple[FieldPath, LostValues] | None = None
-    """For a target, a key that its values or a patch have twice, with what that discards."""
+    repeated_key: RepeatedSetting | None = None
+    """For a target, a key that its values or a patch have twice."""
 
     @property
     def is_unread_values(self) -> bool:
@@ -266,12 +265,10 @@ def iter_declared_defaults(
             yield DeclaredObject(obj, is_values=True, unused_defaults=tuple(unused))
 
 
-def build_repeated_key_subject(
-    document: Document, path: FieldPath, discarded: Iterable[tuple[FieldPath, str]]
-) -> DeclaredObject:
-    """Wrap a repeated key in the values or patches of the target that `document` stands for."""
-    lost = LostValues(LossKind.UNKNOWN_FIELD, frozenset(discarded))
-    return DeclaredObject(_build_values_object(document), is_values=True, repeated_key=(path, lost))
+def build_repeated_key_subject(repeated: RepeatedSetting) -> DeclaredObject:
+    """Wrap a repeated key in the values or patches of a target for per-object checks."""
+    obj = _build_values_object(repeated.target.document)
+    return DeclaredObject(obj, is_values=True, repeated_key=repeated)
 
 
 def _identify_amounts(pair: tuple[AuthoredQuantity, AuthoredQuantity]) -> Hashable:

@@ -98,7 +98,7 @@ def find_duplicate_fields(obj: KubeObject) -> Iterator[tuple[FieldPath, LostValu
             discarded = select_settings(discarded)
         if discarded:
             values = frozenset((path[len(root) :], value) for path, value in discarded)
-            yield key.path[len(root) :], LostValues(LossKind.UNKNOWN_FIELD, values)
+            yield key.path[len(root) :], LostValues(LossKind.REPEATED_KEY, values)
 
 
 def _find_operator_blocks(declared: DeclaredObject) -> Iterator[FieldPath]:

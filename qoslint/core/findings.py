@@ -119,7 +119,8 @@ class LossKind(Enum):
     """Why a container does not get a setting that Git has."""
 
     UNKNOWN_FIELD = auto()
-    """The object has no such field, or a repeated key discards the setting."""
+    """The object has no such field."""
+    REPEATED_KEY = auto()
     FREE_FORM_FIELD = auto()
     """It is misplaced in labels, annotations or a custom resource, where a tool may read it."""
     UNREAD_VALUE = auto()
@@ -128,6 +129,8 @@ class LossKind(Enum):
     """A template reads the Helm value, but under a condition that the release does not meet."""
     DROPPED = auto()
     """A patch that writes no setting removes it."""
+    REPLACED = auto()
+    """A patch that writes other settings removes it, and may be meant to state all of them."""
     MISDIRECTED = auto()
     """Another container gets it."""
     DISPLACED = auto()

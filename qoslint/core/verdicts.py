@@ -183,10 +183,12 @@ class _LossRow(NamedTuple):
 _LOSSES: Mapping[LossKind, _LossRow] = {
     #                                  written   taken away
     LossKind.UNKNOWN_FIELD:   _LossRow(_ERROR,   _ERROR),
+    LossKind.REPEATED_KEY:    _LossRow(_ERROR,   _ERROR),
     LossKind.FREE_FORM_FIELD: _LossRow(_WARNING, _ERROR),
     LossKind.UNREAD_VALUE:    _LossRow(_ERROR,   _ERROR),
     LossKind.OTHER_BRANCH:    _LossRow(_ERROR,   _WARNING),
     LossKind.DROPPED:         _LossRow(_ERROR,   _ERROR),
+    LossKind.REPLACED:        _LossRow(_WARNING, _WARNING),
     LossKind.MISDIRECTED:     _LossRow(_ERROR,   _ERROR),
     LossKind.DISPLACED:       _LossRow(_WARNING, _WARNING),
 }  # fmt: skip
@@ -249,7 +251,7 @@ def _is_accident(loss: Loss) -> bool:
 
 def _can_explain_loss(doubt: Doubt, kind: LossKind) -> bool:
     """Return whether the container may get the setting with the values that qoslint cannot read."""
-    if kind in (LossKind.UNKNOWN_FIELD, LossKind.FREE_FORM_FIELD):
+    if kind in (LossKind.UNKNOWN_FIELD, LossKind.REPEATED_KEY, LossKind.FREE_FORM_FIELD):
         return False  # No other value moves a field.
     if doubt.kind is DoubtKind.UNREADABLE_VALUES:
         return doubt.may_set_amounts

@@ -168,8 +168,13 @@ def _count_main_containers(containers: Sequence[Container]) -> int:
 
 
 def _is_renamed(old: Container, new: Container, is_single: bool) -> bool:
-    """Return whether both are the pod's only container, or have one type and image name."""
+    """Return whether both are the pod's only container, or have one type and image name.
+
+    Init containers often share an image, so their names must also have a word in common.
+    """
     if old.type != new.type or not (old.name and new.name):
+        return False
+    if new.type is ContainerType.INIT and set(old.name.split("-")).isdisjoint(new.name.split("-")):
         return False
     images = {item.image.rpartition("/")[2].partition(":")[0] for item in (old, new)}
     return len(images) == 1 or (is_single and new.type is ContainerType.CONTAINER)

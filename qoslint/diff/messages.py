@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.wording import (
@@ -44,7 +44,7 @@ NO_MEMORY_EVICTION = (
 def find_effective_setting(evaluated: EvaluatedWorkload, edit: FieldChange) -> str | None:
     """Return what a pod gets for the setting of an edit, which may be a LimitRange's default."""
     container = _find_container(evaluated, edit.container)
-    if edit.after is not None or container is None:
+    if edit.after is not None or container is None or not edit.container:
         return edit.after
     section, resource = edit.setting
     amount = getattr(container.resources, str(section)).get(resource)
@@ -64,6 +64,14 @@ def name_setting(setting: FieldPath) -> str:
     return f"{format_resource_name(resource)} {section.removesuffix('s')}"
 
 
+def describe_setting(setting: FieldPath, value: str | None) -> str:
+    """Return `a memory limit of 1Gi`, `the PriorityClass high` or `no memory limit`."""
+    name = name_setting(setting)
+    if value is None:
+        return f"no {name}"
+    return f"the {name} {value}" if len(setting) == 1 else f"a {name} of {value}"
+
+
 def describe_setting_owner(evaluated: EvaluatedWorkload, edit: FieldChange) -> str:
     """Return `container 'app' of Deployment shop/web`, or only the workload for a pod's field."""
     container = _find_container(evaluated, edit.container)
@@ -76,12 +84,26 @@ def describe_replacements(evaluated: EvaluatedWorkload, edits: Iterable[FieldCha
     for same in group_by(edits, lambda edit: edit.container).values():
         parts = []
         for edit in same:
-            name, value = name_setting(edit.setting), find_effective_setting(evaluated, edit)
-            now = f"no {name}" if value is None else f"the {name} {value}"
+            now = describe_setting(edit.setting, find_effective_setting(evaluated, edit))
             parts.append(f"{now} (it was {edit.before})")
         owner = capitalize_first(describe_setting_owner(evaluated, same[0]))
         lines.append(f"{owner} now has {join_with_and(parts)}")
     return lines
+
+
+def describe_amounts(evaluated: EvaluatedWorkload, settings: Sequence[FieldPath]) -> Iterator[str]:
+    """Say what each container has for some requests and limits, without a final period."""
+    if evaluated.effective is None:
+        return
+    for container in evaluated.effective.pod.containers:
+        parts = []
+        for section, resource in settings:
+            amount = getattr(container.resources, str(section)).get(resource)
+            parts.append(
+                describe_setting((section, resource), None if amount is None else str(amount))
+            )
+        owner = capitalize_first(describe_container(container))
+        yield f"{owner} of {evaluated.label} has {join_with_and(parts)}"
 
 
 def describe_change_cause(

@@ -221,6 +221,8 @@ class LostSettings(NamedTuple):
     """The line of the first setting in the head revision."""
     receiver: str = ""
     """Another container of the pod that gets one of the settings now, such as `container 'a'`."""
+    unread_key: FieldPath = ()
+    """The Helm value of one of the settings, if only the charts of other releases read it now."""
 
 
 class RestoredLimit(NamedTuple):

@@ -53,7 +53,7 @@ TARGET_INPUT_REASONS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class UnreadValue:
-    """A resource setting, or a block of settings, that has no effect on any release."""
+    """A resource setting, or a block of settings, that has no effect on a release."""
 
     target: TargetStatus
     release: str
@@ -61,6 +61,8 @@ class UnreadValue:
     location: Location
     value: object = None
     """The value of `unread.key`."""
+    is_read_elsewhere: bool = False
+    """Whether another release reads the same line, so that the line is no mistake."""
     is_dropped: bool = False
     """Whether the value is a null that Argo CD removes before Helm reads the values."""
 

@@ -182,9 +182,9 @@ def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:
     for declared, cluster in _iter_podless_objects(run):
         if run.is_selected(declared.object.id):
             yield CheckSubject(declared, (AffectedObject(_label_object(declared.object), cluster),))
-    for target, path, discarded, location in chain(run.repeated_values, run.patches.repeated):
-        declared = build_repeated_key_subject(target.document, path, discarded)
-        yield CheckSubject(declared, _list_in_clusters(run, target, target.name), location)
+    for repeated in chain(run.repeated_values, run.patches.repeated):
+        in_clusters = _list_in_clusters(run, repeated.target, repeated.target.name)
+        yield CheckSubject(build_repeated_key_subject(repeated), in_clusters, repeated.location)
 
 
 def _list_in_clusters(

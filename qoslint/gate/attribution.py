@@ -7,11 +7,16 @@ shows which pods they are about. `engine.consequences` then leaves out what foll
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.core.findings import LossKind, Severity
+from qoslint.core.grouping import group_by
+from qoslint.core.span import format_field_path
+from qoslint.core.text import join_with_and
 from qoslint.diff.records import LostSettings, WorkloadChange
+from qoslint.diff.upgrades import Upgrade
 from qoslint.discovery.result import PatchUse
 from qoslint.engine.consequences import is_harmed_by
 from qoslint.engine.runner import Violation
@@ -100,3 +105,30 @@ def _has_same_target(
     if not (evaluated and document and document.source.rendered):
         return False
     return name_target(document) == name_target(evaluated.workload.object.document)
+
+
+def merge_upgrade_errors(
+    violations: Iterable[Violation], upgrades: Sequence[Upgrade]
+) -> Iterator[Violation]:
+    """Give the values that one upgrade leaves without effect the same key, and all details."""
+    by_upgrade = group_by(violations, lambda violation: _find_upgrade(violation, upgrades))
+    for title, members in by_upgrade.items():
+        keys = dict.fromkeys(f"`{format_field_path(item.ref.path)}`" for item in members)
+        if not title or len(keys) == 1:
+            yield from members
+            continue
+        summary = f"After the upgrade of {title}, no template reads {join_with_and(keys)}"
+        details = dict.fromkeys(line for item in members for line in item.details)
+        yield from (replace(item, group_key=title, details=(summary, *details)) for item in members)
+
+
+def _find_upgrade(violation: Violation, upgrades: Sequence[Upgrade]) -> str:
+    """Return the versions of the upgrade that takes away a Helm value, or ""."""
+    loss = violation.evidence.loss if violation.evidence else None
+    if loss is None or violation.severity is not Severity.ERROR or violation.affected.evaluated:
+        return ""
+    if loss.kind is LossKind.UNREAD_VALUE and not loss.is_written:
+        for upgrade in upgrades:
+            if any(change.after in violation.accounts_for for change in upgrade.changes):
+                return upgrade.title
+    return ""

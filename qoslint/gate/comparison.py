@@ -181,7 +181,7 @@ class ComparedRevisions:
         upgraded = {change.after for upgrade in self.upgrades for change in upgrade.changes}
         found = []
         for lost in find_lost_settings(self.comparison.workloads, self.base, self.head, self.files):
-            is_replaced = isinstance(lost, LostSettings) and not lost.receiver
+            is_replaced = isinstance(lost, LostSettings) and not (lost.receiver or lost.unread_key)
             if not (is_replaced and lost.workload in upgraded):
                 found.append(lost)
         return found

@@ -143,8 +143,11 @@ class ChangedFiles:
         return [edit for edit in inside if edit.line == first or edit.indent > indent]
 
     def find_kept_line(self, file: str, line: int) -> int | None:
-        """Return the new number of a base line, or None if any copy of the line is gone."""
-        old, new = self._split_file(file)
+        """Return the new number of a base line, or None if any copy of the line is gone.
+
+        A line whose only change is its trailing comment is kept.
+        """
+        old, new = map(_remove_comments, self._split_file(file))
         if not 0 < line <= len(old) or new.count(old[line - 1]) < old.count(old[line - 1]):
             return None
         shift = 0
@@ -343,6 +346,10 @@ def _remove_blanks(text: str) -> str:
     If the indentation alters the meaning, the finding differs from the base's and is new anyway.
     """
     return _BLANKS.sub("", text)
+
+
+def _remove_comments(lines: Sequence[str]) -> list[str]:
+    return [line.partition("#")[0] for line in lines]
 
 
 def _count_lines(text: str) -> Counter[str]:

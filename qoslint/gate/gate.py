@@ -31,7 +31,7 @@ from qoslint.engine.deduplication import ViolationGroups, group_violations
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.filtering import filter_suppression_rules
-from qoslint.gate.attribution import add_accounted_workloads
+from qoslint.gate.attribution import add_accounted_workloads, merge_upgrade_errors
 from qoslint.gate.causing_edits import EditFinder
 from qoslint.gate.comparison import ComparedRevisions, compare_revisions
 from qoslint.gate.findings import RepairedInput, is_touched, list_new_groups
@@ -118,11 +118,11 @@ def _check_against(
     run = trace_findings(run, reported, head)
     result = build_report(keep_causes(_drop_change_rules(run), head), head)
     groups = run.baseline_match.new
-    losses = LossEvidence(compared, chain(*base_groups, accepted), chain(*groups))
+    loss_evidence = LossEvidence(compared, chain(*base_groups, accepted), chain(*groups))
     selected, omissions = _select_findings(
-        _compare_findings(groups, base_groups, losses, compared), run, compared
+        _compare_findings(groups, base_groups, loss_evidence, compared), run, compared
     )
-    selected = _merge_causes(selected, losses, run, compared)
+    selected = _merge_causes(selected, run, compared)
     findings = finish_findings(selected, head)
     gaps = select_change_gaps(base, head, compared.losses)
     gaps += select_gaps(run.remarks)
@@ -218,10 +218,10 @@ def _select_findings(
 
 
 def _merge_causes(
-    groups: ViolationGroups, losses: LossEvidence, run: RuleRun, compared: ComparedRevisions
+    groups: ViolationGroups, run: RuleRun, compared: ComparedRevisions
 ) -> ViolationGroups:
     """Leave one finding for each cause."""
-    violations = losses.merge_upgrade_errors(chain(*groups))
+    violations = merge_upgrade_errors(chain(*groups), compared.upgrades)
     attributed = [add_accounted_workloads(violation, compared) for violation in violations]
     return _drop_consequences(group_violations(attributed), run, compared)
 
@@ -248,7 +248,7 @@ def _iter_possibly_reported(
 def _compare_findings(
     groups: ViolationGroups,
     base_groups: ViolationGroups,
-    losses: LossEvidence,
+    loss_evidence: LossEvidence,
     compared: ComparedRevisions,
 ) -> Iterator[_ComparedFinding]:
     """Match the findings with those of the base, and decide again with what the base shows."""
@@ -263,12 +263,25 @@ def _compare_findings(
         if _is_lowered_by_change(group, was_error=was_error):
             group = [_add_lowered_gap(violation) for violation in group]
             is_edited = True  # The edit is the doubt, wherever it is written.
-        if any(map(losses.is_new, group)):
-            group = losses.complete(group)
-            is_new = is_new or bool(_select_errors(group))
-        elif group[0].lost and group[0].location.file in compared.files.new_files:
-            is_new = is_edited = False  # The same lost settings only moved to another file.
-        yield _ComparedFinding(group, is_edited, is_new)
+        finding = _ComparedFinding(group, is_edited, is_new)
+        yield (
+            _judge_loss(finding, loss_evidence, compared)
+            if any(item.lost for item in group)
+            else finding
+        )
+
+
+def _judge_loss(
+    finding: _ComparedFinding, loss_evidence: LossEvidence, compared: ComparedRevisions
+) -> _ComparedFinding:
+    """Decide again about lost settings, which are new only if they did not merely move."""
+    group = loss_evidence.complete(finding.violations)
+    if _select_errors(group) and not _select_errors(finding.violations):
+        return finding._replace(violations=group, is_new=True)
+    is_in_new_file = group[0].location.file in compared.files.new_files
+    if is_in_new_file and not any(map(loss_evidence.is_new, group)):
+        return _ComparedFinding(group, is_edited=False, is_new=False)
+    return finding._replace(violations=group)
 
 
 def _add_lowered_gap(violation: Violation) -> Violation:

@@ -5,26 +5,26 @@ A full run only warns about such a setting. For a change, the base revision answ
     Does the change write it?      The base has no such finding, and the change edits its block.
     Does the change take it away?  A container that still exists got its value from there.
 
-This only records the answers as a `Loss`. `core.verdicts` decides which of them is an error.
+The answers are recorded as a `Loss`, and `core.verdicts` decides whether that is an error. An error
+also gets a sentence that says what the container has instead.
 """
 
 from __future__ import annotations
 
 import posixpath
+import re
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.wording import capitalize_first, describe_container
 from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.core.findings import Location, LossKind, Severity
 from qoslint.core.grouping import group_by
-from qoslint.core.span import FieldPath, format_field_path, get_line_span, split_lines
-from qoslint.core.text import join_with_and
+from qoslint.core.span import FieldPath, get_line_span, split_lines
 from qoslint.core.verdicts import History, Loss
-from qoslint.diff.messages import describe_replacements, name_setting
+from qoslint.diff.messages import describe_amounts, describe_replacements
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions
 from qoslint.gate.history import BaseEvidence
@@ -37,6 +37,7 @@ from qoslint.source.document import Document
 
 _IN_HELM_VALUES = (LossKind.UNREAD_VALUE, LossKind.OTHER_BRANCH)
 _MAX_LISTED_CONTAINERS = 3
+_ANCHOR = re.compile(r":\s+&\S")
 
 
 class LossEvidence:
@@ -69,34 +70,45 @@ class LossEvidence:
         """Return the violations of one finding with their evidence, and so with their verdicts."""
         completed, taken = [], []
         for violation in group:
-            is_open = (
-                violation.severity is Severity.WARNING and not violation.rule.configured_severity
-            )
-            if violation.lost is None or not is_open or not self.is_new(violation):
+            if violation.lost is None or not self._may_be_caused(violation):
                 completed.append(violation)
                 continue
             own = self._find_taken_settings(violation)
             taken += own
-            loss = Loss(violation.lost.kind, self._is_written(violation), bool(own))
+            is_written = self.is_new(violation) and self._is_written(violation)
+            loss = Loss(violation.lost.kind, is_written, is_taken_away=bool(own))
             evidence = self._errors.collect_for_loss(violation, loss)
             workloads = tuple(dict.fromkeys(item.after for item in own))
             completed.append(replace(violation, accounts_for=workloads).with_evidence(evidence))
         errors = [item for item in completed if item.evidence and item.severity is Severity.ERROR]
-        if not errors or errors[0].details:
+        if not errors or any(item.details for item in errors):
             return completed
         details = _describe_taken(taken) or self._describe_unchanged(errors)
         return [replace(item, details=details) for item in completed]
 
+    def _may_be_caused(self, violation: Violation) -> bool:
+        """Return whether the change may cause a warning whose severity is not configured."""
+        assert violation.lost is not None
+        if violation.severity is not Severity.WARNING or violation.rule.configured_severity:
+            return False
+        # A block with a YAML anchor is there to be chosen, like one of several sizes.
+        if violation.lost.kind in _IN_HELM_VALUES and self._has_anchor(violation.location):
+            return False
+        return self.is_new(violation) or self._is_block_edited(violation.location)
+
+    def _has_anchor(self, location: Location) -> bool:
+        lines = split_lines(self._compared.head.read_text(location.file) or "")
+        parents = _iter_parent_lines(lines, location.span.start.line)
+        return any(_ANCHOR.search(lines[number - 1]) for number in parents)
+
     def _is_written(self, violation: Violation) -> bool:
         assert violation.lost is not None
         location = violation.location
-        if violation.lost.kind in (LossKind.DROPPED, LossKind.MISDIRECTED):
-            return self._is_block_edited(location) or self._has_edited_input(violation)
         if location.remote_file:
             return False  # The mistake is in a third party's template.
         if violation.lost.kind in _IN_HELM_VALUES:
             return self._is_block_edited(location) and not self._is_in_new_chart(location.file)
-        # A template's old mistake matters once the values give it something to misplace.
+        # An unchanged patch or template can do harm once another file gives it something to lose.
         return self._is_block_edited(location) or self._has_edited_input(violation)
 
     def _is_block_edited(self, location: Location) -> bool:
@@ -139,32 +151,35 @@ class LossEvidence:
                 continue
             if any(_may_have_set(path, value, item) for path, value in violation.lost.values):
                 candidates.append(item)
-        if violation.lost.kind not in _IN_HELM_VALUES:
+        if violation.lost.kind not in _IN_HELM_VALUES or violation.affected.evaluated:
             return candidates
         # Another component of the release may have had the same amount.
         sources = locate_former_settings(candidates, self._compared.base)
         return [item for item, old in sources.items() if self._is_same_value(old, violation)]
 
     def _is_same_value(self, old: Location, violation: Violation) -> bool:
-        """Return whether a line of the base is in the block of values that has no effect now."""
+        """Return whether a container's old source is the Helm value that has no effect now."""
         assert violation.lost is not None
+        if any(old.values_key == key for key, _ in violation.lost.values):
+            return True
         file, span = violation.location.file, violation.location.span
         if old.file != self._files.find_origin(file):
             return False
-        if self._is_block_edited(violation.location):
-            return True
-        line = self._files.find_kept_line(file, old.span.start.line) or 0
-        has_key = any(old.values_key == key for key, _ in violation.lost.values)
-        return has_key or span.start.line <= line <= span.end.line
+        line = self._files.find_kept_line(file, old.span.start.line)
+        if line is None:  # The change moves or renames the value.
+            return self._is_block_edited(violation.location)
+        return span.start.line <= line <= span.end.line
 
     def _is_affected(self, evaluated: EvaluatedWorkload, violation: Violation) -> bool:
-        """Return whether a workload is the object of a violation, or belongs to its target."""
+        """Return whether a violation is about a workload, its target or what deploys it."""
         obj, owner = evaluated.workload.object, violation.ref.object
+        key, rendered = (owner.source, owner.document), obj.document.source.rendered
+        if rendered and rendered.declared_by == key:
+            return True
         if evaluated.cluster != violation.affected.cluster:
             return False
-        document = self._compared.head.documents.get((owner.source, owner.document))
-        is_target = isinstance(document, Document) and not document.data
-        if document and is_target:
+        document = self._compared.head.documents.get(key)
+        if isinstance(document, Document) and not document.data:  # It stands for a whole target.
             return name_target(document) == name_target(obj.document)
         return obj.id == owner
 
@@ -179,48 +194,24 @@ class LossEvidence:
             assert violation.lost is not None
             settings |= {path[-2:] for path, _ in violation.lost.values if is_setting_path(path)}
         amounts = sorted(item for item in settings if item[-1] != "priorityClassName")
+        if not amounts:
+            return ()
         lines: list[str] = []
-        for cluster in self._compared.head.clusters if amounts else ():
+        for cluster in self._compared.head.clusters:
             for evaluated in cluster.workloads:
                 if self._is_affected(evaluated, first):
-                    lines += _describe_amounts(evaluated, amounts)
+                    lines += describe_amounts(evaluated, amounts)
         return tuple(lines) if len(lines) <= _MAX_LISTED_CONTAINERS else ()
-
-    def merge_upgrade_errors(self, violations: Iterable[Violation]) -> Iterator[Violation]:
-        """Give the values that one upgrade leaves without effect the same key, and all details."""
-        by_versions: dict[str, list[Violation]] = {}
-        for violation in violations:
-            if title := self._find_upgrade(violation):
-                by_versions.setdefault(title, []).append(violation)
-            else:
-                yield violation
-        for title, members in by_versions.items():
-            keys = dict.fromkeys(f"`{format_field_path(item.ref.path)}`" for item in members)
-            details = dict.fromkeys(line for item in members for line in item.details)
-            if len(keys) > 1:
-                summary = f"After the upgrade of {title}, no template reads {join_with_and(keys)}"
-                members = [
-                    replace(item, group_key=title, details=(summary, *details)) for item in members
-                ]
-            yield from members
-
-    def _find_upgrade(self, violation: Violation) -> str:
-        """Return the versions of the upgrade that takes away a Helm value, or ""."""
-        loss = violation.evidence.loss if violation.evidence else None
-        if loss is None or loss.kind is not LossKind.UNREAD_VALUE or loss.is_written:
-            return ""
-        for upgrade in self._compared.upgrades if violation.severity is Severity.ERROR else ():
-            if any(change.after in violation.accounts_for for change in upgrade.changes):
-                return upgrade.title
-        return ""
 
 
 def _list_occurrences(violations: Iterable[Violation]) -> list[tuple[Hashable, Location]]:
     """Return each lost setting once for each place. Indexes are left out, because items move."""
     occurrences: dict[tuple[Hashable, Location], None] = {}
     for violation in violations:
+        if violation.lost is None:
+            continue
         place = Location(violation.location.file, violation.location.span)
-        for path, value in sorted(violation.lost.values if violation.lost else (), key=str):
+        for path, value in sorted(violation.lost.values, key=str):
             keys = tuple(step for step in path if isinstance(step, str))
             occurrences[(violation.rule.page.code, keys, value), place] = None
     return list(occurrences)
@@ -256,16 +247,3 @@ def _describe_taken(settings: Iterable[ChangedSetting]) -> tuple[str, ...]:
         edits = [item.edit for item in items if item.after is evaluated]
         lines += describe_replacements(evaluated, edits)
     return tuple(lines[:_MAX_LISTED_CONTAINERS])
-
-
-def _describe_amounts(evaluated: EvaluatedWorkload, settings: Sequence[FieldPath]) -> Iterator[str]:
-    if evaluated.effective is None:
-        return
-    for container in evaluated.effective.pod.containers:
-        parts = []
-        for section, resource in settings:
-            name = name_setting((section, resource))
-            amount = getattr(container.resources, str(section)).get(resource)
-            parts.append(f"no {name}" if amount is None else f"the {name} {amount}")
-        owner = capitalize_first(describe_container(container))
-        yield f"{owner} of {evaluated.label} has {join_with_and(parts)}"

@@ -24,12 +24,14 @@ from typing import NamedTuple
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.wording import describe_container
 from qoslint.core.findings import FieldRef, Location
-from qoslint.core.span import get_at_path, get_line_span, split_lines
+from qoslint.core.span import FieldPath, get_at_path, get_line_span, split_lines
 from qoslint.diff.fields import format_field_value
 from qoslint.diff.messages import find_effective_setting
 from qoslint.diff.records import CauseKind, FieldChange, LostSettings, RestoredLimit, WorkloadChange
+from qoslint.discovery.result import UnreadValue
 from qoslint.gate.files import ChangedFiles
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.project.selection.types import name_target
 from qoslint.project.state import ProjectState
 from qoslint.source.locations import locate_refs
 from qoslint.source.path_roles import is_vendored
@@ -58,12 +60,15 @@ def find_lost_settings(
     replacements = {}
     for item in candidates:
         new = _find_line(located[item.head_ref], item.edit.after, head)
-        if not _is_written(new, item, files):
+        if not _writes_replacement(new, item, files):
             replacements[item] = new
 
     lost: dict[ChangedSetting, Location] = {}
-    for item, old in locate_former_settings(replacements, base).items():
+    sources = locate_former_settings(replacements, base)
+    for item, old in sources.items():
         new = replacements[item]
+        if not old.exact or is_vendored(old.file):
+            continue
         line = files.find_kept_line(old.file, old.span.start.line)
         if line is None:
             is_deleted = item.edit.after is None or old.file != new.file
@@ -84,7 +89,39 @@ def find_lost_settings(
     for (workload, _), items in groups.items():
         items.sort(key=lambda item: item.edit.setting != ("limits", "memory"))
         receiver = next((receivers[item] for item in items if receivers[item]), "")
-        yield LostSettings(workload, tuple(item.edit for item in items), lost[items[0]], receiver)
+        moved_keys = [
+            sources[item].values_key
+            for item in items
+            if sources[item].values_key not in ((), replacements[item].values_key)
+        ]
+        yield LostSettings(
+            workload=workload,
+            edits=tuple(item.edit for item in items),
+            location=lost[items[0]],
+            receiver=receiver,
+            unread_key=_find_shared_unread_key(moved_keys, workload, head),
+        )
+
+
+def _find_shared_unread_key(
+    keys: Sequence[FieldPath], evaluated: EvaluatedWorkload, head: ProjectState
+) -> FieldPath:
+    """Return a key that a workload's chart does not read, although another release's chart does.
+
+    Such a value is no mistake in a full run, so nothing else reports it.
+    """
+    if not keys:
+        return ()
+    name = name_target(evaluated.workload.object.document)
+    values = head.loader.scanner.find_unread_values(
+        head.discovery, lambda target: (target.name, target.route) == name
+    )
+    for value in values:
+        if not (isinstance(value, UnreadValue) and value.is_read_elsewhere):
+            continue
+        if value.unread.key in keys and not value.unread.is_in_other_branch:
+            return value.unread.name
+    return ()
 
 
 def iter_changed_settings(changes: Iterable[WorkloadChange]) -> Iterator[ChangedSetting]:
@@ -104,14 +141,9 @@ def iter_changed_settings(changes: Iterable[WorkloadChange]) -> Iterator[Changed
 def locate_former_settings(
     settings: Collection[ChangedSetting], base: ProjectState
 ) -> dict[ChangedSetting, Location]:
-    """Return the line that set each old value at the base, if the repository maintains it."""
+    """Return the line that set each old value at the base."""
     located = locate_refs([item.base_ref for item in settings], base.documents)
-    lines = {}
-    for item in settings:
-        old = _find_line(located[item.base_ref], item.edit.before, base)
-        if old.exact and not is_vendored(old.file):
-            lines[item] = old
-    return lines
+    return {item: _find_line(located[item.base_ref], item.edit.before, base) for item in settings}
 
 
 def _may_be_lost(item: ChangedSetting) -> bool:
@@ -133,7 +165,9 @@ def _iter_holders(
 ) -> Iterator[tuple[str, FieldRef, str]]:
     """Yield the name, the field and the label of each container with the old value of an edit."""
     workload, effective = evaluated.workload, evaluated.effective
-    for path, container in effective.authored.containers_with_paths() if effective else ():
+    if effective is None:
+        return
+    for path, container in effective.authored.containers_with_paths():
         field = (*path, "resources", *edit.setting)
         if format_field_value(get_at_path(workload.pod_spec, field)) == edit.before:
             yield container.name, workload.field_ref(field), describe_container(container)
@@ -176,7 +210,7 @@ def _find_line(location: Location, value: str | None, state: ProjectState) -> Lo
     return location
 
 
-def _is_written(new: Location, item: ChangedSetting, files: ChangedFiles) -> bool:
+def _writes_replacement(new: Location, item: ChangedSetting, files: ChangedFiles) -> bool:
     """Return whether the change writes the new value, or a null that removes the old value."""
     if new.remote_file or (item.edit.after is None and _is_default(new.file, item.after)):
         return False

@@ -216,10 +216,11 @@ def _iter_unread_values(
         return (target.name, target.route) not in skipped and state.selector.has_values_of(target)
 
     for item in state.loader.scanner.find_unread_values(state.discovery, is_searched):
-        if not isinstance(item, Notice):
+        if isinstance(item, Notice):
+            if item not in notices:
+                notices.append(item)
+        elif not item.is_read_elsewhere:
             yield item
-        elif item not in notices:
-            notices.append(item)
 
 
 def _scan_for_suppressions(state: ProjectState) -> ScanCoverage:

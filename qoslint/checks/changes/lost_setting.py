@@ -43,14 +43,22 @@ def _report_lost_settings(lost: LostSettings) -> Problem:
         f"This setting is unchanged, but {OBJECT} no longer gets it.",
         LossKind.DISPLACED,
     )
+    advice = ""
     if lost.receiver:
         message = f"This setting is unchanged, but it now applies to {lost.receiver} of {OBJECT}."
         kind = LossKind.MISDIRECTED
+    elif lost.unread_key:
+        message = f"The chart of {OBJECT} no longer reads `{format_field_path(lost.unread_key)}`."
+        kind = LossKind.UNREAD_VALUE
+        advice = (
+            "Other releases still use this value. Also set it under the key that this chart reads."
+        )
     values = {(edit.head_ref.path, edit.before or "") for edit in lost.edits if edit.head_ref}
     source = RelatedField(first.head_ref, f"{first.after} now comes from here")
     return BuiltinProblem(
         first.head_ref,
         message,
+        help=advice,
         related=(source,) if first.after else (),
         details=tuple(describe_replacements(lost.workload, lost.edits)),
         lost=LostValues(kind, frozenset(values)),
@@ -74,7 +82,10 @@ def _explain_removal(restored: RestoredLimit) -> str:
     """Say how to have no limit at all, which depends on where the default comes from."""
     key, file = restored.location.values_key, restored.deleted_from
     if restored.edit.after is None:
-        return "A LimitRange sets this default. To have no limit, remove it from the LimitRange."
+        return (
+            "A LimitRange gives this limit to every container in the namespace that has none, "
+            "so this container cannot be without one."
+        )
     if is_preset_key(key):
         return f"To have no limit, set `{format_field_path(key)}` to `none` in {file}."
     if key:
@@ -95,5 +106,5 @@ def _report_overridden_value(value: OverriddenValue) -> Problem:
         f"No pod gets {setting}, because {place} is applied later and {action}.",
         heading="No pod gets these values, because another file or patch is applied later.",
         entry_text=f"{setting}, but {place} {action}",
-        help=f"Make the edit in {winner.file}, or change the order in which the two are applied.",
+        help=f"Make the edit at {place} instead, or delete the value there.",
     )

@@ -20,7 +20,6 @@ def check_dropping_patch(use: PatchUse) -> Iterator[Problem]:
     if use.dropped.replaces_resources:  # A change is then judged by its effect on the pod.
         yield Problem(use.ref, message, help=advice, severity=Severity.NOTE)
         return
-    # A patch that writes settings of its own may be meant to state all of them.
-    kind = LossKind.DISPLACED if use.patch.settings else LossKind.DROPPED
+    kind = LossKind.REPLACED if use.patch.settings else LossKind.DROPPED
     lost = LostValues(kind, frozenset(use.settings))
     yield BuiltinProblem(use.ref, message, help=advice, lost=lost)

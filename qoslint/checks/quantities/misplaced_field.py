@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import TypeGuard
 
 from qoslint.analysis.declared_objects import DeclaredObject
@@ -48,17 +49,25 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
             edits=_build_edits(obj, fields),
             lost=_collect_lost_values(declared, fields),
         )
-    repeated = [declared.repeated_key] if declared.repeated_key else find_duplicate_fields(obj)
-    for path, lost in repeated:
-        settings = sorted(f"{format_field_path(key[-2:])} {value}" for key, value in lost.values)
-        place = f" in {_describe_mapping(path[:-1])}" if len(path) > 1 else ""
-        discarded = join_truncated(settings)
-        yield BuiltinProblem(
-            obj.field_ref(path),
-            f"`{path[-1]}` is set twice{place}, so {OBJECT} does not get {discarded}.",
-            help="Merge the two entries, or remove one.",
-            lost=lost,
-        )
+    if repeated := declared.repeated_key:
+        lost = LostValues(LossKind.REPEATED_KEY, frozenset(repeated.discarded))
+        problem = _report_repeated_key(obj, repeated.path, lost)
+        # One line of a template can give each release other values.
+        yield replace(problem, group_key=f"{repeated.location} {repeated.path}")
+    elif not declared.is_values:
+        for path, lost in find_duplicate_fields(obj):
+            yield _report_repeated_key(obj, path, lost)
+
+
+def _report_repeated_key(obj: KubeObject, path: FieldPath, lost: LostValues) -> BuiltinProblem:
+    settings = sorted(f"{format_field_path(key[-2:])} {value}" for key, value in lost.values)
+    place = f" in {_describe_mapping(path[:-1])}" if len(path) > 1 else ""
+    return BuiltinProblem(
+        obj.field_ref(path),
+        f"`{path[-1]}` is set twice{place}, so {OBJECT} does not get {join_truncated(settings)}.",
+        help="Merge the two entries, or remove one.",
+        lost=lost,
+    )
 
 
 def _collect_lost_values(declared: DeclaredObject, fields: list[MisplacedField]) -> LostValues:

@@ -96,6 +96,17 @@ class PatchAuditor:
                         key, value = item.setting
                         yield OverriddenValue(status, key, value, location, item.value, winner)
 
+    def find_overriding_patch(
+        self, status: TargetStatus, key: FieldPath, value: str, location: Location
+    ) -> OverriddenValue | None:
+        """Return how a patch of a chart's output overrides a Helm value that the output lacks."""
+        for patch in reversed(status.patches):
+            for field, winning_value in patch.settings:
+                if patch.selects and key[-len(field) :] == field:
+                    winner = self._locate(status, patch, "patch")
+                    return OverriddenValue(status, key, value, location, winning_value, winner)
+        return None
+
     def _is_always_overridden(self, setting: OverriddenSetting) -> bool:
         """Return whether no other build that reads the file of a patch gets the setting."""
         for status in self._targets:

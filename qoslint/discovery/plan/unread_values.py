@@ -122,8 +122,9 @@ class UnreadValueSearch:
             readers[origin.identity].append(reader)
         for (release, setting, item), origin in zip(unread, origins, strict=True):
             is_read = any(self._can_excuse(other, release) for other in readers[origin.identity])
-            if _is_editable(origin.location) and not is_read:
-                results.append(self._build_value(release, item, setting, origin))
+            if _is_editable(origin.location):
+                value = self._build_value(release, item, setting, origin)
+                results.append(replace(value, is_read_elsewhere=is_read))
         return results
 
     def _can_excuse(self, reader: _Release | None, release: _Release) -> bool:
@@ -172,6 +173,23 @@ class UnreadValueSearch:
                     winning_value=None if winner.value is None else str(winner.value),
                     winning_location=winning.location,
                 )
+
+    def iter_patched(
+        self, is_edited: Callable[[str], bool]
+    ) -> Iterator[tuple[TargetStatus, Setting, Location]]:
+        """Yield the settings in edited files that the output of a patched release lacks."""
+        patched = [status for status in self._discovery.plan.targets if status.patches]
+        for release in self._list_releases(patched):
+            output = self._outputs[release.status.name, release.status.route]
+            settings = {item.key: item for item in self._list_settings(release, ValueUse())}
+            for setting in settings.values():
+                if not self._may_be_edited(release, setting, is_edited):
+                    continue
+                if not any(str(setting.value) in item.text for item in output):
+                    [origin] = self._trace([(release, setting)])
+                    # Another release that reads the same file may get the value.
+                    if len(self._list_releases(self._list_readers([origin.location.file]))) == 1:
+                        yield release.status, setting, origin.location
 
     def _may_be_edited(
         self, release: _Release, setting: Setting, is_edited: Callable[[str], bool]

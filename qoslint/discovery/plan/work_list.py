@@ -567,7 +567,11 @@ class WorkList:
         """Return the settings in edited files that a later values file or patch overrides."""
         search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
         auditor = PatchAuditor(self._runner, discovery.plan.targets, self._complete_statuses)
-        return [*search.iter_overridden(is_edited), *auditor.iter_overridden(is_edited)]
+        found = [*search.iter_overridden(is_edited), *auditor.iter_overridden(is_edited)]
+        for status, (key, value, *_), location in search.iter_patched(is_edited):
+            if overridden := auditor.find_overriding_patch(status, key, str(value), location):
+                found.append(overridden)
+        return found
 
     def render_trial(self, target: RenderTarget) -> list[Document]:
         """Return the documents of a changed target, or none if it does not render."""

@@ -97,7 +97,9 @@ TIERS = CHART | {
 BASE = {"base/kustomization.yaml": "resources: [web.yaml]\n", "base/web.yaml": POD}
 PATCH = POD.replace("256Mi", "2Gi")
 KUSTOMIZE = BASE | overlay("path: size.yaml", size=PATCH)
-INDEXED = BASE | overlay(json_patch("0/resources/limits/memory", "128Mi"))
+SMALLER = json_patch("0/resources/limits/memory", "128Mi")
+INDEXED = BASE | overlay(SMALLER)
+ANCHORS = "big: &big {limits: {memory: 2Gi}}\nsmall: &small {limits: {memory: 1Gi}}\nresources: "
 SIDECAR_FIRST = {"base/web.yaml": POD.replace("  containers:\n", f"  containers:\n{PROXY}")}
 UPGRADE = {
     "web/Chart.yaml": "{apiVersion: v2, name: web, version: 2.0.0}",
@@ -184,6 +186,28 @@ ACCIDENTS = {
         flux_release({"host": "${HOST}", "app": builders.size("1Gi")}),
         "QOS711",
     ),
+    "upgrade that ignores a parameter": (
+        CHART | deploy(parameters=[{"name": "resources.limits.memory", "value": "2Gi"}]),
+        UPGRADE,
+        "QOS711",
+    ),
+    "upgrade that ignores a shared value": (
+        HELM
+        | {name.replace("web/", "api/"): text.replace("web", "api") for name, text in CHART.items()}
+        | {"b.yaml": builders.application("b", "api", helm={"valueFiles": ["/web/prod.yaml"]})},
+        UPGRADE,
+        "QOS011",
+    ),
+    "one mistake repaired, and the same made elsewhere": (
+        {"a.yaml": MISSPELLED, "b.yaml": POD.replace("web", "api")},
+        {"a.yaml": POD, "b.yaml": MISSPELLED.replace("web", "api")},
+        "QOS710",
+    ),
+    "another container gets it, and the line gets a comment": (
+        INDEXED,
+        SIDECAR_FIRST | {name: f"{text[:-1]} # a\n" for name, text in overlay(SMALLER).items()},
+        "QOS011",
+    ),
     "another container gets it": (INDEXED, SIDECAR_FIRST, "QOS011"),
     "patch without a setting drops it": (
         BASE | overlay(json_patch("0/image", "web:2")),
@@ -236,6 +260,10 @@ DELIBERATE = {
             "web/values.yaml": "resourcesPreset: small\n",
         },
         deploy(values="resourcesPreset: small"),
+    ),
+    "other anchor": (
+        HELM | {"web/prod.yaml": f"{ANCHORS}*big"},
+        {"web/prod.yaml": f"{ANCHORS}*small"},
     ),
     "other values file": (HELM | {"web/small.yaml": SMALL}, deploy("small.yaml")),
     "move to another layer": (HELM, deploy("prod.yaml", values=SIZED) | {"web/prod.yaml": "{}"}),
@@ -296,7 +324,7 @@ def test_the_error_names_the_edit_the_setting_and_what_the_container_gets(check)
 
     assert finding["edit"]["file"] == "web/prod.yaml"
     assert "`web.resources` has no effect" in finding["message"]
-    assert "the memory limit 256Mi (it was 2Gi)" in finding["message"]
+    assert "a memory limit of 256Mi (it was 2Gi)" in finding["message"]
 
 
 def test_an_old_finding_follows_its_values_file(history):
@@ -352,6 +380,7 @@ def test_a_full_run_only_warns_and_says_what_follows(history):
 
 
 LATER = json_patch("0/resources/limits/memory", "512Mi")
+POST_RENDERERS = [{"kustomize": {"patches": [json.loads(LATER)]}}]
 OVERRIDES = {
     "values": (
         HELM | deploy("prod.yaml", "all.yaml") | {"web/all.yaml": SMALL},
@@ -362,6 +391,11 @@ OVERRIDES = {
         HELM | deploy("prod.yaml", values=SMALL),
         {"web/prod.yaml": SIZED.replace("2Gi", "4Gi")},
         "app.yaml:",
+    ),
+    "post-renderer": (
+        CHART | flux_release(builders.size("1Gi"), postRenderers=POST_RENDERERS),
+        flux_release(builders.size("4Gi"), postRenderers=POST_RENDERERS),
+        "r.yaml:",
     ),
     "merge patch": (
         BASE | overlay("path: size.yaml", "path: all.yaml", size=PATCH, all=POD),

@@ -125,7 +125,7 @@ def check(history):
 def test_names_the_setting_and_both_amounts(check, before, after, place, amount):
     [(rule, found, message)] = check(before, after)
     assert (rule, found) == ("QOS011", place)
-    assert message.endswith(f"now has the memory limit {amount} (it was 2Gi).")
+    assert message.endswith(f"now has a memory limit of {amount} (it was 2Gi).")
 
 
 def test_a_dead_patch_does_not_hide_a_moved_container(check):

@@ -21,11 +21,16 @@ from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.text import join_truncated
 from qoslint.eviction.population import get_allocatable
 from qoslint.k8s.admission.resource_quotas import quota_matches_pod
-from qoslint.k8s.api.pod import Container
+from qoslint.k8s.api.pod import MEMORY, Container
 from qoslint.k8s.api.quantity import ZERO, Quantity, format_bytes
 
 if TYPE_CHECKING:
     from qoslint.usage.sizing import MeasuredRequest
+
+SMALLER_AMOUNTS_ADVICE = (
+    "A smaller request with an equal limit is enough if it covers the real peak, which "
+    "`qoslint snapshot` measures."
+)
 
 
 class EqualAmounts(NamedTuple):
@@ -74,7 +79,7 @@ def describe_equal_amounts(
                 f"No node is sure to have room for a {name} request of "
                 f"{format_resource_nanos(needed, resource)}, so do not raise the request to the "
                 "limit. Use larger nodes, or measure the peak usage with `qoslint snapshot`, and "
-                "set the request and the limit to one amount above it."
+                "set the request and the limit to the same value above it."
             )
         else:
             sentences.append(f"Raise the {name} request {join_truncated(raised)}.")
@@ -85,10 +90,12 @@ def describe_equal_amounts(
                 sentences.append(
                     f"`qoslint explain` shows whether that fits {join_truncated(bounds)}."
                 )
+            if resource == MEMORY:
+                sentences.append(SMALLER_AMOUNTS_ADVICE)
     if unlimited:
         sentences.append(
             f"Measure the peak {name} usage of {join_truncated(unlimited)} with "
-            "`qoslint snapshot`, and set the request and the limit to one amount above it."
+            "`qoslint snapshot`, and set the request and the limit to the same value above it."
         )
     return " ".join(sentences)
 

@@ -97,7 +97,7 @@ class Protection(NamedTuple):
     exposing: tuple[MemoryBounds, ...]
     """The causes of that excess, the largest first."""
     resize: ResizeAttempt | None
-    """None unless the pod can exceed its request, and has resources that its manifest can set."""
+    """None unless the pod can exceed its request, and has resources that the user can set."""
     peak_resize: ResizeAttempt | None
     """A smaller resize that only covers the peak, if the pod was measured over its request."""
     fixed_containers: tuple[str, ...]
@@ -113,7 +113,7 @@ class _ResourceBlock(NamedTuple):
 
     name: str | None
     path: FieldPath | None
-    """The `resources` field in the authored PodSpec; None if the manifest cannot set it."""
+    """The `resources` field in the authored PodSpec; None if no known field sets it."""
     request: Quantity
     limit: Quantity
 
@@ -281,7 +281,8 @@ def _iter_blocks(subject: _Subject, resource: str) -> Iterator[_ResourceBlock]:
     pod, authored = _raise_minimums(subject.member).worst_case_pod, evaluation.effective.authored
 
     def build(name: str | None, path: FieldPath | None, resources: Resources) -> _ResourceBlock:
-        if path is not None and not evaluated.workload.is_settable((*path, "limits", resource)):
+        limit, workload = (*(path or ()), "limits", resource), evaluated.workload
+        if not (workload.is_settable(limit) or workload.find_sizing(limit)):
             path = None
         requests, limits = resources.requests, resources.limits
         return _ResourceBlock(name, path, requests.get(resource, ZERO), limits.get(resource, ZERO))
@@ -388,7 +389,7 @@ def _explain_exposure(
     if classify_candidate(candidate, subject.signal) is not EvictionGroup.EXPOSED:
         return None
     if fixed:
-        return f"{join_with_and(fixed)} must change too"
+        return f"{join_with_and(fixed)} can still exceed the request"
     has_sidecar = any(item.type is ContainerType.SIDECAR for item in member.pod.init_containers)
     if has_sidecar and not subject.kubelet.features.since(34):
         return "a kubelet before 1.34 does not count the requests of sidecars"

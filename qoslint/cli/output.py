@@ -78,6 +78,8 @@ class Output(NamedTuple):
         groups = coverage.unchecked if coverage else ()
         if verbosity < 0:
             notices = ()
+        elif verbosity == 0:
+            notices = [notice for notice in notices if not notice.is_minor]
         entries = describe_groups_verbosely(groups) if verbosity > 0 else describe_groups(groups)
         lines = [f"qoslint: not checked: {entry}" for entry in entries]
         lines += (f"qoslint: {format_remark(notice)}" for notice in notices)

@@ -384,5 +384,6 @@ def _report_approximate_nodes(clusters: Iterable[ClusterSpec]) -> Iterator[Notic
             memory = format_size_range(str(node.memory_bytes), str(node.max_memory_bytes))
             yield Notice(
                 f"{name} has {memory} of memory; scores use the minimum.",
+                is_minor=True,
                 kind=NoticeKind.ASSUMPTION,
             )

@@ -59,6 +59,8 @@ class FieldRef:
     object: ObjectId
     path: FieldPath
     part: FieldPart = FieldPart.ENTRY
+    sizing_advice: str = dataclasses.field(default="", compare=False)
+    """Internal: for a container that its workload does not size, a sentence on what does."""
 
 
 OBJECT = "\ufdd0"
@@ -410,6 +412,8 @@ class Notice:
     """Whether a check of a change prints it although the base has it too."""
     is_usage_mismatch: bool = False
     """Whether it is about a measurement that matches no workload or container, or several."""
+    is_minor: bool = False
+    """Whether commands other than `check` leave it out unless they are verbose."""
     assumed_remote: tuple[str, str] | None = None
     """The URL that it assumes to be this repository, and its directory, as in `remotes`."""
 

@@ -160,7 +160,8 @@ def _bind_to_objects(
     test_hooks = {workload.object.id for workload in workloads if "test" in workload.tags}
     for rule, subject, problem in problems:
         for affected in subject.affected_objects:
-            bound = _state_assumptions(rule, _bind_problem(problem, affected), affected)
+            bound = _name_sizing_fields(rule, _bind_problem(problem, affected))
+            bound = _state_assumptions(rule, bound, affected)
             if subject.is_from_preset and subject.is_from_preset(bound.ref):
                 bound = replace(BuiltinProblem.from_problem(bound), is_from_preset=True)
             if subject.may_be_unused:
@@ -208,6 +209,15 @@ def _adapt_to_operators(
             if key not in seen:
                 seen.add(key)
                 yield BoundProblem(rule, replace(problem, edits=()), affected, origin)
+
+
+def _name_sizing_fields(rule: Rule, problem: Problem) -> Problem:
+    """Say where to size the containers that the workload's own fields do not reach."""
+    refs = (problem.ref, *(item.ref for item in problem.related if item.needs_same_fix))
+    sentences = dict.fromkeys(ref.sizing_advice for ref in refs if ref.sizing_advice)
+    if not sentences:
+        return problem
+    return replace(problem, help=" ".join((problem.help or rule.describe().help, *sentences)))
 
 
 def _mark_fragment(rule: Rule, problem: Problem) -> Problem:
@@ -287,8 +297,9 @@ def build_violation(bound: BoundProblem, locations: Mapping[FieldRef, Location])
         kept_advice = advice if severity is Severity.ERROR else ""
         advice = f"{location.cause} {kept_advice}".rstrip()
         keys = keys[1:]  # The first is the key of `location`, which is set already.
-    if rule.page.advice == "sizing" and location.remote_file and not (keys or advice):
-        advice = f"{rule.describe().help} No setting for that was found, so patch the output."
+    elif location.remote_file and not keys and _is_sizing_problem(rule, problem):
+        advice = advice or rule.describe().help
+        advice += " No setting for that was found, so patch the output."
     return Violation(
         rule=rule,
         severity=severity,
@@ -314,6 +325,12 @@ def build_violation(bound: BoundProblem, locations: Mapping[FieldRef, Location])
         gaps=frozenset([problem.gap] if problem.gap else []),
         doubts=problem.doubts,
     )
+
+
+def _is_sizing_problem(rule: Rule, problem: Problem) -> bool:
+    """Return whether the advice is to set a request or limit at the problem's field."""
+    is_resources = "resources" in problem.ref.path and RuleTrait.ADMISSION not in rule.page.traits
+    return is_resources or rule.page.advice == "sizing"
 
 
 def _list_values_keys(

@@ -18,7 +18,7 @@ system daemons grow, `api` follows although it is within its request: it is a by
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from itertools import groupby, islice, pairwise
@@ -46,7 +46,7 @@ from qoslint.eviction.usage import (
     PressureRange,
     UsageScenario,
 )
-from qoslint.k8s.api.quantity import NANOS_PER_UNIT
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO
 from qoslint.k8s.eviction.ranking import exceeds_request, get_rank_key_function, rank_for_eviction
 from qoslint.k8s.kubelet.thresholds import Signal
 
@@ -219,6 +219,8 @@ class RankingRow(NamedTuple):
     position: int
     """The 1-based rank in the scenario; tied pods share the lowest one."""
     tie: bool
+    fills_node: bool
+    """Whether only the size of the node bounds its usage. Such pods tie within a priority."""
     usage: int
     exceeds_request: bool
     overage_nanos: int
@@ -265,8 +267,14 @@ def build_ranking(
     signal: Signal,
     pressure_range: PressureRange,
     scenario: UsageScenario,
+    filling: Collection[int] = (),
 ) -> Ranking:
-    """Rank the pods in `scenario`, and compute bounds that are independent of it."""
+    """Rank the pods in `scenario`, and compute bounds that are independent of it.
+
+    `filling` are the pods to which the scenario gives the whole node. They cannot all have it, so
+    subtracting their requests would only sort them by smallest request. In a real node, whichever
+    grows most goes first, so those of one priority tie.
+    """
     curves = build_key_curves(candidates, signal)
     among_all = _compute_extents(curves, range(len(candidates)), pressure_range)
     evictable = [index for index, candidate in enumerate(candidates) if not candidate.critical]
@@ -276,6 +284,8 @@ def build_ranking(
 
     usages = scenario.resolve_usages(candidates)
     inputs = [candidate.with_usage(usages[index]) for index, candidate in enumerate(candidates)]
+    for index in filling:
+        inputs[index] = inputs[index]._replace(request=ZERO)
     rows: list[RankingRow] = []
     for tied in rank_for_eviction(inputs, signal):
         position = len(rows) + 1
@@ -289,6 +299,7 @@ def build_ranking(
                 pod=index,
                 position=position,
                 tie=len(tied) > 1,
+                fills_node=index in filling,
                 usage=usages[index],
                 exceeds_request=exceeds_request(signal, inputs[index].usage, request_nanos),
                 overage_nanos=usages[index] * NANOS_PER_UNIT - request_nanos,

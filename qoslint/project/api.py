@@ -34,6 +34,7 @@ from qoslint.config.overrides import (
 )
 from qoslint.core.errors import UsageError, require_known
 from qoslint.core.findings import Coverage, Notice, Remark, select_gaps, select_notices
+from qoslint.core.text import join_with_or
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.check import CheckResult, check_state
 from qoslint.project.fetching import FetchMode, FetchResult
@@ -222,17 +223,13 @@ class Project:
         from qoslint.reports.rank.document import build_rank_document
 
         selected = self._select_clusters(cluster)
-        detailed = tuple(workload for name in pods for workload, _ in find_workload(name, selected))
         clusters = [include_context(item) for item in selected]
+        listed = list(map(self._list_pods, selected, clusters))
+        detailed = tuple(workload for name in pods for workload, _ in find_workload(name, listed))
         query, notices = _build_query(clusters, signal, scenario, self._load_usage(clusters))
         rankings = rank_nodes(self._add_generic_nodes(clusters), query._replace(named=detailed))
-        own = {workload for item in selected for workload in item.workloads}
-
-        def is_listed(item: EvaluatedWorkload) -> bool:
-            # A variant also lists the pods of the targets without a variant.
-            return item in own or self.state.selector.has_document(item.workload.object.document)
-
-        document = build_rank_document(rankings, scenario, is_listed, detailed)
+        shown = {workload for item in listed for workload in item.workloads}
+        document = build_rank_document(rankings, scenario, shown.__contains__, detailed)
         return self._build_result(document, notices)
 
     def explain(
@@ -248,21 +245,25 @@ class Project:
         """Derive the QoS class and priority of a workload, such as `shop/web` or `deploy/web`.
 
         `what_if` holds assignments such as `limits.cpu=2`. The result has the eviction group, and
-        in a cluster with one node profile the rank; for `signal` and `scenario`, see `rank`.
+        in a cluster with node profiles the rank; for `signal` and `scenario`, see `rank`.
         """
         from qoslint.cluster.admission.what_if import parse_what_if
         from qoslint.reports.explain.document import build_explain_document
 
         assignments = tuple(map(parse_what_if, what_if))
-        selected = self._select_clusters(cluster, namespace)
-        found = find_in_environments(workload, selected, namespace)
-        whole = {owner: include_context(owner) for _, owner in found}
+        selected = self._select_clusters(cluster)
+        whole = {item: include_context(item) for item in selected if cluster is not None}
+        listed = {self._list_pods(item, whole.get(item, item)): item for item in selected}
+        _require_namespace(namespace, listed)
+        found = [
+            (match, listed[item])
+            for match, item in find_in_environments(workload, listed, namespace)
+        ]
+        whole = {owner: whole.get(owner) or include_context(owner) for _, owner in found}
         clusters = [whole.get(item, item) for item in selected]
         matches = tuple((match, whole[owner]) for match, owner in found)
         if self.config.has_node_option:
             matches = self._keep_matches_on_node(matches, workload)
-        if scenario != "peak" and not any(len(owner.kubelets) == 1 for _, owner in matches):
-            raise UsageError("--scenario requires --node")
         query, notices = _build_query(clusters, signal, scenario, self._load_usage(whole.values()))
         targets = self.state.discovery.plan.targets
         document = build_explain_document(
@@ -362,20 +363,29 @@ class Project:
         """Return the named cluster, or all, after checking that `namespace` exists there."""
         require_known("cluster", name, self.state.cluster_names)
         clusters = [item for item in self.state.clusters if name in (None, item.cluster.name)]
-        if namespace is not None:
-            known = {entry.name for item in clusters for entry in iter_namespaces(item)}
-            require_known("namespace", namespace, known)
+        _require_namespace(namespace, clusters)
         return clusters
+
+    def _list_pods(self, selected: EvaluatedCluster, whole: EvaluatedCluster) -> EvaluatedCluster:
+        """Return the cluster with the workloads that `rank` lists, and `explain` can find.
+
+        A variant also has the selected pods of the targets without a variant.
+        """
+        own, has_document = set(selected.workloads), self.state.selector.has_document
+        workloads = [
+            item
+            for item in whole.workloads
+            if item in own or has_document(item.workload.object.document)
+        ]
+        return replace(selected, workloads=tuple(workloads))
 
     def _keep_matches_on_node(self, matches: _Matches, workload: str) -> _Matches:
         """Return the matches in the clusters that have the profile that --node names."""
         names = {kubelet.node.name for item in self.state.clusters for kubelet in item.kubelets}
-        if len(names) != 1:
-            raise UsageError("an eviction rank requires exactly one --node")
         on_node = tuple((match, owner) for match, owner in matches if owner.kubelets)
         if not on_node:
-            name = names.pop()
-            raise UsageError(f"no cluster that runs {workload!r} has the node profile {name!r}")
+            profiles = join_with_or(map(repr, sorted(names))) or "that --node names"
+            raise UsageError(f"no cluster that runs {workload!r} has the node profile {profiles}")
         return on_node
 
     def _add_generic_nodes(
@@ -411,6 +421,12 @@ class Project:
     ) -> Result[_Document]:
         coverage = self.state.build_coverage((*self.state.gaps, *select_gaps(remarks)))
         return Result(document, coverage, (*self.state.notices, *select_notices(remarks)))
+
+
+def _require_namespace(name: str | None, clusters: Iterable[EvaluatedCluster]) -> None:
+    if name is not None:
+        known = {entry.name for item in clusters for entry in iter_namespaces(item)}
+        require_known("namespace", name, known)
 
 
 def _parse_scenario(scenario: str) -> str | None:

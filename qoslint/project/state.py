@@ -123,7 +123,7 @@ class ProjectState:
         if config.file and config.file.document:  # It can have inline node profiles.
             documents.append(config.file.document)
         documents += (*discovery.documents, *discovery.values, *discovery.invalid)
-        documents += self.chart_defaults
+        documents += (*discovery.releases, *self.chart_defaults)
         documents += (target.document for target in discovery.plan.targets)
         return {(item.source.id, item.number): item for item in documents}
 

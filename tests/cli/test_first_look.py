@@ -79,11 +79,11 @@ def test_advice_for_guaranteed_is_hidden_if_it_needs_a_new_limit(qoslint, reposi
     repository.write(
         {"a.yaml": DEPLOYMENT % ("a", REQUESTS), "b.yaml": DEPLOYMENT % ("b", limited)}
     )
-    assert "For Guaranteed" not in qoslint("explain", "a").stdout
-    assert "limits.cpu=<value>" in qoslint("explain", "a", "-v").stdout
-    assert "For Guaranteed" in qoslint("explain", "b").stdout
+    assert "To make it Guaranteed" not in qoslint("explain", "a").stdout
+    assert "limits.cpu: <value>" in qoslint("explain", "a", "-v").stdout
+    assert "To make it Guaranteed" in qoslint("explain", "b").stdout
     repository.write({".qoslint.yaml": "expect: [{pods: {name: a}, qos: Guaranteed}]"})
-    assert "For Guaranteed" in qoslint("explain", "a").stdout
+    assert "To make it Guaranteed" in qoslint("explain", "a").stdout
 
 
 def test_clusters_lists_directories_of_plain_manifests(qoslint, repository):
@@ -169,11 +169,9 @@ def test_explain_names_the_key_of_a_custom_resource_once(qoslint, repository):
         }
     )
     verbose = qoslint("explain", "ceph:mgr", "-v").stdout
-    assert "(init) and mgr: spec.resources.mgr: {requests: {cpu: <value>," in " ".join(
-        verbose.split()
-    )
-    assert "it needs a priority above 0" in verbose
-    assert "spec.priorityClassNames.mgr=<name>" in verbose
+    assert verbose.count("spec.resources.mgr.requests.cpu: <value>") == 1
+    assert "a value above 0" in verbose
+    assert "spec.priorityClassNames.mgr: <name>" in verbose
 
 
 @pytest.mark.slow
@@ -192,5 +190,5 @@ def test_explain_says_that_a_base_is_shared(qoslint, repository, path):
     assert "shared" not in result.stdout
     repository.write({"overlays/prod/kustomization.yaml": overlay % "prod"})
     output = qoslint("explain", "stage/web", path).stdout
-    assert "note: base/web.yaml is shared with overlays/prod.\n" in output
+    assert "An edit of base/web.yaml also changes overlays/prod.\n" in output
     assert qoslint("explain", "stage/web", path).stdout == output  # with a stored plan

@@ -173,10 +173,11 @@ def chart_with_preset(repository):
 
 
 def test_helm_value_from_explain_makes_the_pod_guaranteed(chart_with_preset, qoslint):
-    pattern = r"For Guaranteed, set:\n.* Helm value (\S+): (.*}) \("
-    [(key, value)] = re.findall(pattern, qoslint("explain", "web").stdout)
-    assert key == "db.resources"
-    chart_with_preset.write({"charts/web/values.yaml": f"db: {{resources: {value}}}"})
+    advice = qoslint("explain", "web").stdout.partition("To make it Guaranteed")[2]
+    resources = {"requests": {}, "limits": {}}
+    for section, name, value in re.findall(r"db\.resources\.(\w+)\.(\w+): (\S+)", advice):
+        resources[section][name] = value
+    chart_with_preset.write({"charts/web/values.yaml": f"db: {{resources: {resources}}}"})
     assert "1 pod: 1 Guaranteed" in qoslint("pods").stdout
 
 

@@ -169,10 +169,15 @@ def protect_database(clone, shell):
 
     explanation = shell(f"qoslint explain {database}")
     assert "limits.cpu" not in explanation
-    edits = re.findall(r"Helm value (\w+)\.resources: (\{.*\})\s+\((\S+)\)", explanation)
-    assert [key for key, _, _ in edits] == ["postgres", "exporter"]
-    for key, resources, file in edits:
-        append(clone.directory / file, f"{key}: {{resources: {resources}}}")
+    edits = {}
+    pattern = r"(\w+)\.resources\.(\w+)\.([\w-]+): (\S+)"
+    for key, section, resource, value in re.findall(pattern, explanation):
+        edits.setdefault(key, {}).setdefault(section, {})[resource] = value
+    assert list(edits) == ["postgres", "exporter"]
+    assert set(re.findall(r"\S+\.yaml", explanation)) == {"chart/values-prod.yaml"}
+    for key, resources in edits.items():
+        amounts = str(resources).replace("'", "")
+        append(values, f"{key}: {{resources: {amounts}}}")
     expectation = find(r"echo '(expect: .*)'", PROTECT)
     append(config, expectation.replace("postgres", "books-postgres"))
     assert "No findings" in shell("qoslint check")

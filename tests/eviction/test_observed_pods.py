@@ -107,7 +107,7 @@ def test_kubectl_top_also_tells_the_replicas_of_the_only_node_apart(load):
 
 @pytest.mark.parametrize(
     ("nodes", "order"),
-    [(ONLY_NODE, ["web!", "db #3!", "db-1", "db-0"]), (ONE_OF_MANY, ["db-1", "db-0"])],
+    [(ONLY_NODE, ["db #3!", "web!", "db-1", "db-0"]), (ONE_OF_MANY, ["db-1", "db-0"])],
 )
 def test_missing_pods_are_not_running_only_if_they_belong_on_the_node(load, nodes, order):
     project = load([DB, WEB, JOB], format_summary({"db-0": 40, "db-1": 600}), nodes)

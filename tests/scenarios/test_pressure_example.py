@@ -222,11 +222,12 @@ def test_one_expectation_is_violated_and_one_satisfied(simulate_text):
     assert findings["QOS401"]["message"] == (
         "Deployment ingress/ingress-nginx at 513Mi (request 256Mi, priority 1000) is evicted "
         "before Deployment batch/batch-import at 2Gi (request 2Gi, priority -100) on node "
-        "worker: it exceeds its request and the other does not. (Expected by expect[0] of "
-        ".qoslint.yaml.)"
+        "worker: it exceeds its request and the other does not. The expectation is expect[0] of "
+        ".qoslint.yaml."
     )
     assert findings["QOS401"]["help"] == (
-        "Raise its requests to its limits. Set a missing limit well above the measured peak. "
+        "Raise its requests to its limits, or set both to the same value above the real peak, "
+        "which `qoslint snapshot` measures. "
         "Other usage in this example: DaemonSet "
         "monitoring/metrics-agent, Deployment shop/api and StatefulSet shop/redis-cache at their "
         "requests; daemons at 512Mi (from the profile). Evicting DaemonSet "
@@ -272,7 +273,7 @@ def test_assumed_placement_is_mentioned_first(simulate_text):
     config.write_text(config.read_text("utf-8").replace("count: 1", "count: 2"), "utf-8")
     text = " ".join(simulate_text("--daemons", "512Mi").split())
     before, _ = text.split("Assumptions")
-    assert "Assumes that one pod of each eligible workload shares the node" in before
+    assert "This assumes one pod of each workload that can run on the node" in before
 
 
 def test_rank_fits_a_small_terminal():
@@ -280,7 +281,7 @@ def test_rank_fits_a_small_terminal():
     lines = render_rankings(document, Style(width=80, is_terminal=True)).splitlines()
     assert lines[1:4] == [
         "#  WORKLOAD                  QOS         PRIO  REQUEST  LIMIT     NOTE",
-        "Can exceed the request, evicted first: 4 pods, 1 with no request",
+        "Can exceed their request, so evicted first: 4 pods, 1 with no request",
         "1  batch/batch-import        Burstable   -100  2Gi      no limit",
     ]
     assert len(lines) <= 20

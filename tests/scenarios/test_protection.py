@@ -137,7 +137,7 @@ def test_a_small_minimum_is_not_advised_as_the_limit(qoslint, repository, writte
         {"db.yaml": deployment("db", memory(written)), "vpa.yaml": autoscaler("db", "16Mi")}
     )
     advice = qoslint("explain", "db").stdout.partition("To protect it")[2]
-    assert "limits.memory=<value>" in advice
+    assert "limits.memory: <value>" in advice
 
 
 @pytest.mark.parametrize("written", ["512Mi", "2Gi"])
@@ -149,12 +149,12 @@ def test_only_the_minimum_of_an_autoscaler_protects(qoslint, repository, written
             "vpa.yaml": autoscaler("db", "1Gi"),
         }
     )
-    assert "To protect it, set:\n  - minAllowed.memory to 2Gi" in qoslint("explain", "db").stdout
+    assert "vpa.yaml:8  Set minAllowed.memory to 2Gi" in qoslint("explain", "db").stdout
     assert "1Gi (VPA)" in qoslint("rank").stdout
-    assert "Can exceed the request" in qoslint("rank").stdout
+    assert "Can exceed their request" in qoslint("rank").stdout
     assert ("QOS401", "error") in list_findings(qoslint("check", "-ojson"))
     repository.write({"vpa.yaml": autoscaler("db", "2Gi")})
-    assert "Cannot exceed the request" in qoslint("rank").stdout
+    assert "Cannot exceed their request" in qoslint("rank").stdout
     assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == []
 
 
@@ -190,9 +190,9 @@ def test_two_single_nodes(qoslint, repository):
     assert qoslint("rank").stdout.count("shop/db") == 2
     (ranking,) = json.loads(qoslint("rank", "--node=a", "-ojson").stdout)["rankings"]
     assert ranking["population"]["kind"] == "possible"
-    assert "Eviction rank on a:" in qoslint("explain", "db").stdout
+    assert "on node profile a," in qoslint("explain", "db").stdout
     repository.write({"db.yaml": protected_workload(spec="nodeSelector: {pool: b}")})
-    assert "Eviction rank on b:" in qoslint("explain", "db").stdout
+    assert "on node profile b," in qoslint("explain", "db").stdout
 
 
 def test_simulation_selects_pods_unless_they_are_stated(qoslint, repository):
@@ -301,7 +301,7 @@ def test_advice_says_that_a_larger_daemon_set_displaces_a_pod(qoslint, repositor
     pods = deployment("agent", resources, kind="DaemonSet") + deployment("db", memory(5000))
     repository.write({".qoslint.yaml": NODE, "pods.yaml": pods})
 
-    for_protection, for_guaranteed = qoslint("explain", "agent").stdout.split("For Guaranteed")
+    for_protection, for_guaranteed = qoslint("explain", "agent").stdout.split("To make it")
 
     obstacle = "But Deployment shop/db, with 5000Mi of memory, would not fit on node a."
     assert obstacle in for_protection
@@ -326,7 +326,9 @@ def test_a_request_cut_beside_an_exporter_warns_at_the_cut(history):
     (finding,) = check_change(history, {"db.yaml": before}, {"db.yaml": after})
     assert (finding["rule"], finding["at"]["line"]) == ("QOS002", 16)
     assert "exporter" not in finding["message"]
-    assert finding["help"] == "Raise the memory request of container 'app' to its limit 2Gi."
+    assert finding["help"].startswith(
+        "Raise the memory request of container 'app' to its limit 2Gi."
+    )
 
 
 def test_the_summary_of_a_cut_beside_an_exporter_does_not_call_the_pod_protected(history):
@@ -387,13 +389,9 @@ def test_explain_names_the_excess_and_its_cause(qoslint, repository):
     repository.write(
         {"db.yaml": deployment("db", memory(2048, 2048)) + EXPORTER % memory(128, 192)}
     )
-    _, _, *lines = qoslint("explain", "db").stdout.splitlines()
-    assert lines[:4] == [
-        "Eviction: exposed. It can exceed its memory request by 64Mi, and then go first.",
-        "Cause: exporter (by 64Mi).",
-        "To protect it, set:",
-        "  - exporter: requests.memory=192Mi (db.yaml:17)",
-    ]
+    text = qoslint("explain", "db").stdout
+    assert "Exposed. The container exporter can use 64Mi more memory than it requests." in text
+    assert "of exporter to its limit:\n  db.yaml:17  resources.requests.memory: 192Mi\n" in text
 
 
 @pytest.mark.parametrize(
@@ -447,7 +445,7 @@ def test_a_hook_counts_only_if_it_is_named_or_running(qoslint, repository, key):
     for command in (["rank", "--usage=top.txt"], ["rank", "--pod=migrate"]):
         assert "1  shop/migrate" in qoslint(*command).stdout
     assert "Simulated 2 pods" in qoslint("simulate", "--ramp=migrate=1Gi").stdout
-    assert "Eviction rank on a: 1 of 2" in qoslint("explain", "migrate").stdout
+    assert "1 of 2 on node profile a" in qoslint("explain", "migrate").stdout
     repository.write({".qoslint.yaml": "expect: [{pods: {name: migrate}, protected: true}]"})
     assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == [("QOS401", "error")]
 
@@ -459,10 +457,10 @@ def test_a_cut_table_keeps_services_and_exposed_stateful_pods(qoslint, repositor
     repository.write({"all.yaml": services + database})
     lines = qoslint("rank").stdout.splitlines()
     rows = [line.split() for line in lines if "shop/" in line]
-    jobs, webs = [f"job{n:02}" for n in range(9)], [f"web{n:02}" for n in range(10)]
+    jobs, webs = [f"job{n:02}" for n in range(12)], [f"web{n:02}" for n in range(7)]
     assert [row[1].removeprefix("shop/") for row in rows] == [*jobs, *webs, "db"]
     assert (rows[-1][0], rows[-1][-1]) == ("28", "stateful")
-    assert lines[-3] == "Not shown: 8 exposed."
+    assert lines[-4] == "Not shown: 8 exposed."
     assert len(json.loads(qoslint("rank", "-ojson").stdout)["rankings"][0]["rows"]) == 28
 
 

@@ -18,7 +18,7 @@ from qoslint.cluster.assembly.expectations import (
     InvalidExpectation,
 )
 from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem, RelatedField, Severity
-from qoslint.eviction.exposure import list_exposing_bounds
+from qoslint.eviction.exposure import MemoryBounds, list_exposing_bounds
 from qoslint.k8s.api.pod import MEMORY, FieldPath
 
 
@@ -31,6 +31,8 @@ class Violated(NamedTuple):
     """The fix, and the conditions needed to reproduce the counterexample."""
     path: FieldPath = ()
     """The setting of the effective pod that violates it, if one does."""
+    others: tuple[RelatedField, ...] = ()
+    """Further settings that need the same fix."""
 
 
 class Undetermined(NamedTuple):
@@ -74,9 +76,10 @@ def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Proble
     """Yield a problem for each violated expectation and a note for each uncertain one."""
     for evaluated, expectation, outcome in results:
         match outcome:
-            case Violated(reason, fix, path):
+            case Violated(reason, fix, path, others):
                 problem = build_expectation_problem(evaluated, expectation, reason)
-                yield point_at_setting(replace(problem, help=fix), evaluated, expectation, path)
+                problem = replace(problem, help=fix, related=others)
+                yield point_at_setting(problem, evaluated, expectation, path)
             case Caveat(reason, fix):
                 problem = build_expectation_problem(evaluated, expectation, reason)
                 yield replace(problem, severity=Severity.NOTE, help=fix)
@@ -89,24 +92,34 @@ def report_expectations(results: Iterable[ExpectationResult]) -> Iterator[Proble
 
 def find_exposed_request(evaluated: EvaluatedWorkload) -> FieldPath:
     """Return the path of the memory request that can be exceeded the most, or () if none can."""
+    return next(iter(map_exposed_requests(evaluated)), ())
+
+
+def map_exposed_requests(evaluated: EvaluatedWorkload) -> dict[FieldPath, MemoryBounds]:
+    """Return the memory requests that can be exceeded by their paths, the largest excess first."""
     effective = evaluated.effective
-    exposing = list_exposing_bounds(effective.pod, effective.features) if effective else []
-    if effective is None or not exposing:
-        return ()
+    if effective is None:
+        return {}
     paths = {container.name: path for path, container in effective.pod.containers_with_paths()}
-    return (*paths.get(exposing[0].name or "", ()), "resources", "requests", MEMORY)
+    return {
+        (*paths.get(bounds.name or "", ()), "resources", "requests", MEMORY): bounds
+        for bounds in list_exposing_bounds(effective.pod, effective.features)
+    }
 
 
 def point_at_setting(
     problem: Problem, evaluated: EvaluatedWorkload, expectation: Expectation, path: FieldPath
 ) -> Problem:
     """Move a violated expectation to the offending field of the pod, if the user can set one."""
-    if not path or not evaluated.workload.is_settable(path):
+    ref, workload = evaluated.quantity_ref(path), evaluated.workload
+    if not path or not (workload.is_settable(path) or ref.sizing_advice):
         return problem
     related = problem.related
     if expectation.ref:
         related += (RelatedField(expectation.ref, "the expectation"),)
-    return replace(problem, ref=evaluated.quantity_ref(path), related=related)
+    # The field may be in another object, which a PATH need not select.
+    contributors = (workload.object.id,) if ref.sizing_advice else ()
+    return replace(problem, ref=ref, related=related, contributors=contributors)
 
 
 def build_expectation_problem(
@@ -119,7 +132,7 @@ def build_expectation_problem(
 
 def describe_origin(expectation: Expectation) -> str:
     """Return a message suffix with the origin of an expectation; empty for an annotation."""
-    return "" if expectation.ref else f" (Expected by {expectation.origin}.)"
+    return "" if expectation.ref else f" The expectation is {expectation.origin}."
 
 
 def get_expectation_ref(evaluated: EvaluatedWorkload, expectation: Expectation) -> FieldRef:

@@ -239,7 +239,10 @@ def _suggest_fix(violation: OrderViolation) -> str:
     if other.critical:
         return f"Exclude {member.evaluated.label} from the expectation."
     if candidate.priority > other.priority:
-        return "Raise its requests to its limits. Set a missing limit well above the measured peak."
+        return (
+            "Raise its requests to its limits, or set both to the same value above the real peak, "
+            "which `qoslint snapshot` measures."
+        )
     return f"Raise its priority above {other.priority} and keep it within its requests."
 
 

@@ -42,6 +42,7 @@ from qoslint.analysis.expectations.evaluation import (
     Undetermined,
     Violated,
     find_exposed_request,
+    map_exposed_requests,
 )
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import explain_unknown_rank
@@ -49,11 +50,12 @@ from qoslint.cluster.admission.vertical_scaling import (
     describe_needed_minimum,
     list_exposing_requests,
 )
+from qoslint.cluster.admission.wording import describe_container
 from qoslint.cluster.assembly.expectations import ExpectProtected
 from qoslint.cluster.nodes.kubelet import Kubelet
-from qoslint.core.findings import OBJECT
+from qoslint.core.findings import OBJECT, RelatedField
 from qoslint.core.text import join_truncated, join_with_and
-from qoslint.eviction.exposure import list_exposing_bounds
+from qoslint.eviction.exposure import MemoryBounds, list_exposing_bounds
 from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.eviction.population import NodePod, get_allocatable
 from qoslint.eviction.usage import EvictionCandidate, PressureRange, compute_max_memory
@@ -203,16 +205,34 @@ def _find_own_excess(member: NodePod, features: Features) -> Violated | None:
     pod = member.worst_case_pod
     if compute_eviction_group(pod, features) is not EvictionGroup.EXPOSED:
         return None
+    evaluated, exposed = member.evaluated, map_exposed_requests(member.evaluated)
     limit, request = compute_max_memory(pod, features), get_signal_request(pod, _SIGNAL, features)
-    usage = "has no memory limit and" if limit is None else f"can use {_format_memory(limit)} but"
-    verb = "requests"
-    if list_exposing_requests(member.evaluated.scaled):
-        verb = "its autoscaler may request only"
+    if list_exposing_requests(evaluated.scaled):
+        usage = (
+            "has no memory limit, and" if limit is None else f"can use {_format_memory(limit)}, but"
+        )
+        reason = f"it {usage} its autoscaler may request only {request.canonical()}"
+    elif exposed:
+        reason = _describe_bounds(next(iter(exposed.values())))
+    else:
+        reason = f"the kubelet counts a request of only {request.canonical()}"
+    others = [
+        RelatedField(evaluated.quantity_ref(path), _describe_bounds(bounds), needs_same_fix=True)
+        for path, bounds in exposed.items()
+    ]
     return Violated(
-        f"{OBJECT} is not protected from eviction: it {usage} {verb} {request.canonical()}.",
+        f"{OBJECT} is not protected from eviction: {reason}.",
         _describe_protection(member, features),
-        find_exposed_request(member.evaluated),
+        find_exposed_request(evaluated),
+        tuple(others[1:]),
     )
+
+
+def _describe_bounds(bounds: MemoryBounds) -> str:
+    subject = describe_container(bounds.container) if bounds.container else "the pod"
+    if not bounds.limit.nanos:
+        return f"{subject} has no memory limit"
+    return f"{subject} can use {bounds.limit} but requests {bounds.request}"
 
 
 def _describe_protection(member: NodePod, features: Features) -> str:
@@ -247,19 +267,24 @@ def _describe_critical_excess(
     if usages is None:
         return None
     advice = _describe_protection(other, node_pressure.kubelet.features)
-    place = "on" if known_to_share else "if they share"
+    name, request = other.evaluated.label, exceeding.request.canonical()
+    limit = compute_max_memory(other.pod, node_pressure.kubelet.features)
+    excess = "has no memory limit"
+    if limit is not None:
+        excess = f"can use {_format_memory(limit)} but requests {request}"
+    node = node_pressure.kubelet.node.name
+    place = f"node {node}" if known_to_share else f"a node {node} that they share"
     return Caveat(
-        f"Critical {other.evaluated.label} can use {_format_memory(usages.first)} (request "
-        f"{exceeding.request.canonical()}) and get {OBJECT} evicted at "
-        f"{_format_memory(requested)} {place} node {node_pressure.kubelet.node.name}.",
-        f"In {other.evaluated.label}: {advice}{_describe_other_pods(usages)}",
+        f"{OBJECT} could still be evicted from a full node: {name} cannot be evicted, and "
+        f"{excess}.",
+        f"Change {name}. {advice} For example, {OBJECT} is evicted from {place} if it uses "
+        f"{_format_memory(requested)} while {name} uses {_format_memory(usages.first)}"
+        f"{_describe_other_pods(usages)}.",
     )
 
 
 def _describe_other_pods(usages: PairUsages) -> str:
-    if not usages.others:
-        return ""
-    return f" In this example, eviction starts when other pods use {_format_memory(usages.others)}."
+    return f" and other pods use {_format_memory(usages.others)}" if usages.others else ""
 
 
 def _format_memory(usage: int) -> str:

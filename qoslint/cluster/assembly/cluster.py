@@ -52,7 +52,6 @@ from qoslint.cluster.manifests.workloads import Workload, build_operator_workloa
 from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.cluster.mutation.webhooks import Webhooks
 from qoslint.cluster.nodes.profile import NodeProfile
-from qoslint.core.fields import Fields
 from qoslint.core.findings import FieldRef, Notice, NoticeKind, Remark
 from qoslint.core.grouping import group_by
 from qoslint.core.progress import stage
@@ -573,9 +572,11 @@ def _iter_workloads(
     """Yield the workloads, evaluating operator models with the cluster's other objects."""
     search = cache(finder.search)
 
-    def find_objects(owner: KubeObject, kind: str, text: str, any_namespace: bool) -> list[Fields]:
+    def find_objects(
+        owner: KubeObject, kind: str, text: str, any_namespace: bool
+    ) -> list[KubeObject]:
         if kind == "LimitRange" and not any_namespace:  # the same ones that admission applies
-            return [obj.data for obj in cluster.get_object_scope(owner).limit_ranges]
+            return list(cluster.get_object_scope(owner).limit_ranges)
         namespace = cluster.resolve_namespace(owner)
         found = []
         for obj in search(kind, text):
@@ -584,7 +585,7 @@ def _iter_workloads(
                 found.append(obj)
         # Collections of examples reuse names in every file.
         nearby = [obj for obj in found if obj.id.source == owner.id.source]
-        return [obj.data for obj in nearby or found]
+        return nearby or found
 
     for item in items:
         if item.kind is not None and item.kind.roles and item.workloads:

@@ -23,6 +23,7 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import Any, NamedTuple, TypeAlias
 
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.errors import format_suggestion
 from qoslint.core.schema import Json, SchemaProblem
@@ -126,7 +127,7 @@ class Scope:
         self.values: dict[str, Value] = {}
 
 
-ObjectFinder: TypeAlias = Callable[[str, str, bool], list[Json]]
+ObjectFinder: TypeAlias = Callable[[str, str, bool], list[KubeObject]]
 """Finds other objects by kind, by text that they contain, and by whether any namespace counts."""
 
 _ARITHMETIC: Mapping[type, Callable[[float, float], float]] = {
@@ -151,7 +152,12 @@ class Interpreter:
     def __init__(self, find_objects: ObjectFinder) -> None:
         """Create an interpreter that reads other objects through `find_objects`."""
         self._find_objects = find_objects
+        self._found: list[KubeObject] = []
         self._steps = 0
+
+    def get_object(self, value: Value) -> KubeObject | None:
+        """Return the object that a function such as `lookup` has returned as `value`."""
+        return next((obj for obj in reversed(self._found) if obj.data is value.data), None)
 
     def look_up(self, name: str, scope: Scope) -> Value:
         """Return the value of a variable, which is unset if no scope defines it."""
@@ -365,8 +371,11 @@ class Interpreter:
             unit = 10**9 if name in (MEMORY, EPHEMERAL_STORAGE) else 10**6
             total_units = -(-total.nanos // unit)  # rounded up, like `Quantity.Value`
             nanos = total_units // max(int(count.to_number()), 1) * unit
-            nanos = max(nanos, minimums.get(name).to_quantity().nanos)
-            shares[name] = amount._replace(data=str(quantity_from_nanos(nanos, total.format)))
+            share, minimum = (
+                quantity_from_nanos(nanos, total.format),
+                minimums.get(name).to_quantity(),
+            )
+            shares[name] = amount._replace(data=str(minimum if minimum.nanos > nanos else share))
         return Value(shares or None, amounts.path)
 
     def call_mebibytes(self, value: Value, default_unit: Value = _UNSET) -> Value:
@@ -429,13 +438,15 @@ class Interpreter:
         return self._select_by_metadata(found, name=name, namespace=namespace)
 
     def call_release(self, chart: Value, path: Value) -> Value:
-        """Return `value` and `isComplete` for a path in the values of the releases of a chart."""
+        """Return `value`, `key` and `isComplete` for a path in the values of a chart's release."""
         kind = Value(name_values_kind(chart.to_text(), path.to_text()))
         return self._select_unique(self.list_items(self._find(kind, kind, any_namespace=True)))
 
     def _find(self, kind: Value, text: Value, *, any_namespace: bool) -> Value:
         self._spend(20)
-        return Value(self._find_objects(kind.to_text(), text.to_text(), any_namespace))
+        objects = self._find_objects(kind.to_text(), text.to_text(), any_namespace)
+        self._found += objects
+        return Value([obj.data for obj in objects])
 
     def _select_by_metadata(self, found: Value, **fields: Value) -> Value:
         """Return the only object with these metadata fields. An unset field matches anything."""

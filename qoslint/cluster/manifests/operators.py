@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import NamedTuple
@@ -23,6 +24,40 @@ from qoslint.core.schema import Json, SchemaProblem, validate_json, validate_lis
 from qoslint.core.span import FieldPath
 
 _OBJECT_FIELDS = ("apiVersion", "kind", "metadata", "spec")
+_PLAIN_PATH = re.compile(r"\w[\w.-]*")
+
+
+class SizingField(NamedTuple):
+    """Where to size a container that its operator adds, as a role's `sizedBy` states."""
+
+    field: str
+    """A `resources` block, or a setting whose name has `{resource}` and `{bound}`."""
+    owner: str
+    """A phrase for what has the field, such as `ObjectStore backups`."""
+    object: KubeObject | None
+    """The object that has the field; None if it is not in the repository."""
+
+    def format_key(self, amount: FieldPath) -> str:
+        """Name the field for a path below `resources`, such as `("limits", "memory")`."""
+        if "{resource}" not in self.field:
+            return ".".join(map(str, (self.field, *amount)))
+        bound = str(amount[0]).removesuffix("s") if amount else "*"
+        resource = str(amount[1]) if amount[1:] else "*"
+        return self.field.replace("{resource}", resource).replace("{bound}", bound)
+
+    def describe(self, container: str) -> str:
+        """Return a sentence that follows the advice to resize a container."""
+        absence = "" if self.object else ", which is not in the repository"
+        return (
+            f"For container {container!r}, make the change in `{self.format_key(())}` of "
+            f"{self.owner}{absence}."
+        )
+
+    def find_path(self, amount: FieldPath) -> FieldPath:
+        """Return the field's path in `object`, or that of its kind if the field has none."""
+        if _PLAIN_PATH.fullmatch(self.field):
+            return (*self.field.split("."), *amount)
+        return ("kind",)
 
 
 class BuiltPod(NamedTuple):
@@ -41,6 +76,8 @@ class BuiltPod(NamedTuple):
     pod_name: str
     """The pods' name without generated suffixes, or empty if it is unknown."""
     is_stateful: bool
+    sizing: Mapping[str, SizingField]
+    """By name, the fields for the containers that have no origin."""
 
     def find_origin(self, path: FieldPath) -> FieldPath | None:
         """Return the field that sets or would set `path`, or None if only the operator does."""
@@ -67,7 +104,7 @@ def build_pods(obj: KubeObject, kind: WorkloadKind, find_objects: ObjectFinder) 
             for scope in _iter_item_scopes(interpreter, obj, kind, role):
                 is_declared = interpreter.look_up("item", scope).data is not None
                 if is_declared and interpreter.render(role.get("if", True), scope).data:
-                    pods.append(_build_pod(interpreter, role, scope))
+                    pods.append(_build_pod(interpreter, obj, role, scope))
         interpreter.call_required(Value(obj.data, ()).get("spec"))
     except RecursionError as error:
         raise ModelError("is circular or nested too deeply", Value()) from error
@@ -104,7 +141,7 @@ def _iter_item_scopes(
         yield Scope({**variables, "item": item})
 
 
-def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:
+def _build_pod(interpreter: Interpreter, obj: KubeObject, role: Json, scope: Scope) -> BuiltPod:
     origins: dict[FieldPath, FieldPath] = {}
     template = interpreter.render({key: role.get(key) for key in ("metadata", "spec")}, scope)
     fields = interpreter.to_json(template, (), origins)
@@ -118,12 +155,26 @@ def _build_pod(interpreter: Interpreter, role: Json, scope: Scope) -> BuiltPod:
         origins=origins,
         pod_name=interpreter.render(role.get("podName"), scope).to_text(),
         is_stateful=bool(interpreter.render(role.get("stateful"), scope).data),
+        sizing=_find_sizing_fields(interpreter, obj, role, scope),
         anchor=interpreter.look_up("item", scope).path or ("spec",),
         replicas=_count_replicas(interpreter, role.get("replicas"), scope),
         gaps=parse_gaps(
             interpreter.to_json(interpreter.render(role.get("partial"), scope), (), {})
         ),
     )
+
+
+def _find_sizing_fields(
+    interpreter: Interpreter, obj: KubeObject, role: Json, scope: Scope
+) -> dict[str, SizingField]:
+    fields: dict[str, SizingField] = {}
+    for entry in interpreter.list_items(interpreter.render(role.get("sizedBy"), scope)):
+        owner = entry.get("owner").to_text()
+        found = interpreter.get_object(entry.get("object")) if owner else obj
+        field = SizingField(entry.get("field").to_text(), owner or f"{obj.kind} {obj.name}", found)
+        for name in interpreter.list_items(entry.get("containers")):
+            fields.setdefault(name.to_text(), field)
+    return fields
 
 
 def _count_replicas(interpreter: Interpreter, template: Json, scope: Scope) -> int | None:

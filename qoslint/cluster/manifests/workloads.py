@@ -28,13 +28,19 @@ from qoslint.cluster.manifests.kinds import (
     match_path_pattern,
     parse_path_pattern,
 )
-from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.cluster.manifests.operators import BuiltPod, build_pods, is_caused_by_placeholder
+from qoslint.cluster.manifests.objects import CONTAINER_LISTS, KubeObject
+from qoslint.cluster.manifests.operators import (
+    BuiltPod,
+    SizingField,
+    build_pods,
+    is_caused_by_placeholder,
+)
 from qoslint.cluster.manifests.placeholders import find_pod_placeholders, has_placeholder
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks, is_custom_resource
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.findings import FieldPart, FieldRef
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
+from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.source.document import ApplyMethod
 from qoslint.source.encoding import is_sops_encrypted
 
@@ -184,12 +190,38 @@ class Workload:
         return self.data_ref((*self.spec_path, *path), part)
 
     def data_ref(self, path: FieldPath, part: FieldPart = FieldPart.ENTRY) -> FieldRef:
-        """Return a reference to the field of the object that supplies `path` of `data`."""
+        """Return a reference to the field that supplies `path` of `data`.
+
+        The field is in another object if that object sizes the container; see `find_sizing`.
+        """
         if path[:1] != (_BUILT_PODS,):
             return self.object.field_ref(path, part)
         if self.built and (origin := self.built.find_origin(path[2:])):
             return self.object.field_ref(origin, part)
-        return self.object.field_ref(self.built.anchor if self.built else ("spec",), FieldPart.KEY)
+        ref = self.object.field_ref(self.built.anchor if self.built else ("spec",), FieldPart.KEY)
+        inner = self.to_spec_path(path)
+        if not (name := self._name_sized_container(inner)):
+            return ref
+        sizing = self.find_sizing(inner)
+        if sizing is None:
+            advice = f"The operator sizes container {name!r}, and qoslint knows no field for that."
+            return replace(ref, sizing_advice=advice)
+        if sizing.object:
+            ref = sizing.object.field_ref(sizing.find_path(inner[3:]), part)
+        return replace(ref, sizing_advice=sizing.describe(name))
+
+    def find_sizing(self, path: FieldPath) -> SizingField | None:
+        """Return what sets the CPU or memory at a PodSpec path that the object cannot set."""
+        is_other_resource = path[4:5] not in ((), (CPU,), (MEMORY,))
+        if self.built is None or is_other_resource or self.is_settable(path):
+            return None
+        return self.built.sizing.get(self._name_sized_container(path))
+
+    def _name_sized_container(self, path: FieldPath) -> str:
+        """Return the name of the container that is at `path`, or whose resources are."""
+        if len(path) < 2 or path[0] not in CONTAINER_LISTS or path[2:3] not in ((), ("resources",)):
+            return ""
+        return as_str(get_at_path(self.pod_spec, (*path[:2], "name")))
 
     def is_declared(self, path: FieldPath) -> bool:
         """Return whether the object itself, rather than its operator, sets `path` of `data`."""

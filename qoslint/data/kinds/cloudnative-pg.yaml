@@ -29,10 +29,15 @@ kinds:
               resources: =store.spec.instanceSidecarConfiguration.resources
           containers:
             - {name: postgres, resources: =spec.resources}
+        sizedBy:
+          - containers: [plugin-barman-cloud]
+            field: spec.instanceSidecarConfiguration.resources
+            owner: =f'ObjectStore {store.metadata.name}'
+            object: =store
         partial:
           - $if: =barman and not store
             unknown: sidecars
-            reason: the backup sidecar is sized by an ObjectStore that was not found
+            reason: the backup sidecar is sized by `spec.instanceSidecarConfiguration.resources` of an ObjectStore that was not found
             remedy: Have the ObjectStore in Git, with the Cluster's `namespace`.
           - $if: =[p for p in plugins if p != barman] or spec.replica and [c.plugin for c in spec.externalClusters]
             unknown: sidecars

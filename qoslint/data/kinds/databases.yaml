@@ -1,11 +1,6 @@
 # Database and search engine operators.
 source: https://operatorhub.io
 kinds:
-  - groups: [acid.zalan.do]
-    kinds: [postgresql]
-    builtBy: the Postgres operator
-    resources: [spec.resources, "spec.sidecars[].resources", spec.connectionPooler.resources]
-    priorityClass: [spec.podPriorityClassName]
   - groups: [solr.apache.org]
     kinds: [SolrCloud]
     builtBy: the Solr operator

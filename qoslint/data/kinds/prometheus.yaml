@@ -63,13 +63,23 @@ kinds:
                 - {name: config-reloader, resources: =reloader}
                 - {$if: =has(spec.thanos), name: thanos-sidecar, resources: =spec.thanos.resources}
               - =spec.containers
+        sizedBy:
+          - $if: =stack and stack.value.enabled != False
+            containers: [=reloaders]
+            field: =f'{stack.key}.prometheusConfigReloader.resources'
+            owner: the operator's Helm values
+            object: =stack
+          - containers: [=reloaders]
+            field: --config-reloader-{resource}-{bound}
+            owner: =f'Deployment {operator.metadata.name or "prometheus-operator"}'
+            object: =operator
         partial:
           - $if: =assumed and hasStack and not isStackKnown
             unknown: sidecars
             containers: [=assumed]
-            reason: config-reloader is sized by values of kube-prometheus-stack that are not in the repository
+            reason: config-reloader is sized by `prometheusOperator.prometheusConfigReloader.resources` of kube-prometheus-stack, whose values are not all in the repository
           - $if: =assumed and not hasStack
             unknown: sidecars
             containers: [=assumed]
             assumeDefaults: true
-            reason: config-reloader is sized by the prometheus-operator Deployment, which was not found
+            reason: config-reloader is sized by the `--config-reloader-*` flags of the prometheus-operator Deployment, which was not found

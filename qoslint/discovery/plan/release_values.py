@@ -9,6 +9,7 @@ each release of the chart gets a document of that kind, with the route of the re
 
     kind: chart:istiod:global/proxy/resources
     isComplete: true
+    key: global.proxy.resources
     value: {requests: {cpu: 200m}}
 
 Like a LimitRange, the document is then found by its cluster, loaded for a selection and compared
@@ -24,6 +25,7 @@ from typing import NamedTuple
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.discovery.layout import CHART_FILE
+from qoslint.discovery.plan.remote_values import ValuesSourceMap
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.repository import ReadText
 from qoslint.renderers.errors import RenderError
@@ -49,6 +51,14 @@ class Release(NamedTuple):
     def charts(self) -> list[str]:
         """The names of the chart and of its dependencies."""
         return [self.name, *(item.name for item in parse_dependencies(self.metadata))]
+
+
+class _ChartValues(NamedTuple):
+    chart: str
+    prefix: tuple[str, ...]
+    """The key under which the release has the values of a dependency."""
+    values: Fields
+    is_complete: bool
 
 
 def list_releases(spec: TargetSpec, inputs: Iterable[str], read: ReadText) -> list[Release]:
@@ -94,17 +104,32 @@ def iter_release_documents(
     source = status.document.source
     assert source.rendered is not None
     inputs = (*status.files, *status.inputs, *list_values_files(status.values_layers))
-    source = source._replace(rendered=source.rendered._replace(inputs=inputs))
     for release in releases:
-        for chart, values, is_complete in _iter_chart_values(release, read):
+        # Advice refers to the keys of the values, so a path in the document is located as one.
+        layers = release.spec.layers or _list_implicit_layers(status, read)
+        info = source.rendered._replace(inputs=inputs, source_map=ValuesSourceMap(layers))
+        for chart, prefix, values, is_complete in _iter_chart_values(release, read):
             for kind, path in kind_filter.find_values_kinds(chart).items():
-                data = {"kind": kind, "isComplete": is_complete, **_select_value(values, path)}
-                own = source._replace(id=f"{source.id}: {kind}", text=json.dumps(data))
+                data = {"kind": kind, "isComplete": is_complete, "key": ".".join((*prefix, *path))}
+                data.update(_select_value(values, path))
+                own = source._replace(
+                    id=f"{source.id}: {kind}", text=json.dumps(data), rendered=info
+                )
                 yield Document(own, 0, 1, data)
 
 
-def _iter_chart_values(release: Release, read: ReadText) -> Iterator[tuple[str, Fields, bool]]:
-    """Yield the chart and each enabled dependency, its values, and whether all are known."""
+def _list_implicit_layers(status: TargetStatus, read: ReadText) -> tuple[ValuesLayer, ...]:
+    """Return where to add the first value: the values.yaml of a chart, or its deployer's file."""
+    file = status.files[-1]
+    if posixpath.basename(file) == CHART_FILE:
+        defaults = posixpath.join(posixpath.dirname(file), "values.yaml")
+        if (text := read(defaults)) is not None:
+            return (ValuesLayer(defaults, text),)
+    return (ValuesLayer(file, "{}"),)
+
+
+def _iter_chart_values(release: Release, read: ReadText) -> Iterator[_ChartValues]:
+    """Yield the values of the chart and of each enabled dependency."""
     spec, is_complete = release.spec, release.spec.unread_after is None
     layers = spec.layers[spec.unread_after :]
     if is_complete and release.metadata and not spec.skip_default_values:
@@ -118,11 +143,12 @@ def _iter_chart_values(release: Release, read: ReadText) -> Iterator[tuple[str, 
     dependencies = list(parse_dependencies(release.metadata))
     # A chart that wraps another often has the same name.
     if all(item.name != release.name for item in dependencies):
-        yield release.name, values, is_complete
+        yield _ChartValues(release.name, (), values, is_complete)
     inherited = {"global": as_mapping(values.get("global"))}
     for item in dependencies:
         if is_dependency_enabled(item, values):
-            yield item.name, merge_maps(as_mapping(values.get(item.key)), inherited), is_complete
+            own = merge_maps(as_mapping(values.get(item.key)), inherited)
+            yield _ChartValues(item.name, (item.key,), own, is_complete)
 
 
 def _select_value(values: Fields, path: Sequence[str]) -> Fields:

@@ -187,6 +187,8 @@ class ResizePlanner:
             return f"{tool_file} deploys the chart with other values (list them under `charts`)"
         if measured.path is None:
             return "its containers were not measured separately"
+        if measured.ref("requests").sizing_advice:
+            return "an injector or operator sizes the container"
         for query in proposal.list_amounts():
             if query.path[-1:] != (measured.resource,):
                 return "an injector or operator sizes the container"

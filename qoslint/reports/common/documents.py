@@ -45,6 +45,8 @@ class LocationJson(TypedDict):
     """In code points."""
     valuesKey: NotRequired[str]
     """The Helm value that controls the field, if there is one."""
+    remote: NotRequired[bool]
+    """Set if the field is in a remote chart or base, to which this position only refers."""
 
 
 class HelmValueJson(TypedDict):
@@ -91,6 +93,8 @@ def serialize_location(location: Location) -> LocationJson:
     result: LocationJson = {"file": location.file, "line": line, "column": column}
     if location.values_key:
         result["valuesKey"] = format_field_path(location.values_key)
+    if location.remote_file:
+        result["remote"] = True
     return result
 
 

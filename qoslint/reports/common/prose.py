@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.reports.common.documents import LocationJson
@@ -12,6 +13,7 @@ BYTE_RESOURCES = ("memory", "ephemeral-storage")
 
 _MIB = 2**20
 _MAX_NAMES = 10
+_UNNAMED = ("default", STANDALONE)
 
 
 def format_amount(field: str, text: str) -> str:
@@ -120,3 +122,12 @@ def describe_uncompared(at_head: Sequence[str], only_at_base: Sequence[str]) -> 
                 f"qoslint could not render or read {pronoun} {time} this change, "
                 "so the effect on the pods is unknown."
             )
+
+
+def format_clusters(names: Iterable[str], is_variant: bool) -> str:
+    """Return a phrase such as ` in cluster prod`, or "" if the repository names no cluster."""
+    named = [name.removeprefix(f"{STANDALONE}/") for name in names if name not in _UNNAMED]
+    if not named:
+        return ""
+    noun = "environment" if is_variant else "cluster"
+    return f" in {noun}s {join_with_and(named)}" if named[1:] else f" in {noun} {named[0]}"

@@ -332,6 +332,8 @@ class PodExplanation(TypedDict):
     """One pod template in one cluster."""
 
     cluster: str
+    standalone: bool
+    """Whether `cluster` is a variant of targets that are in no cluster."""
     kubernetes: str
     """Kubernetes minor version of the API server."""
     complete: bool
@@ -451,10 +453,13 @@ def _serialize_pod(
     if what_if:  # Ranks before and after an edit are comparable only on the same node.
         rank = _serialize_rank(evaluated, cluster, query)
     else:
-        ranks = [serialize_workload_rank(evaluated, cluster, host, query) for host in hosts]
+        # Like `rank`, leave out the profiles on which the leaking pod does not run.
+        shared = [host for host in hosts if _runs_leaking_pod(host, cluster, query)] or hosts
+        ranks = [serialize_workload_rank(evaluated, cluster, host, query) for host in shared]
         rank = min(ranks, key=_get_earliest_rank, default=None)
     return {
         "cluster": cluster.cluster.name,
+        "standalone": cluster.cluster.variant is not None,
         "kubernetes": str(cluster.cluster.features.version),
         "complete": cluster.cluster.complete,
         "namespace": evaluated.namespace,
@@ -502,6 +507,10 @@ def _serialize_rank(
     if len(hosts) != 1:
         return None
     return serialize_workload_rank(evaluated, cluster, hosts[0], query)
+
+
+def _runs_leaking_pod(kubelet: Kubelet, cluster: EvaluatedCluster, query: RankingQuery) -> bool:
+    return any(kubelet in _list_hosts(leaking, cluster) for leaking in query.leaking)
 
 
 def _get_earliest_rank(rank: WorkloadRankJson) -> float:

@@ -25,6 +25,15 @@ from qoslint.reports.common.documents import (
 )
 
 
+class OwnerJson(TypedDict):
+    """The object or release that sizes a container which an operator adds."""
+
+    name: str
+    """Such as ObjectStore backups."""
+    found: bool
+    """Whether it is in the repository. If not, `at` is in the workload."""
+
+
 class EditJson(TypedDict):
     """An edit of a pod template. `container` is None for a field of the pod."""
 
@@ -37,7 +46,9 @@ class EditJson(TypedDict):
     helmValue: HelmValueJson | None
     """The Helm value that controls the field; None if there is none."""
     objectField: str | None
-    """The field of a custom resource that sets it, if an operator builds the pod."""
+    """The field that sets it, if an operator builds the pod."""
+    owner: OwnerJson | None
+    """What has `objectField`, if that is not the field which usually sizes the workload."""
 
 
 class RequestChangeJson(TypedDict):
@@ -69,7 +80,12 @@ def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
         container = get_at_path(workload.pod_spec, (*edit.path[:2], "name"))
         field = edit.path[3:] if edit.path[2] == "resources" else edit.path[2:]
     ref = workload.field_ref(edit.path)
-    has_object_field = workload.built is not None and workload.is_settable(edit.path)
+    object_field, owner = None, None
+    if sizing := workload.find_sizing(edit.path):
+        object_field = sizing.format_key(edit.path[3:])
+        owner = OwnerJson(name=sizing.owner, found=sizing.object is not None)
+    elif workload.built and workload.is_settable(edit.path):
+        object_field = format_field_path(ref.path)
     return {
         "container": container if isinstance(container, str) else None,
         "field": format_field_path(field),
@@ -77,7 +93,8 @@ def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
         "after": edit.value,
         "at": defer_location(ref),
         "helmValue": defer_helm_value(ref),
-        "objectField": format_field_path(ref.path) if has_object_field else None,
+        "objectField": object_field,
+        "owner": owner,
     }
 
 

@@ -85,6 +85,8 @@ class WorkloadIdJson(TypedDict):
     """A workload in one cluster."""
 
     cluster: str
+    standalone: bool
+    """Whether `cluster` is a variant of targets that are in no cluster."""
     namespace: str
     kind: str
     name: str
@@ -428,6 +430,7 @@ def _identify_workload(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) 
     obj = evaluated.workload.object
     return {
         "cluster": cluster.cluster.name,
+        "standalone": cluster.cluster.variant is not None,
         "namespace": evaluated.namespace,
         "kind": obj.kind,
         "name": obj.name,

@@ -7,6 +7,7 @@ from qoslint.analysis.protection import Protection, ResizeAttempt
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.vertical_scaling import describe_needed_minimum
 from qoslint.cluster.admission.what_if import TemplateEdit
+from qoslint.cluster.assembly.expectations import ExpectProtected
 from qoslint.cluster.manifests.autoscalers import ScaledAmounts
 from qoslint.eviction.exposure import MemoryBounds
 from qoslint.eviction.groups import EvictionGroup
@@ -68,6 +69,8 @@ class ProtectionJson(TypedDict):
     hasRequest: bool
     measured: bool
     """Whether the group follows from the measured peak instead of the limits."""
+    expected: bool
+    """Whether an expectation asks for protection, which only equal requests and limits give."""
     uncertain: bool
     """Whether it is within its request only if unknown input, such as an injector, adds nothing."""
     excess: str | None
@@ -98,6 +101,9 @@ def serialize_protection(protection: Protection, evaluated: EvaluatedWorkload) -
         "resource": protection.resource,
         "hasRequest": protection.has_request,
         "measured": protection.is_measured,
+        "expected": any(
+            isinstance(item.condition, ExpectProtected) for item in evaluated.expectations
+        ),
         "uncertain": protection.is_uncertain,
         "excess": None if protection.excess is None else format_bytes(protection.excess),
         "causes": [_serialize_cause(bounds) for bounds in protection.exposing],

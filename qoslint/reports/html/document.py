@@ -20,7 +20,7 @@ from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.text import format_count
 from qoslint.eviction.generic_node import build_generic_kubelet
 from qoslint.eviction.groups import classify_candidate, is_group_uncertain
-from qoslint.eviction.node_ranking import build_candidate_set
+from qoslint.eviction.node_ranking import build_candidate_set, find_filling_pods
 from qoslint.eviction.observed_pods import find_node_sample, list_running_hooks, observe_population
 from qoslint.eviction.population import (
     ExclusionCause,
@@ -80,6 +80,9 @@ class ExplorerEviction(TypedDict):
     limit: int | None
     peak: int | None
     """The measured maximum, if any."""
+    fillsNode: bool
+    """Whether only the size of the node bounds its usage. Such pods tie within a priority."""
+    isJob: bool
     concerns: list[str]
     """Why its eviction would be costly or unexpected."""
 
@@ -256,6 +259,7 @@ def _classify_workloads(
     for kubelet in (*cluster.kubelets, build_generic_kubelet(cluster)):
         population = build_population(cluster, kubelet, running_hooks)
         candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
+        filling = find_filling_pods(candidate_set, kubelet, Signal.MEMORY)
         for index, member in enumerate(population.members):
             candidate = candidate_set.candidates[index]
             group = classify_candidate(candidate, Signal.MEMORY)
@@ -266,6 +270,8 @@ def _classify_workloads(
                 "request": candidate.request.value(),
                 "limit": compute_max_memory(member.pod, kubelet.features),
                 "peak": candidate.usage.hi if index in candidate_set.measured else None,
+                "fillsNode": index in filling,
+                "isJob": member.is_job,
                 "concerns": list(_iter_concerns(member)),
             }
     return evictions

@@ -11,6 +11,7 @@ from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.gocompat.integers import MAX_INT64
 from qoslint.reports.common.console import Cell, Column, Table, styled
+from qoslint.reports.common.prose import format_clusters
 from qoslint.reports.rank.document import (
     MAX_LISTED_PODS,
     PodListJson,
@@ -95,9 +96,10 @@ def _describe_node(ranking: RankingJson) -> Iterator[str]:
     def amount(text: str) -> str:
         return format_signal_amount(ranking["signal"], text)
 
-    yield f"Cluster {ranking['cluster']}, kubelet {node['version']}."
+    cluster = format_clusters([ranking["cluster"]], ranking["standalone"])
+    yield f"The node{cluster} runs kubelet {node['version']}."
     if node["approximate"]:
-        yield f"Memory varies between machines; the minimum is used. Source: {node['approximate']}"
+        yield f"Its memory varies by machine, so the minimum is used. Source: {node['approximate']}"
     if ranking["thresholds"]:
         yield describe_thresholds(ranking)
     if limits is None or is_greater(limits["min"], limits["max"]):
@@ -145,17 +147,20 @@ def _describe_growth(ranking: RankingJson) -> Iterator[str]:
         order = ranking["ifDaemonsGrow"]
         for label, ranked in (("over", order["aboveRequest"]), ("within", order["bystanders"])):
             if ranked["count"]:
-                yield f"If system daemons grow, evicted {label} request: {_format_order(ranked)}."
+                yield (
+                    f"If system daemons grow, the pods {label} their request are evicted in this "
+                    f"order: {_format_order(ranked)}."
+                )
         for label, pods in (
-            ("Always", ranking["alwaysAboveRequest"]),
-            ("Measured", ranking["measuredAboveRequest"]),
+            ("are always", ranking["alwaysAboveRequest"]),
+            ("were measured", ranking["measuredAboveRequest"]),
         ):
             if pods["count"]:
-                yield f"{label} over request: {_format_pods(pods)}."
+                yield f"These pods {label} over their request: {_format_pods(pods)}."
     growing: dict[str, list[str]] = {}
     for row in ranking["rows"]:
         if row["evictedBefore"]["count"]:
-            within = f" ({row['bystanders']['count']} within request)" if has_requests else ""
+            within = f" ({row['bystanders']['count']} within their request)" if has_requests else ""
             victims = f"{_format_pods(row['evictedBefore'])}{within}"
             growing.setdefault(victims, []).append(row["pod"])
     for victims, names in growing.items():
@@ -186,7 +191,7 @@ def _describe_preemption(preemption: PreemptionJson) -> Iterator[str]:
     elif levels and levels[0]["pods"]["count"] > 1:
         yield f"No pod can preempt another: all have priority {levels[0]['priority']}."
     if preemption["never"]["count"]:
-        yield f"Cannot preempt (preemptionPolicy: Never): {_format_pods(preemption['never'])}."
+        yield f"These pods never preempt others: {_format_pods(preemption['never'])}."
     if preemption["critical"]["count"]:
         yield (
             f"To admit a critical pod ({_format_pods(preemption['critical'])}), the kubelet "

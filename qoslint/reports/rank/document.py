@@ -165,7 +165,11 @@ class RankingRowJson(SortKeysJson, UsageRangeJson):
     position: int
     """The rank in the scenario; 1 is evicted first. Tied pods share a rank."""
     tie: bool
-    """Whether another pod has the same sort keys."""
+    """Whether another pod has the same rank."""
+    fillsNode: bool
+    """Whether only the size of the node bounds its usage in the scenario `peak`. Such pods tie
+    within a priority, because whichever grows most goes first.
+    """
     earliest: RankBoundJson
     latest: RankBoundJson
     victimEarliest: RankBoundJson | None
@@ -494,6 +498,7 @@ def serialize_row(
     return {
         "position": row.position,
         "tie": row.tie,
+        "fillsNode": row.fills_node,
         "earliest": _serialize_bound(row.earliest),
         "latest": _serialize_bound(row.latest),
         "victimEarliest": row.victim_earliest and _serialize_bound(row.victim_earliest),

@@ -73,7 +73,7 @@ def format_scenario(name: str, *, measured: bool) -> str:
 def describe_scenario(name: str, pressure: SignalPressureJson) -> str:
     """Describe the usage that a scenario assumes, and whether it is feasible on the node."""
     phrase = format_scenario(name, measured=bool(pressure["measured"]))
-    return f"Scenario {name}: {phrase}. {describe_infeasibility(pressure)}".rstrip()
+    return f"The scenario {name} has {phrase}. {describe_infeasibility(pressure)}".rstrip()
 
 
 def describe_infeasibility(pressure: SignalPressureJson) -> str:
@@ -94,9 +94,11 @@ def describe_infeasibility(pressure: SignalPressureJson) -> str:
     if total > high:
         return (
             f"The pods would use {amount(total)} of the {amount(high)} available to them, so they "
-            "cannot all peak at once. The order of any two pods still holds."
+            "cannot all peak at once."
         )
-    text = f"No eviction at this usage: pods use {amount(total)}, eviction starts at {amount(low)}"
+    text = (
+        f"No pod is evicted yet. The pods use {amount(total)}, and eviction starts at {amount(low)}"
+    )
     if limits["daemons"] is None or is_count_signal(signal) or safe < total:
         return f"{text}."
     return f"{text} or when system daemons exceed {amount(safe - total)}."
@@ -113,7 +115,7 @@ def describe_thresholds(pressure: SignalPressureJson) -> str:
 def describe_missing_threshold(signal: str) -> str:
     """Describe the consequence of a signal without a threshold."""
     kernel = " The OOM killer acts instead." if signal.startswith("memory") else ""
-    return f"No threshold for {signal}: the kubelet never evicts for it.{kernel}"
+    return f"The node has no threshold for {signal}, so the kubelet never evicts for it.{kernel}"
 
 
 def format_threshold(threshold: ThresholdJson, signal: str) -> str:
@@ -133,13 +135,13 @@ def describe_population(population: PopulationJson, count: int) -> str:
         "listed": f"The node profile lists {pods}.",
         "all": f"This is the only node (count: 1) and runs {pods}.",
         "measured": f"The stats summary of the node determines its {pods}.",
-        "possible": f"Assumes that one pod of each eligible workload shares the node ({pods}).",
+        "possible": f"This assumes one pod of each workload that can run on the node ({pods}).",
     }[population["kind"]]
     excess = join_with_and(
         f"{item['resource']} {item['requested']} of {item['allocatable']}"
         for item in population["excess"]
     )
-    return f"{text} Their requests exceed allocatable: {excess}." if excess else text
+    return f"{text} They request more than the node can allocate: {excess}." if excess else text
 
 
 def describe_exclusions(counts: Mapping[str, int], absence: str) -> str:

@@ -18,6 +18,7 @@ from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
 from qoslint.reports.common.console import Cell, Column, Table, render, styled
 from qoslint.reports.common.markdown_blocks import render_markdown
+from qoslint.reports.common.prose import format_clusters
 from qoslint.reports.rank.details import (
     WORKLOAD_COLUMN,
     describe_details,
@@ -36,8 +37,9 @@ from qoslint.reports.rank.prose import (
 )
 
 _MAX_ROWS = 20
-_LEADING_ROWS = 10
+_LEADING_ROWS = 5
 """The number of rows that a cut table keeps for their rank alone."""
+_ROWS_WITHOUT_REQUEST = 5
 _NOTE_COLUMN = Column("NOTE", shrink=2, min_width=len("high priority,"), wraps=True)
 
 
@@ -93,6 +95,7 @@ def _build_blocks(document: RankDocument, verbosity: int) -> Iterator[Cell | Tab
         yield ""
         yield from (styled(line, "faint") for line in _describe_method(rankings, document))
     elif pods and verbosity == 0:
+        yield ""
         yield from _count_unranked(rankings)
         yield from (styled(line, "faint") for line in _suggest_next_steps(rankings))
 
@@ -108,11 +111,12 @@ def _describe_ranking(
     yield styled(_format_title(ranking, document), "strong")
     if verbosity >= 0:
         yield from _describe_caveats(ranking, document["scenario"], verbose=verbosity > 0)
-    rows = sorted(ranking["rows"], key=lambda row: _get_display_order(row, ranking["signal"]))
+    signal = ranking["signal"]
+    rows = sorted(ranking["rows"], key=lambda row: list(_Section).index(_get_section(row, signal)))
     shown = rows if verbosity > 0 else _select_rows(rows)
     yield _build_table(shown, ranking, document["scenario"], names)
     if len(shown) < len(rows):
-        yield _count_hidden([row for row in rows if row not in shown], ranking["signal"])
+        yield _count_hidden([row for row in rows if row not in shown], signal)
 
 
 def _explain_empty_node(ranking: RankingJson, document: RankDocument) -> str:
@@ -130,7 +134,7 @@ def _name_node(ranking: RankingJson, document: RankDocument) -> str:
     if node["generic"]:
         name = f"a generic {format_size(node['capacity']['memory'])} node"
     if len({other["cluster"] for other in document["rankings"]}) > 1:
-        name += f" in cluster {ranking['cluster']}"
+        name += format_clusters([ranking["cluster"]], ranking["standalone"])
     return name
 
 
@@ -141,10 +145,10 @@ def _format_title(ranking: RankingJson, document: RankDocument) -> str:
     elif not node["generic"] and "memory" in node["allocatable"]:
         name += f" ({format_size(node['allocatable']['memory'])} allocatable)"
     if document["scenario"] == "peak":
-        basis = ", at measured usage" if ranking["measured"] else ""
-        return f"Eviction order on {name}{basis}"
+        basis = "at measured usage" if ranking["measured"] else "if every pod uses its limit"
+        return f"Eviction order on {name}, {basis}"
     usage = format_scenario(document["scenario"], measured=bool(ranking["measured"]))
-    return f"Eviction order on {name}, {usage}"
+    return f"Eviction order on {name}, with {usage}"
 
 
 def _is_at_limits(ranking: RankingJson, scenario: str) -> bool:
@@ -152,12 +156,18 @@ def _is_at_limits(ranking: RankingJson, scenario: str) -> bool:
 
 
 def _select_rows(rows: Sequence[RankingRowJson]) -> list[RankingRowJson]:
-    """Keep the first pods that are not Jobs, then the exposed stateful ones, then any others."""
+    """Keep the first pods, the exposed ones without a request or with data, and then any others."""
     leading = [row for row in rows if not row["job"]][:_LEADING_ROWS]
-    stateful = [row for row in rows if row["stateful"] and row["group"] == EvictionGroup.EXPOSED]
-    by_importance = dict.fromkeys(row["pod"] for row in (*leading, *stateful, *rows))
-    kept = list(by_importance)[:_MAX_ROWS]
+    exposed = [row for row in rows if row["group"] == EvictionGroup.EXPOSED and row not in leading]
+    without_request = [row for row in exposed if _lacks_request(row) and not row["job"]]
+    stateful = [row for row in exposed if row["stateful"]]
+    by_importance = (*leading, *without_request[:_ROWS_WITHOUT_REQUEST], *stateful, *rows)
+    kept = list(dict.fromkeys(row["pod"] for row in by_importance))[:_MAX_ROWS]
     return [row for row in rows if row["pod"] in kept]
+
+
+def _lacks_request(row: RankingRowJson) -> bool:
+    return row["request"] == "0" and not row["autoscaled"]
 
 
 def _build_table(
@@ -196,38 +206,34 @@ def _get_section(row: RankingRowJson, signal: str) -> _Section:
     return _Section.UNCERTAIN if row["uncertain"] else _SECTIONS[row["group"]]
 
 
-def _get_display_order(row: RankingRowJson, signal: str) -> tuple[int, int, bool, bool]:
-    """Among tied pods, list stateful ones first and Jobs last."""
-    section = list(_Section).index(_get_section(row, signal))
-    return section, row["position"], not row["stateful"], row["job"]
-
-
 def _format_section_title(section: _Section, ranking: RankingJson, scenario: str) -> str:
     if section is _Section.NOT_RUNNING:
-        return "No running container (crash loop?), evicted before all others"
+        return "Not running, as in a crash loop, so evicted before all others"
     if section is _Section.UNCERTAIN:
-        return "May exceed the request, depending on unknown input"
+        return "May exceed their request, because parts of them are unknown"
     if section is _Section.NEVER_EVICTED:
         return "Never evicted (critical)"
     is_exposed = section is _Section.EXPOSED
     if is_count_signal(ranking["signal"]):
-        return "Can be evicted" if is_exposed else "Use no inodes, evicted last"
+        return "Can be evicted" if is_exposed else "Use no inodes, so evicted last"
     if _is_at_limits(ranking, scenario):
         return (
-            "Can exceed the request, evicted first" if is_exposed else "Cannot exceed the request"
+            "Can exceed their request, so evicted first"
+            if is_exposed
+            else "Cannot exceed their request"
         )
     if not is_exposed:
-        return "Within the request"
+        return "Within their request"
     running = sum(row["hasStats"] for row in ranking["rows"])
     is_usage_known = scenario != "peak" or ranking["measured"] == running
     if is_usage_known:
-        return "Over the request, evicted first"
-    return "Over the request or may exceed it, evicted first"
+        return "Over their request, so evicted first"
+    return "Over their request or not measured, so evicted first"
 
 
 def _format_section_counts(rows: Sequence[RankingRowJson], signal: str) -> str:
     text = format_count(len(rows), "pod")
-    without_request = sum(row["request"] == "0" and not row["autoscaled"] for row in rows)
+    without_request = sum(map(_lacks_request, rows))
     is_exposed = rows[0]["group"] == EvictionGroup.EXPOSED
     if without_request and is_exposed and not is_count_signal(signal):
         text += f", {without_request} with no request"
@@ -302,16 +308,19 @@ def _describe_caveats(ranking: RankingJson, scenario: str, *, verbose: bool) -> 
     """Yield the facts without which the table would mislead."""
     population, count = ranking["population"], len(ranking["rows"])
     if omitted := ranking["omitted"]:
-        yield f"Ranks include {format_count(omitted, 'pod')} from outside the given paths."
+        yield f"The ranks also count {format_count(omitted, 'pod')} outside the given paths."
     last = max((row["position"] for row in ranking["rows"] if row["evictable"]), default=0)
     is_skipped = any(row["position"] < last for row in ranking["rows"] if not row["evictable"])
     if verbose and is_skipped:
-        yield "Missing ranks are critical pods, which the kubelet sorts but then skips."
+        yield "The missing ranks belong to critical pods, which the kubelet sorts but then skips."
+    tied = [row for row in ranking["rows"] if row["tie"] and row["evictable"]]
+    if any(row["fillsNode"] for row in tied):
+        yield "Pods that can fill the node tie (=), because whichever grows most goes first."
     if not ranking["thresholds"]:
         yield styled(describe_thresholds(ranking), "warning")
     if verbose and ranking["capacity"]["quantity"] is None:
         key = ranking["capacity"]["name"]
-        yield f"Maximum usage is unknown: set capacity.{key} in the node profile."
+        yield f"The most that a pod can use is unknown. Set capacity.{key} in the node profile."
     # Someone who chooses a scenario should know if it causes no eviction.
     limits = ranking["limits"]
     is_harmless = limits is not None and is_greater(limits["min"], ranking["total"])
@@ -341,30 +350,30 @@ def _count_unranked(rankings: Sequence[RankingJson]) -> Iterator[str]:
 
 
 def _suggest_next_steps(rankings: Sequence[RankingJson]) -> Iterator[str]:
-    options = ["-v"]
-    if any(ranking["node"]["generic"] for ranking in rankings):
-        options.append("--node TYPE")
+    yield "Run `qoslint explain NAME` to see how to protect a pod. Add -v for details."
+    options = []
     if not any(ranking["measured"] for ranking in rankings):
-        options.append("--usage FILE")
-    yield "Run `qoslint explain NAME` to see how to protect a pod."
-    yield f"For more detail, add {join_with_or(options)}."
+        options.append("--usage FILE to rank by real usage")
+    if any(ranking["node"]["generic"] for ranking in rankings):
+        options.append("--node TYPE to use your own node")
+    if options:
+        yield f"Add {join_with_or(options)}."
 
 
 def _describe_method(rankings: Sequence[RankingJson], document: RankDocument) -> Iterator[str]:
-    has_tie = any(
-        row["tie"] and row["evictable"] for ranking in rankings for row in ranking["rows"]
-    )
-    key = "higher usage" if is_count_signal(rankings[0]["signal"]) else "larger usage minus request"
-    tie = " A rank with = is a tie." if has_tie else ""
-    yield f"Within a group, lower priority goes first, then {key}.{tie}"
+    is_count = is_count_signal(rankings[0]["signal"])
+    key = "that uses the most" if is_count else "that is furthest over its request"
+    yield f"Within a group, the lowest priority goes first, and then the pod {key}."
+    if any(row["tie"] and row["evictable"] for ranking in rankings for row in ranking["rows"]):
+        yield "A rank with = is a tie."
     is_assumed = any(ranking["population"]["kind"] == "possible" for ranking in rankings)
-    pods = "one running pod per workload" if is_assumed else "that each pod is running"
+    pods = "one pod of each workload" if is_assumed else "each pod"
     usage = " at its limit" if _is_at_limits(rankings[0], document["scenario"]) else ""
     # A stats summary shows which pods are running.
     if any(ranking["population"]["kind"] != "measured" for ranking in rankings):
-        yield f"Assumes {pods}{usage}; crash-looping pods go first."
+        yield f"This assumes that {pods} is running{usage}. A pod in a crash loop goes first."
     elif any(ranking["population"]["excluded"] for ranking in rankings):
-        yield "A stats summary also omits crash-looping pods, which go first."
-    yield "RANGE: earliest..latest possible rank among running pods."
-    yield "FEASIBLE: the range for usage that fits the node and meets a threshold."
-    yield "DECIDED BY: the sort key that puts a pod before the next."
+        yield "A stats summary also omits pods in a crash loop, which go first."
+    yield "RANGE is the earliest and the latest rank that any usage can give a running pod."
+    yield "FEASIBLE counts only usage that fits the node and starts an eviction."
+    yield "DECIDED BY is what puts a pod before the next one."

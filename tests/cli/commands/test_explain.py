@@ -54,7 +54,7 @@ def test_accepts_every_workload_name_form(shop, name):
 def test_shows_oom_score_formula(qoslint, shop):
     formula = "1000 - trunc(1000 * request 64Mi / capacity 8Gi) = 993"
     summary = qoslint("explain", "web").stdout
-    assert summary.startswith("shop/web: Burstable, priority 0\n")
+    assert summary.startswith("Pod shop/web\n\nQoS class:  Burstable, because ")
     assert formula not in summary
     assert formula in qoslint("explain", "web", "-v").stdout
 
@@ -68,7 +68,7 @@ def test_accepts_name_from_pods_table(qoslint, shop):
 
 @pytest.mark.parametrize("name", ["shop/w…b", "pod/…eb", "shop/P…/web"])
 def test_accepts_a_name_that_a_table_has_shortened(qoslint, shop, name):
-    assert qoslint("explain", name).stdout.startswith("shop/web")
+    assert qoslint("explain", name).stdout.startswith("Pod shop/web")
 
 
 def test_lists_the_names_that_contain_an_unknown_one(repository, qoslint):
@@ -115,7 +115,7 @@ def test_what_if_shows_values_before_and_after(qoslint, shop):
     )  # fmt: skip
     lines = [line.split() for line in result.stdout.splitlines()]
     for row in (
-        "shop/web: Burstable, priority 0 -> 2000000000",
+        "Priority: 0 -> 2000000000 (PriorityClass system-cluster-critical)",
         "memory request per pod 64Mi 1Gi",
         "cpu request per pod - 1",
         "oom_score_adj of app 993 875",
@@ -153,7 +153,7 @@ def test_what_if_supports_init_containers_and_pod_resources(qoslint, repository)
     assert "BestEffort -> Burstable" in pod_level.stdout
     sidecar = qoslint("explain", "p", "--what-if", "setup:restartPolicy=Always")
     assert "setup (init): restartPolicy unset -> Always" in sidecar.stdout
-    assert ": BestEffort, priority 0" in sidecar.stdout
+    assert "QoS class:  BestEffort\n" in sidecar.stdout
 
 
 def test_what_if_rejects_non_mapping_parent(qoslint, repository):
@@ -186,8 +186,8 @@ def test_explains_workload_in_each_cluster(qoslint, repository):
             """,
         }
     )
-    assert qoslint("explain", "p").stdout.startswith("ns/p (one, two): Burstable")
-    one, two = qoslint("explain", "p", "-v").stdout.split("ns/p (two)")
+    assert qoslint("explain", "p").stdout.startswith("Pod ns/p in clusters one and two\n")
+    one, two = qoslint("explain", "p", "-v").stdout.split("ns/p in cluster two")
     assert "Kubernetes 1.35" in one
     assert "Kubernetes 1.36" in two
 
@@ -195,7 +195,7 @@ def test_explains_workload_in_each_cluster(qoslint, repository):
 def test_kind_prefix_selects_workload_named_like_rule(qoslint, repository):
     repository.write({"app.yaml": POD.format(kind="Pod", name="qos103", namespace="ns")})
     assert qoslint("explain", "qos103").stdout.startswith("QOS103 best-effort-pod: ")
-    assert qoslint("explain", "Pod/qos103").stdout.startswith("ns/qos103: ")
+    assert qoslint("explain", "Pod/qos103").stdout.startswith("Pod ns/qos103\n")
 
 
 @pytest.mark.parametrize("name", ["QOS103", "qos103", "best-effort-pod"])

@@ -315,7 +315,7 @@ def test_manifest_narrows_the_diagnosis(explain_text, explain_json, message, sen
 @pytest.mark.parametrize("name", [WEB_POD, f"pod/{WEB_POD}", f"shop/{WEB_POD}"])
 def test_pod_name_stands_for_its_workload(explain_text, name):
     assert "Compared with Deployment shop/web" in explain_text(name, "--evicted", LOW_MEMORY)
-    assert explain_text(name).startswith("shop/web")
+    assert explain_text(name).startswith("Deployment shop/web")
 
 
 PODS = {WEB_POD: LOW_MEMORY + CONTAINER_USAGE, "db-0": LOW_MEMORY}

@@ -113,13 +113,13 @@ def test_lower_priority_decides_among_pods_above_request(explain_text, explain_r
 
 def test_the_only_configured_node_is_used_without_the_option(qoslint):
     result = qoslint("explain", "api", "--usage", "usage.yaml", cwd=PRESSURE_EXAMPLE)
-    assert "Eviction rank on worker: 4 of 6" in result.stdout
+    assert "4 of 6 on node profile worker" in result.stdout
 
 
-def test_a_scenario_needs_one_node(write_project, qoslint):
+def test_a_scenario_works_with_several_nodes_as_in_rank(write_project, qoslint):
     write_project(node=f"{NODE}, {NODE.replace('worker', 'other')}")
     result = qoslint("explain", "d", "--scenario", "requests")
-    assert (result.returncode, result.stderr) == (2, "qoslint: --scenario requires --node\n")
+    assert "with every pod at its request" in result.stdout
 
 
 def test_what_if_shows_rank_before_and_after(explain_text):
@@ -127,9 +127,8 @@ def test_what_if_shows_rank_before_and_after(explain_text):
     rows = [line.split() for line in result.splitlines()]
     assert ["rank", "for", "memory.available", "1", "2"] in rows
     text = unwrap(result)
-    assert "priority 0 -> 1000000" in text
-    assert "Before the change Eviction rank on worker: 1 of 4" in text
-    assert "After the change Eviction rank on worker: 2 of 4" in text
+    assert "Priority: 0 -> 1000000" in text
+    assert "Rank: 2 of 4 on node profile worker" in text
     assert "after default/Pod/b, which has priority 1000" in text
 
 
@@ -152,7 +151,7 @@ def test_what_if_rejected_pod_has_no_rank(explain_text):
     text = unwrap(result)
     assert "Burstable -> rejected" in text
     assert "rank for" not in text
-    assert "No pod runs on worker: its pods are re" in text
+    assert "Rank:" not in text
 
 
 def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, tmp_path):
@@ -177,9 +176,9 @@ def test_critical_pod_is_ranked_but_not_evictable(explain_rank, explain_text):
     (memory, *_) = explain_rank("e", pods=critical)["signals"]
     assert (memory["message"], memory["row"]["evictable"]) == (None, False)
     text = unwrap(explain_text("e", pods=critical))
-    assert "Eviction: never evicted. It is critical" in text
-    assert "Status if evicted" not in text
-    assert "Among evictable pods: " in unwrap(explain_text("d", pods=critical))
+    assert "Eviction: Never evicted. The pod is critical" in text
+    assert "If it is evicted" not in text
+    assert "Without the critical pods, " in unwrap(explain_text("d", pods=critical))
 
 
 def test_feasible_ranks_are_unknown_without_disk_size(explain_text):
@@ -193,8 +192,8 @@ def test_reports_ties(explain_rank, explain_text):
     (memory, *_) = explain_rank("x", pods=twins, used=used)["signals"]
     assert memory["tiesWith"] == {"count": 2, "pods": ["default/Pod/w", "default/Pod/z"]}
     text = unwrap(explain_text("x", pods=twins, used=used))
-    assert "1 (tied) of 3" in text
-    assert "tied with default/Pod/w and default/Pod/z" in text
+    assert "It ties with 2 other pods." in text
+    assert "ties with default/Pod/w and default/Pod/z" in text
 
 
 def test_replicas_on_the_only_node_are_ranked_separately(explain_rank):
@@ -226,7 +225,7 @@ def test_reports_pod_excluded_from_node(explain_rank, explain_text):
     )
     document = explain_rank("d", pods=other_zone, used={})
     assert document["signals"] == []
-    assert "No pod runs on worker: its nodeSelector" in unwrap(
+    assert "No pod runs on node profile worker: its nodeSelector" in unwrap(
         explain_text("d", pods=other_zone, used={})
     )
 
@@ -293,7 +292,7 @@ def test_node_must_belong_to_workload_cluster(qoslint, repository):
     assert (result.returncode, result.stdout) == (2, "")
     assert "no cluster that runs 'e' has the node profile 'worker'" in result.stderr
     both = qoslint("explain", "a", "--node", "worker")
-    assert "default/a (one):" in both.stdout
+    assert "default/a in cluster one\n" in both.stdout
     assert "two" not in both.stdout
 
 
@@ -328,11 +327,11 @@ def test_a_suggested_request_must_fit_with_the_other_pods(explain_text, usage, f
 
 def test_what_if_reports_request_above_allocatable(explain_text):
     text = unwrap(explain_text("b", "--what-if", "requests.memory=3997Mi", node=SINGLE_NODE))
-    assert ("No pod runs on worker: it requests memory 3997Mi") in text
+    assert ("No pod runs on node profile worker: it requests memory 3997Mi") in text
 
 
 def test_what_if_reports_pods_no_longer_fitting_together(explain_text):
     text = unwrap(explain_text("b", "--what-if", "requests.memory=3Gi", node=SINGLE_NODE))
     before, after = text.split("After the change")
     assert "only node (count: 1) and runs 4 pods" in before
-    assert "requests exceed allocatable: memory" in after
+    assert "more than the node can allocate: memory" in after

@@ -108,12 +108,22 @@ def test_following_the_advice_protects_the_pod(explain_json, objects, expected):
 
 def test_the_text_gives_the_group_the_edit_and_its_line(explain):
     assert (
-        "Eviction: exposed. It can exceed its memory request by 1Gi, and then go first.\n"
-        "Cause: app (by 1Gi).\n"
-        "To protect it, set:\n"
-        "  - app: requests.memory=2Gi (all.yaml:1)\n"
-        "  This reserves another 1024Mi of memory per pod.\n"
+        "To protect it, raise the memory request of app to its limit:\n"
+        "  all.yaml:1  resources.requests.memory: 2Gi\n"
+        "This reserves 1Gi more for each pod. A smaller request is enough if it covers the real"
     ) in explain([build_workload("db", BURSTING)])
+
+
+def test_an_expectation_needs_a_limit_that_equals_the_smaller_request(explain, repository):
+    repository.write({".qoslint.yaml": "expect: [{pods: {name: db}, protected: true}]"})
+    assert "A smaller request with an equal limit" in explain([build_workload("db", BURSTING)])
+
+
+def test_the_memory_range_of_a_node_is_mentioned_only_if_verbose(qoslint, repository):
+    repository.write({"all.yaml": json.dumps(build_workload("db", BURSTING))})
+    arguments = ("explain", "db", "--node", "m6i.large")
+    assert "7.5-8Gi" not in qoslint(*arguments).stderr
+    assert "7.5-8Gi" in qoslint(*arguments, "-v").stderr
 
 
 @pytest.mark.parametrize(
@@ -134,11 +144,11 @@ def test_an_old_kubelet_cannot_protect_a_pod_with_a_sidecar(explain):
 def test_an_injected_container_is_left_to_its_injector(explain, repository):
     deployment = build_workload("db", CAPPED)
     deployment["spec"]["template"]["metadata"]["labels"]["sidecar.istio.io/inject"] = "true"
-    assert "This assumes that the unknown input changes neither" in explain([deployment])
+    assert "Eviction:   Unknown. The unknown part of the pod may" in explain([deployment])
     repository.write({".qoslint.yaml": "injectors: [istio]"})
     text = explain([deployment])
-    assert "To protect it, the injector must give istio-proxy a memory request equal" in text
-    assert "To protect it, set" not in text
+    assert "istio-proxy must have a memory request and an equal limit" in text
+    assert "To protect it" not in text
 
 
 @pytest.mark.parametrize(("peak", "request_"), [("1200Mi", "1380Mi"), ("2000Mi", "2Gi")])
@@ -159,7 +169,7 @@ CLASSES = [make_class("low", 10), make_class("high", 1000), make_class("top", 50
 def test_the_needed_priority_is_stated_without_a_class(explain, container, rival, priority):
     web = build_workload("web", CAPPED, priorityClassName=rival)
     text = explain([build_workload("db", container), web, *CLASSES], "-v")
-    assert f"it needs a priority above {priority}:\n  - priorityClassName=<name>" in text
+    assert f"a value above {priority}:\n  all.yaml:1  priorityClassName: <name>" in text
 
 
 @pytest.mark.parametrize("container", [CAPPED, BURSTING])
@@ -193,14 +203,16 @@ CHART_WITH_PRESET = {
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("heading", "result"),
-    [("To protect it", "Eviction: within request."), ("For Guaranteed", ": Guaranteed,")],
+    [("To protect it", "Eviction:   Protected."), ("To make it", "QoS class:  Guaranteed,")],
 )
 def test_advice_for_a_chart_survives_the_loss_of_its_preset(qoslint, repository, heading, result):
     repository.write(CHART_WITH_PRESET)
     text = qoslint("explain", "db", "db").stdout
-    pattern = rf"{heading}, set:\n  - db: Helm value primary.resources: (.*) \(values.yaml\)"
-    (resources,) = re.findall(pattern, text)
-    repository.write({"db/values.yaml": f"primary: {{resources: {resources}}}"})
+    (keys,) = re.findall(rf"{heading}.*:\n  values.yaml\S*\n((?:    .*\n)+)", text)
+    resources = {"requests": {}, "limits": {}}
+    for section, name, value in re.findall(r"primary\.resources\.(\w+)\.(\w+): (\S+)", keys):
+        resources[section][name] = value
+    repository.write({"db/values.yaml": json.dumps({"primary": {"resources": resources}})})
     after = qoslint("explain", "db", "db").stdout
     assert result in after
     assert "/ 150m" in after

@@ -201,7 +201,7 @@ def test_reports_node_too_small_for_defaults(run_nodes):
 
 
 def test_k3s_never_evicts_for_memory(run_nodes):
-    assert "No threshold for memory.available" in run_nodes("k3s/4cpu-8gi").stdout
+    assert "no threshold for memory.available" in run_nodes("k3s/4cpu-8gi").stdout
 
 
 def test_from_converts_live_nodes_to_profiles(run_nodes, tmp_path):

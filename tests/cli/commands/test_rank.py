@@ -140,9 +140,9 @@ def test_witness_of_many_pods_is_shown_as_rule(run_rank):
 
 def test_text_lists_assumptions(run_rank):
     text = run_rank("-v").stdout
-    assert "Cluster main, kubelet 1.36." in text
+    assert "The node in cluster main runs kubelet 1.36." in text
     assert "The kubelet evicts when memory.available is below 100Mi (hard)." in text
-    assert ("Assumes that one pod of each eligible workload shares the node (4 pods).") in text
+    assert ("This assumes one pod of each workload that can run on the node (4 pods).") in text
     assert ("The pods would use 13312Mi of the 3584Mi available to them") in text
     assert "page cache" in text
 
@@ -162,7 +162,7 @@ def test_witness_usage_is_exact_and_not_repeated(run_rank):
 
 def test_no_eviction_at_configured_daemon_usage(run_rank):
     text = run_rank("-v", "--scenario", "requests").stdout
-    assert "No eviction at this usage" in text
+    assert "No pod is evicted yet" in text
     assert "when system daemons exceed 1947.9Mi" in text
     assert "system daemons use 512Mi" in text
 
@@ -184,13 +184,13 @@ def test_reports_missing_memory_threshold(run_rank):
     result = run_rank("--format", "json", config=config)
     assert {row["earliest"]["feasible"] for row in parse_rows(result)} == {None}
     text = run_rank(config=config).stdout
-    assert "No threshold for memory.available: the kubelet never evicts for it." in text
+    assert "no threshold for memory.available, so the kubelet never evicts for it." in text
     assert "The OOM killer acts instead." in text
 
 
 def test_reports_usage_too_low_to_meet_threshold(run_rank):
     text = run_rank("--scenario", "requests").stdout
-    assert "pods use 2048Mi, eviction starts at 3484Mi" in text
+    assert "pods use 2048Mi, and eviction starts at 3484Mi" in text
 
 
 SMALL = ranked_pod("a", "1Gi", limit="1Gi")
@@ -221,7 +221,7 @@ def test_explains_missing_feasible_ranks(run_rank, text, node, reason):
 def test_markdown_is_a_table_for_each_node(run_rank):
     text = run_rank("--format", "markdown").stdout
     assert text.startswith("### Eviction order on node")
-    assert "| 1 | " in text
+    assert "| 1= | " in text
 
 
 def test_leak_is_not_capped_by_measured_usage(run_rank):

@@ -66,7 +66,7 @@ def test_feasible_ranks_need_filesystem_capacity(run_rank, filesystems, signal, 
 
 def test_names_missing_capacity(run_rank):
     text = run_rank("-v", "--signal", "imagefs.inodesFree").stdout
-    assert "Maximum usage is unknown: set capacity.inodes" in text
+    assert "can use is unknown. Set capacity.inodes" in text
     assert "9223372036854775807" not in text
 
 

@@ -48,11 +48,11 @@ def test_pods_are_grouped_in_the_order_of_the_kubelet(run_rank):
     lines = run_rank("-q", text=FOUR_PODS + CRITICAL).stdout.splitlines()
     assert [" ".join(line.split()) for line in lines[1:]] == [
         "# WORKLOAD QOS PRIO REQUEST LIMIT NOTE",
-        "Can exceed the request, evicted first: 3 pods, 1 with no request",
-        "1 default/a BestEffort 0 none no limit",
-        "2 default/c Burstable 0 512Mi no limit",
+        "Can exceed their request, so evicted first: 3 pods, 1 with no request",
+        "1= default/a BestEffort 0 none no limit",
+        "1= default/c Burstable 0 512Mi no limit",
         "3 default/b Burstable 1000 512Mi no limit high priority",
-        "Cannot exceed the request: 1 pod",
+        "Cannot exceed their request: 1 pod",
         "5 default/d Burstable 0 1Gi 1Gi",
         "Never evicted (critical): 1 pod",
         "- default/dns BestEffort system none no limit",
@@ -62,12 +62,12 @@ def test_pods_are_grouped_in_the_order_of_the_kubelet(run_rank):
 def test_measured_usage_decides_the_group(run_rank):
     assert get_groups(run_rank("-ojson"))["c"] == "exposed"
     assert get_groups(run_rank("--usage", "usage.txt", "-ojson"))["c"] == "withinRequest"
-    assert "Over the request, evicted first: 2 pods" in run_rank("--usage", "usage.txt").stdout
+    assert "Over their request, so evicted first: 2 pods" in run_rank("--usage", "usage.txt").stdout
 
 
 def test_an_unmeasured_pod_is_not_reported_as_safe(run_rank):
     text = run_rank("--usage", "usage.txt", usage="usage: {default/Pod/b: {memory: 1Mi}}").stdout
-    assert "Over the request or may exceed it, evicted first: 2 pods" in text
+    assert "Over their request or not measured, so evicted first: 2 pods" in text
     assert re.search(r"default/c .* no limit +unmeasured\n", text)
 
 
@@ -75,7 +75,7 @@ def test_a_pod_with_an_unknown_sidecar_is_not_reported_as_safe(run_rank):
     pods = ranked_pod("e", "1Gi", limit="1Gi") + ranked_pod("f")
     label = ', labels: {sidecar.istio.io/inject: "true"}}\nspec'
     text = run_rank(text=FOUR_PODS + pods.replace("}\nspec", label)).stdout
-    assert re.search(r"depending on unknown input: 1 pod\n\S+ +default/e ", text)
+    assert re.search(r"parts of them are unknown: 1 pod\n\S+ +default/e ", text)
     assert "Not ranked: 1 unknown pod." in text
 
 
@@ -88,18 +88,18 @@ def test_a_large_cluster_is_cut_to_twenty_distinct_rows(run_rank, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
     text = run_rank(text=FOUR_PODS + CRITICAL + DATABASE + make_release(60)).stdout
     assert max(map(len, text.splitlines())) <= 80
-    assert "Can exceed the request, evicted first: 64 pods, 61 with no request\n" in text
+    assert "Can exceed their request, so evicted first: 64 pods, 61 with no request\n" in text
     assert "Not shown: 44 exposed, 1 within request and 1 critical.\n" in text
     names = [row.split()[1] for row in list_rows(text)]
     assert len(set(names)) == len(names) == 20
-    assert re.fullmatch(r"\d+ +default/db .* stateful", list_rows(text)[-1])
+    assert re.fullmatch(r"1= +default/db .* stateful", list_rows(text)[-1])
 
 
 def test_verbose_output_has_every_row_and_its_range(run_rank):
     text = run_rank("-v", text=FOUR_PODS + make_release(25)).stdout
     assert len(list_rows(text)) == 29
     assert len(re.findall(r"^default/\S+ +\S+ +\d+\.\.\d+ ", text, re.MULTILINE)) == 29
-    assert "possible rank among running pods" in text
+    assert "any usage can give a running pod" in text
 
 
 def test_each_cluster_gets_a_table(qoslint, repository):
@@ -117,7 +117,7 @@ def test_each_cluster_gets_a_table(qoslint, repository):
 
 def test_a_variant_is_not_called_a_cluster(qoslint, repository):
     repository.write({"envs/dev/all.yaml": FOUR_PODS, "envs/prod/all.yaml": FOUR_PODS})
-    assert "Eviction order on a generic 32Gi node in cluster prod\n" in qoslint("rank").stdout
+    assert "Eviction order on a generic 32Gi node in environment prod," in qoslint("rank").stdout
 
 
 @pytest.mark.parametrize(("request_", "memory"), [("1Gi", "32Gi"), ("48Gi", "128Gi")])
@@ -166,3 +166,42 @@ def test_says_what_excludes_the_pods(run_rank, arguments, selector, reason):
     text = run_rank(*arguments, text=make_priority_class(0) + "".join(pods)).stdout
     assert re.fullmatch(r"No pod runs on .*: its nodeSelector .*\n", text)
     assert reason in text
+
+
+def test_pods_that_can_fill_the_node_tie_with_the_largest_request_first(run_rank):
+    pods = (
+        make_priority_class(0)
+        + ranked_pod("small", "16Mi")
+        + ranked_pod("large", "2Gi")
+        + ranked_pod("none")
+    )
+    pods += ranked_pod("huge-limit", "1Gi", limit="64Gi") + ranked_pod("capped", "1Mi", limit="3Gi")
+    rows = parse_rows(run_rank("-ojson", text=pods))
+    assert [(row["pod"].rpartition("/")[2], row["position"], row["fillsNode"]) for row in rows] == [
+        ("none", 1, True),
+        ("large", 1, True),
+        ("huge-limit", 1, True),
+        ("small", 1, True),
+        ("capped", 5, False),
+    ]
+    assert "whichever grows most goes first" in run_rank(text=pods).stdout
+    assert "whichever" not in run_rank("--scenario", "requests", text=pods).stdout
+
+
+def test_a_cut_table_keeps_a_pod_without_a_request(run_rank):
+    pods = "".join(ranked_pod(f"web-{number}", "64Mi") for number in range(25))
+    pods += ranked_pod("console", priority=1000)
+    assert re.match(
+        r"\d+=? +default/console ", list_rows(run_rank(text=FOUR_PODS + pods).stdout)[-1]
+    )
+
+
+def test_explain_finds_a_pod_that_all_variants_share(qoslint, repository):
+    shared = ranked_pod("viewer").replace("p0", '""')
+    repository.write(
+        {"envs/dev/a.yaml": FOUR_PODS, "envs/prod/a.yaml": FOUR_PODS, "a.yaml": shared}
+    )
+    options = ("--cluster", "prod", "--scenario", "requests")
+    assert "default/viewer" in qoslint("rank", *options).stdout
+    text = qoslint("explain", "default/viewer", *options).stdout
+    assert text.startswith("Pod default/viewer in environment prod\n")

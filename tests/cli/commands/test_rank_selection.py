@@ -35,7 +35,7 @@ def two_pods(repository):
 def test_path_changes_no_rank(run, repository, qoslint):
     assert list_ranks(run("rank")) == {"a": 1, "b": 2}
     assert list_ranks(run("rank", "b")) == {"b": 2}
-    assert "1 pod from outside the given paths" in qoslint("rank", "b", cwd=repository.root).stdout
+    assert "1 pod outside the given paths" in qoslint("rank", "b", cwd=repository.root).stdout
 
 
 @pytest.mark.usefixtures("two_pods")

@@ -29,10 +29,7 @@ def test_each_row_names_deciding_key(run_rank):
     lines = run_rank(*arguments, "text").stdout.splitlines()
     shown = [" ".join(line.split()[4:]) for line in lines if line.startswith("default/")]
     assert shown == ["priority", "over request", "usage", ""]
-    assert (
-        "DECIDED BY: the sort key that puts a pod before the next"
-        in run_rank(*arguments, "text").stdout
-    )
+    assert "DECIDED BY is what puts a pod before the next" in run_rank(*arguments, "text").stdout
     assert "| default/b | 900Mi | 2 | - | over request |" in run_rank(*arguments, "markdown").stdout
 
 
@@ -51,11 +48,12 @@ def test_tied_pods_share_deciding_key(run_rank):
 class TestBystanders:
     def test_growing_pod_precedes_pods_within_request(self, run_rank):
         text = run_rank("--scenario", "requests").stdout
-        assert set(re.findall(r"(\d+) within request", text)) == {"0"}
+        assert set(re.findall(r"(\d+) within their request", text)) == {"0"}
         assert (
-            "If default/Pod/b grows, these can be evicted first: default/Pod/a (0 within request)."
+            "If default/Pod/b grows, these can be evicted first: "
+            "default/Pod/a (0 within their request)."
         ) in text
-        assert "Always over request: default/Pod/a." in text
+        assert "These pods are always over their request: default/Pod/a." in text
 
     def test_victims_of_daemon_growth_are_listed_in_order(self, run_rank):
         arguments = ("--scenario", "usage", "--usage", "usage.txt")
@@ -66,15 +64,16 @@ class TestBystanders:
             "bystanders": {"count": 2, "pods": names[2:], "ranks": [3, 4]},
         }
         assert (
-            "evicted over request: default/Pod/a, then default/Pod/b.\n  - If system daemons "
-            "grow, evicted within request: default/Pod/d, then default/Pod/c."
+            "over their request are evicted in this order: default/Pod/a, then default/Pod/b.\n"
+            "  - If system daemons grow, the pods within their request are evicted in this order: "
+            "default/Pod/d, then default/Pod/c."
         ) in run_rank(*arguments).stdout
 
     def test_tied_victims_are_unordered(self, run_rank):
         ranking = parse_ranking(run_rank("--format", "json"))
         assert ranking["ifDaemonsGrow"]["bystanders"]["ranks"] == [2, 2, 4]
         assert (
-            "within request: default/Pod/c = default/Pod/d, then default/Pod/b."
+            "in this order: default/Pod/c = default/Pod/d, then default/Pod/b."
         ) in run_rank().stdout
 
     def test_pod_measured_above_request_is_never_a_bystander(self, run_rank):
@@ -82,12 +81,13 @@ class TestBystanders:
         ranking = parse_ranking(run_rank(*arguments, "--format", "json"))
         assert ranking["measuredAboveRequest"] == {"count": 1, "pods": ["default/Pod/b"]}
         assert (
-            "Always over request: default/Pod/a.\n  - Measured over request: default/Pod/b."
+            "These pods are always over their request: default/Pod/a.\n"
+            "  - These pods were measured over their request: default/Pod/b."
         ) in run_rank(*arguments).stdout
 
     def test_unknown_placement_is_marked_as_assumption(self, run_rank):
         text = run_rank().stdout
-        assert "Assumes that one pod of each eligible workload shares the node" in text
+        assert "This assumes one pod of each workload that can run on the node" in text
 
     def test_growing_critical_pod_evicts_bystanders(self, run_rank):
         critical = ranked_pod("e", "256Mi").replace("p0", "system-node-critical")
@@ -103,7 +103,7 @@ class TestBystanders:
         text = run_rank(config=RANKING_CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
         assert (
             "If default/Pod/b grows, these can be evicted first: default/Pod/a, default/Pod/c "
-            "and default/Pod/d (2 within request)."
+            "and default/Pod/d (2 within their request)."
         ) in text
 
     def test_measured_usage_does_not_cap_growth(self, run_rank):
@@ -145,7 +145,7 @@ class TestPreemption:
             + ranked_pod("b")
         )
         result = run_rank(text=text)
-        assert "Cannot preempt (preemptionPolicy: Never): default/Pod/a." in result.stdout
+        assert "These pods never preempt others: default/Pod/a." in result.stdout
         document = json.loads(run_rank("--format", "json", text=text).stdout)
         (ranking,) = document["rankings"]
         assert ranking["preemption"] == {

@@ -182,7 +182,7 @@ def test_without_a_threshold_for_memory_only_the_kernel_acts(simulate_json, run_
     )
     document = simulate_json("--ramp", "a=1Gi..8Gi@10Mi/s", node=k3s)
     assert (list_evictions(document), document["outcome"]["by"]) == ([], "kernel")
-    assert "No threshold for memory.available" in run_simulate(node=k3s).stdout
+    assert "no threshold for memory.available" in run_simulate(node=k3s).stdout
 
 
 def test_reports_oom_badness_tie(run_simulate):

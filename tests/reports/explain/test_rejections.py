@@ -30,7 +30,7 @@ def test_undefined_limit_range_order_lists_each_outcome(repository):
     assert "LimitRange default/a (a.yaml:3) adds no defaults." in text
     assert "and the constraints of LimitRange default/a" in text
     assert "The API server may reject the pods:" in text
-    assert "requests.cpu=2" in text
+    assert "requests.cpu: 2" in text
 
 
 def test_explains_unknown_pod_and_rejected_workload(repository):
@@ -58,8 +58,8 @@ def test_reports_quota_blocking_guaranteed(repository):
     text = explain_manifest(
         repository, quota + make_pod("{requests: {cpu: 1}, limits: {cpu: 2, memory: 1Gi}}")
     )
-    assert "limits.cpu=1" not in text
-    assert "requests.cpu=2 (a.yaml" in text
+    assert "limits.cpu: 1" not in text
+    assert " resources.requests.cpu: 2" in text
     assert "would be rejected: exceeded quota: q, requested: requests.cpu=2," in text
     assert "Live usage of ResourceQuota default/q (a.yaml:3) is unknown." in text
 

@@ -35,7 +35,7 @@ def test_priority_class_also_changes_preemption_policy(repository):
     lines = explain_what_if(
         repository, PRIORITY_CLASS + make_pod("{}"), "priorityClassName=batch-low"
     )
-    assert "default/p (c): BestEffort, priority 0 -> -100" in lines
+    assert "Priority: 0 -> -100 (PriorityClass batch-low)" in lines
     assert "preemptionPolicy PreemptLowerPriority Never" in lines
     lines = explain_what_if(repository, PRIORITY_CLASS + make_pod("{}"), "requests.memory=1Gi")
     assert not [line for line in lines if line.startswith(("preemptionPolicy", "cpu."))]
@@ -72,7 +72,7 @@ def test_same_value_is_shown_as_unchanged(repository):
 @pytest.mark.parametrize("resources", ["{}", "{requests: {cpu: 700m}}"])
 def test_rejected_pod_has_no_values(repository, resources):
     lines = explain_what_if(repository, LIMIT_RANGE + make_pod(resources), "requests.memory=1Gi")
-    assert lines[0].endswith(" rejected")
+    assert lines[2].endswith(" rejected")
     assert "VALUE BEFORE AFTER" not in lines
 
 
@@ -80,20 +80,20 @@ def test_previously_rejected_pod_shows_only_new_values(repository):
     lines = explain_what_if(
         repository, LIMIT_RANGE + make_pod("{requests: {cpu: 700m}}"), "limits.cpu=1"
     )
-    assert lines[0] == "default/p (c): rejected -> Burstable, priority 0"
+    assert lines[2] == "QoS class: rejected -> Burstable"
     assert "cpu.weight of the pod - 28" in lines
 
 
 def test_distinguishes_new_from_existing_rejections(repository):
     text = LIMIT_RANGE + make_pod("{requests: {cpu: 700m, memory: 64Mi}}")
     lines = explain_what_if(repository, text, "requests.memory=1Gi")
-    assert "default/p (c): rejected" in lines
+    assert "QoS class: rejected" in lines
     (old,) = (line for line in lines if line.startswith("- (as before) Validation: "))
     (new,) = (line for line in lines if line.startswith("- Validation: "))
     assert "cpu limit of 500m" in old
     assert "memory limit of 512Mi (a.yaml:12; limits.memory 512Mi from LimitRange default/d," in new
     lines = explain_what_if(repository, text, "requests.memory=128Mi")
-    assert "default/p (c): rejected" in lines
+    assert "QoS class: rejected" in lines
 
 
 def test_first_rejection_is_not_marked_as_new(repository):

@@ -18,16 +18,16 @@ def test_fractional_bytes_show_rounded_value(repository):
     # QoS classification and eviction compare unrounded quantities.
     assert "1500m / 1536Mi" in text
     assert "This pod: request 1500m (1.5 bytes), priority 0." in text
-    assert "requests.memory=1536Mi (a.yaml:7)" in text
+    assert "a.yaml:7 resources.requests.memory: 1536Mi" in text
 
 
 def test_tiny_memory_is_flagged_as_unit_mistake(repository):
-    warning = "check the unit (QOS701)."
+    warning = "Check the unit (QOS701)."
     text = explain_manifest(
         repository, make_pod("{requests: {memory: 1500m, cpu: 100m}, limits: {memory: 512}}")
     )
-    assert f"memory 1500m is only 2 bytes; {warning}" in text
-    assert f"memory 512 is only 512 bytes; {warning}" in text
+    assert f"memory 1500m is only 2 bytes. {warning}" in text
+    assert f"memory 512 is only 512 bytes. {warning}" in text
     assert warning not in explain_manifest(
         repository, make_pod("{requests: {memory: 1Ki, cpu: 1}, limits: {memory: 0}}")
     )
@@ -62,7 +62,7 @@ def test_explicit_suggestion_mentions_no_defaults(repository):
     text = explain_manifest(
         repository, make_pod("{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: 2, memory: 2Gi}}")
     )
-    assert "For Guaranteed, set:\n- app: requests.cpu=2, requests.memory=2Gi" in text
+    assert "limit:\na.yaml:7\nresources.requests.cpu: 2\nresources.requests.memory: 2Gi" in text
     assert "Also declare" not in text
 
 
@@ -113,7 +113,7 @@ def test_separates_met_and_unmet_guaranteed_criteria(repository):
     text = explain_manifest(
         repository, make_pod("{limits: {cpu: 1, memory: 2Gi}, requests: {memory: 1Gi}}")
     )
-    assert "Why: app has a request below its limit for memory.\n" in text
+    assert "because app has a memory request below the limit\n" in text
 
 
 def test_cron_job_pod_count_is_per_run(repository):
@@ -132,7 +132,7 @@ def test_cron_job_pod_count_is_per_run(repository):
 
 def test_rejection_refers_to_check_command(repository):
     text = explain_manifest(repository, make_pod("{requests: {cpu: 2}, limits: {cpu: 1}}"))
-    assert "help: run `qoslint check` for the fix" in text
+    assert "Run `qoslint check` to see how to fix this." in text
 
 
 def test_sidecar_formula_shows_smallest_request_as_declared(repository):

@@ -152,7 +152,7 @@ def test_pod_level_memory_sharing_depends_on_kubelet_version(repository):
     assert "capped by the smallest regular container" not in old
     assert "Pod cpu.weight: " in new
     assert "cgroup v1" in old
-    assert "Why: pod-level resources take precedence" in text
+    assert "because pod-level resources take precedence" in text
 
 
 def test_explains_score_clamping(repository):
@@ -193,7 +193,7 @@ CLASSES = """
                 'No LimitRange was found for namespace default.',
                 '(no PriorityClass or global default) sets:\n- (pod): priority 0',
                 'The pod passes validation.',
-                'Why: every container has CPU and memory requests equal to its limits.',
+                'because every container has CPU and memory requests equal to its limits',
                 'app: oom_score_adj -997 (fixed for Guaranteed pods)',
             ],
         ),
@@ -236,8 +236,8 @@ def test_describes_each_stage(repository, text, sentences):
 def test_missing_priority_class_is_unknown_in_incomplete_cluster(repository):
     text = explain_manifest(repository, make_pod("{}", "priorityClassName: gold"), complete="false")
     assert "may have LimitRanges and classes that are not in the repository." in text
-    assert "Unknown: the priority, because PriorityClass gold was not found." in text
-    assert "- app: requests.memory=<value>, limits.memory=<value>" in text
+    assert "The priority is unknown: PriorityClass gold was not found" in text
+    assert "resources.requests.memory: <value>\nresources.limits.memory: <value>" in text
 
 
 def test_reports_ignored_pod_level_resources(repository):
@@ -245,7 +245,7 @@ def test_reports_ignored_pod_level_resources(repository):
         repository, make_pod("{}", "resources: {limits: {cpu: 1, memory: 1Gi}}"), version="1.31"
     )
     assert "Kubernetes 1.31 ignores pod-level resources" in text
-    assert "default/p (c): BestEffort" in text
+    assert "QoS class: BestEffort" in text
 
 
 def test_control_characters_in_names_are_escaped(repository):
@@ -265,12 +265,12 @@ def test_control_characters_in_names_are_escaped(repository):
 
 
 @pytest.mark.parametrize("count", [1, 3, 5, 40])
-def test_summary_fits_one_screen(repository, count):
+def test_summary_has_every_edit_within_80_columns(repository, count):
     sidecars = "".join(f"        - {{name: sidecar-{index}, image: x}}\n" for index in range(count))
     explain_manifest(repository, make_pod("{limits: {cpu: 1, memory: 1Gi}}") + sidecars)
     document = build_explanation(repository.root, "p")
     lines = render_explanation(document, Style(width=80, is_terminal=True)).splitlines()
-    assert lines[0] == "default/p (c): Burstable, priority 0"
-    assert lines[1].startswith("Why: sidecar-0 has no CPU or memory limit")
-    assert len(lines) <= 26
+    assert lines[:2] == ["Pod default/p in cluster c", ""]
+    assert lines[2].startswith("QoS class:  Burstable, because sidecar-0")
+    assert "\n".join(lines).count("resources.limits.memory: <value>") == count
     assert max(map(len, lines)) <= 80

@@ -92,6 +92,20 @@ def test_exposed_workloads_follow_rank_and_databases_are_never_hidden(open_repor
     assert page.locator("#exposed tr").last.inner_text().split()[-2:] == ["1Gi", "4Gi"]
 
 
+def test_pods_that_can_fill_the_node_tie_in_both_views(open_report, tmp_path):
+    sizes = {"a-small": "16Mi", "b-large": "2Gi", "c-none": "0"}
+    documents = [pod(name, f"{{requests: {{memory: {size}}}}}") for name, size in sizes.items()]
+    (tmp_path / "all.yaml").write_text("\n---\n".join(documents))
+    page = open_report(tmp_path / "all.yaml")
+    order = ["default/c-none", "default/b-large", "default/a-small"]
+    assert [name.strip() for name in page.locator("#exposed td.name").all_inner_texts()] == order
+    assert "whichever grows most goes first" in page.inner_text("#exposed")
+    page.get_by_role("button", name="Node explorer").click()
+    page.get_by_role("button", name="Worst case").click()
+    assert page.locator("#ranking .link").all_inner_texts() == order
+    assert page.locator("#ranking td:first-child").all_inner_texts() == ["1="] * 3
+
+
 FLEET = {
     "dev/bad.yaml": pod("bad", "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}"),
     "dev/tool.yaml": pod("tool", "{}"),

@@ -114,7 +114,8 @@ def test_burst_ratio_applies_to_whole_pod(check_rule):
     assert message == (
         "Pod shop/shop (priority 1000000) requests 100Mi of memory but can use 4Gi, over 2 times "
         "as much. help: Raise the memory request of container 'app' to its limit 4Gi. "
-        "`qoslint explain` shows whether that fits the nodes."
+        "`qoslint explain` shows whether that fits the nodes. A smaller request with an equal "
+        "limit is enough if it covers the real peak, which `qoslint snapshot` measures."
     )
     assert check_rule("QOS403", GOLD.replace("4Gi", "200Mi")) == []
     assert len(check_rule("QOS403", GOLD.replace("4Gi", "201Mi"))) == 1

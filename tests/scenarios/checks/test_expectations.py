@@ -129,7 +129,7 @@ def test_supports_pid_signal(check_expectations):
     text = shop_pod("api", limits="memory: 1Gi") + shop_pod("import", limits="memory: 2Gi")
     ((_, _, message),) = check_expectations(text, nodes=node, config=config)
     assert "Pod shop/api at 999 processes (priority 0)" in message
-    assert "(Expected by expect[0] of .qoslint.yaml.)" in message
+    assert "The expectation is expect[0] of .qoslint.yaml." in message
 
 
 def test_unknown_filesystem_size_is_a_note(check_expectations):

@@ -120,10 +120,10 @@ def test_ranking_prints_sort_keys(run_text):
             {"apiVersion": "v1", "kind": "List", "items": list(ONE_POD_PER_CLASS)}
         ),
     }
-    keys = "lower priority goes first, then larger usage minus request"
+    keys = "the lowest priority goes first, and then the pod that is furthest over its request"
     for arguments in (("--format", "text"), ("--format", "markdown"), DISK):
         text = run_text("rank", files, "-v", *arguments)
-        assert "Can exceed the request, evicted first" in text
+        assert "Can exceed their request, so evicted first" in text
         assert keys in text
 
 

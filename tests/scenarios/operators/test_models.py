@@ -233,7 +233,7 @@ ERRORS = {
         [],
     ),
     "assumed sidecar below minimum": (PROMETHEUS + MINIMUM, []),
-    "known sidecar below minimum": (PROMETHEUS + MINIMUM + OPERATOR, [("QOS203", 5)]),
+    "known sidecar below minimum": (PROMETHEUS + MINIMUM + OPERATOR, [("QOS203", 13)]),
     "unsized main container": (make("Prometheus", "{}") + QUOTA, [("QOS802", 5)]),
     "unsized role": (make("Kafka", "\n  cruiseControl: {}") + QUOTA, [("QOS802", 6)]),
     "template completed later": (

@@ -186,5 +186,5 @@ def test_missing_memory_threshold_leaves_only_oom_killer(run_json, run_text, che
     (ranking,) = run_json("rank", files)["rankings"]
     assert ranking["thresholds"] == []
     text = run_text("rank", files)
-    assert "No threshold for memory.available: the kubelet never evicts for it." in text
+    assert "no threshold for memory.available, so the kubelet never evicts for it." in text
     assert "The OOM killer acts instead." in text

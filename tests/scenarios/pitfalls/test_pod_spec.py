@@ -16,11 +16,11 @@ apiVersion: v1
 kind: Pod
 metadata: {name: p}
 spec:
-  priorityClassName: system-cluster-critical  # ~ QOS307 3-45
+  priorityClassName: system-cluster-critical
   containers:
     - name: app
       image: x
-      resources: {requests: {memory: 50Mi}}
+      resources: {requests: {memory: 50Mi}}  # ~ QOS307 7-16
 """)
     assert (pod["priority"], pod["critical"]) == (2000000000, True)
     assert get_oom_scores(pod) == {"app": 997}

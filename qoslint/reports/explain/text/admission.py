@@ -25,9 +25,9 @@ _POD_CREATORS = {
     ),
 }
 _UNKNOWNS = {
-    "PriorityClass": "the priority, because {} was not found. Pods are rejected without it",
-    "RuntimeClass": "the overhead, because {} was not found. Pods are rejected without it",
-    "LimitRange": "the result, because the LimitRanges have too many possible orders",
+    "PriorityClass": "The priority is unknown: {} was not found, and pods are rejected without it",
+    "RuntimeClass": "The overhead is unknown: {} was not found, and pods are rejected without it",
+    "LimitRange": "The result is unknown, because the LimitRanges have too many possible orders",
 }
 
 
@@ -45,7 +45,7 @@ def describe_rejections(pod: PodExplanation, verbose: bool) -> Iterator[str]:
     else:
         yield f"The API server rejects every pod of the {kind}:"
     yield from abridge(map(format_rejection, result["rejections"]), verbose)
-    yield "help: run `qoslint check` for the fix"
+    yield "Run `qoslint check` to see how to fix this."
 
 
 def format_rejection(rejection: LocatedRejectionJson) -> str:
@@ -66,8 +66,10 @@ def format_rejection(rejection: LocatedRejectionJson) -> str:
 def describe_unknowns(result: AdmissionJson, verbose: bool) -> Iterator[str]:
     """List the missing inputs, and the outcomes if the order of admission matters."""
     for unknown in result["unknowns"]:
-        template = _UNKNOWNS.get(unknown.partition(" ")[0], "the result depends on {}")
-        yield f"Unknown: {template.format(unknown)}."
+        template = _UNKNOWNS.get(
+            unknown.partition(" ")[0], "The result is unknown, because it depends on {}"
+        )
+        yield f"{template.format(unknown)}."
     if outcomes := result["outcomes"]:
         shown = next((entry for entry in outcomes if entry["admitted"] is not False), outcomes[0])
         yield "The result depends on an order that Kubernetes does not define:"

@@ -3,18 +3,30 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from operator import itemgetter
+from typing import NamedTuple
 
-from qoslint.cluster.manifests.objects import RESOURCE_LISTS
+from qoslint.cluster.admission.wording import format_size
+from qoslint.core.grouping import group_by
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import CPU
+from qoslint.k8s.api.quantity import parse_quantity
+from qoslint.reports.common.console import Block, join
 from qoslint.reports.common.documents import QuantitiesJson
-from qoslint.reports.common.prose import format_file_line, format_mebibytes
+from qoslint.reports.common.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.edits import CostJson, EditJson, EditSetJson
-from qoslint.reports.explain.text.labels import label_container
 
 _CHOSEN_BY_USER = "<value>"
+_MAX_LINE = 80
+
+
+class _Place(NamedTuple):
+    """Where to write some edits."""
+
+    file: str
+    """Empty if the repository has no file for them."""
+    part: str
+    """The container or object that the keys are relative to, if the line alone does not say."""
 
 
 def has_placeholder(edit_set: EditSetJson) -> bool:
@@ -27,83 +39,105 @@ def adds_limit(edit_set: EditSetJson) -> bool:
     return any("limits" in change["field"].split(".") for change in edit_set["changes"])
 
 
-def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[str]:
-    """Yield one line per container and file, such as `app: limits.cpu=1 (web.yaml:12)`."""
-    groups: dict[tuple[str | None, str | None], list[EditJson]] = {}
-    for change in edit_set["changes"]:
-        groups.setdefault((change["container"], _get_file(change)), []).append(change)
-    presets = set()
+def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[Block]:
+    """List the keys to set under each file, and explain those that need more than an edit."""
+    edits = list(edit_set["changes"])
+    changed = {(edit["container"], _get_file(edit)) for edit in edits}
+    presets = []
     for edit in edit_set["unchanged"]:
         # An amount that no values set is from a preset, which the edit would switch off.
-        group = groups.get((edit["container"], _get_file(edit)))
-        if group and edit["helmValue"] and not edit["helmValue"]["isSet"]:
-            group.append(edit)
-            presets.add((edit["container"], _get_file(edit)))
-    # One key can size several containers.
-    labels: dict[str, list[str]] = {}
-    for (container, file), edits in groups.items():
-        assignments = _format_resources_value(edits) or ", ".join(map(format_assignment, edits))
-        advice = f"{assignments} ({format_source(edits[0])})"
-        if (container, file) in presets:
-            advice += ". The other amounts repeat the chart's preset, which this replaces."
-        labels.setdefault(advice, []).append(label_container(pod, container))
-    for advice, containers in labels.items():
-        yield f"{join_with_and(containers)}: {advice}"
+        is_preset = edit["helmValue"] and not edit["helmValue"]["isSet"]
+        if is_preset and (edit["container"], _get_file(edit)) in changed:
+            presets.append(edit)
+    yield from format_edits(pod, [*edits, *presets])
+    if presets:
+        yield "This replaces the chart's preset, so it also repeats the preset's other values."
 
 
-def _format_resources_value(edits: Sequence[EditJson]) -> str:
-    """Format the edits as one YAML mapping, or return "" unless one key holds them all."""
-    parents = set()
-    sections: dict[str, list[str]] = {section: [] for section in RESOURCE_LISTS}
-    for edit in sorted(edits, key=itemgetter("field")):
-        section, _, resource = edit["field"].partition(".")
-        key, suffix = _get_key(edit), f".{edit['field']}"
-        if section not in sections or not key.endswith(suffix):
-            return ""
-        parents.add(key.removesuffix(suffix))
-        sections[section].append(f"{resource}: {edit['after'] or _CHOSEN_BY_USER}")
-    if len(parents) > 1:
-        return ""
-    parts = [f"{section}: {{{', '.join(pairs)}}}" for section, pairs in sections.items() if pairs]
-    prefix = "Helm value " if edits[0]["helmValue"] else ""
-    return f"{prefix}{parents.pop()}: {{{', '.join(parts)}}}"
+def format_edits(
+    pod: PodExplanation, edits: Sequence[EditJson], placeholder: str = _CHOSEN_BY_USER
+) -> Iterator[Block]:
+    """Yield lines such as `web.yaml:12  resources.limits.cpu: 1`, or a file and then its keys."""
+    for place, group in group_by(edits, lambda edit: _find_place(pod, edit)).items():
+        # One key can size several containers.
+        lines = list(dict.fromkeys(_format_assignment(edit, placeholder) for edit in group))
+        source = place.file
+        if source == group[0]["at"]["file"]:
+            source = format_file_line(group[0]["at"])
+        single = f"  {source}  {lines[0]}"
+        is_line_enough = not place.part or (len(edits) == 1 and _is_written(group[0]))
+        if len(lines) == 1 and is_line_enough and len(single) <= _MAX_LINE:
+            yield join(single, wrap=False)
+            continue
+        title = f"{source}, {place.part}" if source and place.part else source or place.part
+        yield f"  {title}"
+        yield from (join(f"    {line}", wrap=False) for line in lines)
+    unreachable = [edit for edit in edits if _needs_patch(edit)]
+    if names := dict.fromkeys(edit["container"] or "the pod" for edit in unreachable):
+        yield (
+            f"No Helm value was found that sets this for {join_with_and(names)}. Patch the "
+            "rendered manifest, such as with Kustomize or a post-renderer."
+        )
 
 
-def _get_key(edit: EditJson) -> str:
+def _is_written(edit: EditJson) -> bool:
+    """Return whether the field is on the line of the edit, which then shows its container."""
+    is_elsewhere = edit["owner"] or edit["helmValue"] or _needs_patch(edit)
+    return edit["before"] is not None and not is_elsewhere
+
+
+def _needs_patch(edit: EditJson) -> bool:
+    """Return whether the field is in a remote source, and no known value reaches it."""
+    is_in_other_object = edit["owner"] is not None
+    return edit["at"].get("remote", False) and not (edit["helmValue"] or is_in_other_object)
+
+
+def _find_place(pod: PodExplanation, edit: EditJson) -> _Place:
+    if value := edit["helmValue"]:
+        return _Place(value["file"] or "", "" if value["file"] else "in the values of the release")
+    file = edit["at"]["file"]
+    if owner := edit["owner"]:
+        if owner["found"]:
+            return _Place(file, f"in {owner['name']}")
+        return _Place("", f"in {owner['name']}, which is not in the repository")
+    container = None if edit["objectField"] else edit["container"]
+    if _needs_patch(edit):
+        subject = f"container {container}" if container else f"the {pod['kind']}"
+        return _Place("", f"in a patch for {subject}")
+    has_several = pod["authored"] is not None and len(pod["authored"]["containers"]) > 1
+    return _Place(file, f"in container {container}" if container and has_several else "")
+
+
+def _format_assignment(edit: EditJson, placeholder: str) -> str:
+    key = edit["objectField"] or edit["field"]
     if edit["helmValue"]:
-        return edit["helmValue"]["name"]
-    return edit["objectField"] or edit["field"]
+        key = edit["helmValue"]["name"]
+    elif edit["container"] and not edit["objectField"]:
+        key = f"resources.{key}"
+    separator = "=" if key.startswith("--") else ": "
+    return f"{key}{separator}{edit['after'] or placeholder}"
 
 
 def _get_file(edit: EditJson) -> str | None:
     return edit["helmValue"]["file"] if edit["helmValue"] else edit["at"]["file"]
 
 
-def format_assignment(edit: EditJson, placeholder: str = _CHOSEN_BY_USER) -> str:
-    """Format `KEY=VALUE`, with the key of the Helm value or custom resource if there is one."""
-    return f"{_get_key(edit)}={edit['after'] or placeholder}"
-
-
-def format_source(edit: EditJson) -> str:
-    """Say where to make an edit."""
-    file = _get_file(edit)
-    if file == edit["at"]["file"]:
-        return format_file_line(edit["at"])
-    return file or "Helm values"
-
-
-def describe_cost(pod: PodExplanation, cost: CostJson | None, verbose: bool) -> Iterator[str]:
-    """State how much more the scheduler reserves, if anything."""
+def describe_cost(pod: PodExplanation, cost: CostJson | None, verbose: bool) -> str:
+    """Return a sentence on how much more the scheduler reserves, or "" if it is nothing."""
     if cost is None or not cost["added"]:
-        return
+        return ""
     total = ""
     if verbose and cost["totalAdded"] and (pod["replicas"] or 0) > 1:
-        total = f" ({_format_amounts(cost['totalAdded'])} for {pod['replicas']} pods)"
-    yield f"  This reserves another {_format_amounts(cost['added'])} per pod{total}."
+        total = f", or {_format_amounts(cost['totalAdded'])} for all {pod['replicas']} pods"
+    return f"This reserves {_format_amounts(cost['added'])} more for each pod{total}."
 
 
 def _format_amounts(added: QuantitiesJson) -> str:
-    return join_with_and(
-        f"{value} CPU" if name == CPU else f"{format_mebibytes(value)} of {name}"
-        for name, value in added.items()
-    )
+    parts = []
+    for name, value in added.items():
+        if name == CPU:
+            parts.append(f"{value} of CPU")
+        else:
+            size = format_size(value) if parse_quantity(value).nanos > 0 else value
+            parts.append(f"{size} of {name}" if len(added) > 1 else size)
+    return join_with_and(parts)

@@ -15,7 +15,12 @@ from qoslint.eviction.causes import EvictionCause
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.node_logs import Disruption, KillScope
 from qoslint.reports.common.console import Block, Table, render, styled
-from qoslint.reports.common.prose import BYTE_RESOURCES, format_file_line, format_mebibytes
+from qoslint.reports.common.prose import (
+    BYTE_RESOURCES,
+    format_clusters,
+    format_file_line,
+    format_mebibytes,
+)
 from qoslint.reports.explain.eviction_message import (
     AboveLimitDocument,
     ComparedPodJson,
@@ -201,7 +206,7 @@ def _describe_events(events: Sequence[EventJson], verbose: bool) -> Iterator[Blo
         for explanation in _explain(event["explanation"], verbose):
             key = explanation.headline, explanation.advice
             groups.setdefault(key, []).append((event["pod"], explanation))
-    yield format_count(len(events), "event") + ("" if verbose else ". Details of each: -v")
+    yield format_count(len(events), "event") + ("" if verbose else ". Add -v to see each in full.")
     for group in groups.values():
         if verbose:
             for pod, explanation in group:
@@ -260,7 +265,7 @@ def _explain_storage_limit(document: AboveLimitDocument) -> _Explanation:
     for workload in document["workloads"]:
         limit = workload["limit"]
         if limit is None:
-            line = "It has no such limit; check the workload and revision."
+            line = "It has no such limit. Check the workload and revision."
         elif parse_quantity(limit).nanos == parse_quantity(document["limit"]).nanos:
             line = f"The limit is {limit}, as in the message."
         else:
@@ -400,9 +405,10 @@ def _name_volumes(document: NodeLowDocument) -> str:
 
 
 def _format_title(workload: WorkloadIdJson) -> str:
+    cluster = format_clusters([workload["cluster"]], workload["standalone"])
     return (
         f"Compared with {workload['kind']} {workload['namespace']}/{workload['name']} "
-        f"({format_file_line(workload['at'])}), cluster {workload['cluster']}"
+        f"({format_file_line(workload['at'])}){cluster}"
     )
 
 
@@ -413,7 +419,7 @@ def _compare_requests(pod: ComparedPodJson, document: NodeLowDocument) -> Iterat
     for container in pod["containers"]:
         name, request = container["name"], container["request"]
         if request is None:
-            yield f"  - There is no container {name}; check the workload and revision."
+            yield f"  - There is no container {name}. Check the workload and revision."
         elif parse_quantity(request).nanos == parse_quantity(reported[name]).nanos:
             yield f"  - {name} requests {request}, as in the message."
         else:

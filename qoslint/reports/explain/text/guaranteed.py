@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.text import join_with_and
+from qoslint.reports.common.console import Block
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.guaranteed import GuaranteedJson, ProposalJson
 from qoslint.reports.explain.text.edits import (
@@ -13,7 +14,7 @@ from qoslint.reports.explain.text.edits import (
     format_edit_set,
     has_placeholder,
 )
-from qoslint.reports.explain.text.labels import abridge, label_container
+from qoslint.reports.explain.text.labels import label_container
 
 
 def is_recipe_relevant(advice: GuaranteedJson) -> bool:
@@ -24,21 +25,24 @@ def is_recipe_relevant(advice: GuaranteedJson) -> bool:
 
 def describe_guaranteed_edits(
     pod: PodExplanation, advice: GuaranteedJson, verbose: bool
-) -> Iterator[str]:
+) -> Iterator[Block]:
     """Describe the proposal with its cost, or why it fails."""
     if injected := join_with_and(dict.fromkeys(advice["injected"])):
-        yield f"For Guaranteed, the injector must give {injected} equal requests and limits."
+        yield f"To make it Guaranteed, the injector must give {injected} equal requests and limits."
     proposal = advice["proposal"]
     if proposal is None:
         return
-    yield "For Guaranteed, set:"
-    yield from abridge(format_edit_set(pod, proposal), verbose)
+    yield "To make it Guaranteed, set each request equal to its limit:"
+    yield from format_edit_set(pod, proposal)
+    if has_placeholder(proposal):
+        yield "For <value>, measure the real peak with `qoslint snapshot`, and add headroom."
     if not proposal["works"]:
-        yield f"  {_describe_failure(pod, proposal)}"
+        yield _describe_failure(pod, proposal)
     elif proposal["obstacle"]:
         condition = "with a trial value, " if has_placeholder(proposal) else ""
-        yield f"  But {condition}{proposal['obstacle']}."
-    yield from describe_cost(pod, proposal["cost"], verbose)
+        yield f"But {condition}{proposal['obstacle']}."
+    if cost := describe_cost(pod, proposal["cost"], verbose):
+        yield cost
     if verbose and proposal["works"]:
         yield from dict.fromkeys(_describe_default_limits(pod, proposal))
 
@@ -65,4 +69,4 @@ def _describe_default_limits(pod: PodExplanation, proposal: ProposalJson) -> Ite
         limit = edit["container"], f"limits.{edit['field'].rpartition('.')[2]}"
         if limit in defaults and limit not in edited:
             label = label_container(pod, edit["container"])
-            yield f"  Also declare the limits of {label}, in case {defaults[limit]} changes."
+            yield f"Also declare the limits of {label}, in case {defaults[limit]} changes."

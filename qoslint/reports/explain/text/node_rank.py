@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from qoslint.core.text import join_truncated, join_with_and
-from qoslint.reports.common.console import Block, Table, join, styled
+from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.k8s.kubelet.thresholds import Signal
+from qoslint.reports.common.console import Block, Table, styled
 from qoslint.reports.explain.workload_rank import SignalRankJson, WorkloadRankJson
 from qoslint.reports.rank.document import RankingRowJson
 from qoslint.reports.rank.prose import (
@@ -15,42 +16,65 @@ from qoslint.reports.rank.prose import (
     describe_scenario,
     describe_thresholds,
     format_rank_range,
+    format_scenario,
     format_signal_amount,
 )
 
 _RANK_TITLES = ("rank", "possible ranks", "feasible ranks")
-_SCENARIOS = {"peak": "maximum usage", "requests": "usage at requests"}
 
 
-def describe_rank(rank: WorkloadRankJson, verbose: bool) -> Iterator[Block]:
-    """State the rank for the selected signal in the first line, and its causes if `verbose`."""
+def describe_rank(rank: WorkloadRankJson) -> str:
+    """State the rank for the selected signal, and the usage that it assumes."""
     if rank["absenceReason"]:
-        yield f"No pod runs on {rank['node']}: {rank['absenceReason']}."
+        return f"No pod runs on node profile {rank['node']}: {rank['absenceReason']}."
+    ranking = rank["signals"][0]
+    row, signal, ties = ranking["row"], ranking["signal"], ranking["tiesWith"]["count"]
+    pressure = "" if signal == Signal.MEMORY else f" for {signal}"
+    sentences = [
+        f"{row['position']} of {ranking['count']} on node profile {rank['node']}{pressure}, "
+        f"{_describe_basis(rank['scenario'], ranking)}."
+    ]
+    others = format_count(ties, "other pod")
+    if ties and row["fillsNode"]:
+        sentences.append(
+            f"It ties with {others} that can fill the node, because whichever grows most "
+            "goes first."
+        )
+    elif ties:
+        sentences.append(f"It ties with {others}.")
+    if not row["hasStats"]:
+        sentences.append(
+            "It is not running, as in a crash loop, so its request does not protect it."
+        )
+    if not ranking["thresholds"]:
+        sentences.append(describe_thresholds(ranking))
+    return " ".join(sentences)
+
+
+def _describe_basis(scenario: str, ranking: SignalRankJson) -> str:
+    measured = ranking["measured"]
+    if scenario != "peak":
+        return f"with {format_scenario(scenario, measured=bool(measured))}"
+    if measured == ranking["count"]:
+        return "at measured usage"
+    if measured:
+        return f"with {format_count(measured, 'pod')} at measured usage and the rest at their limit"
+    return "if every pod uses its limit"
+
+
+def describe_rank_details(rank: WorkloadRankJson) -> Iterator[Block]:
+    """Derive the rank: the threshold, the other pods, and the ranks for other usage and signals."""
+    if rank["absenceReason"]:
         return
     ranking = rank["signals"][0]
-    row, signal = ranking["row"], ranking["signal"]
-    basis = _SCENARIOS.get(rank["scenario"], rank["scenario"])
-    if ranking["measured"]:
-        basis = f"{basis}, {ranking['measured']} measured"
-    if ranking["measured"] == ranking["count"] and rank["scenario"] == "peak":
-        basis = "measured usage"
-    position = f"{_format_position(row)} of {ranking['count']}"
-    earliest = row["earliest"]["bound"]
-    if verbose and row["evictable"] and earliest < row["position"]:
-        position = f"as early as {earliest} of {ranking['count']}"
-        basis = f"{_format_position(row)} at {basis}"
-    yield join(
-        styled(f"Eviction rank on {rank['node']}: {position}", "strong"), f" ({signal}, {basis})"
-    )
-    if not row["hasStats"]:
-        yield "  It has no running container (a crash loop?), so its request does not protect it."
-    if verbose or not ranking["thresholds"]:
+    yield styled(f"Eviction rank on {rank['node']}", "strong")
+    if ranking["thresholds"]:
         yield f"  {describe_thresholds(ranking)}"
-    if verbose:
-        yield f"  {describe_population(rank['population'], ranking['count'])}"
-        yield f"  {describe_scenario(rank['scenario'], ranking)}"
-        yield from _compare_with_neighbors(ranking)
-        yield from _describe_details(rank)
+    yield f"  {describe_population(rank['population'], ranking['count'])}"
+    yield f"  {describe_scenario(rank['scenario'], ranking)}"
+    yield from _compare_with_neighbors(ranking)
+    yield ""
+    yield from _describe_details(rank)
 
 
 def list_rank_values(rank: WorkloadRankJson | None, verbose: bool) -> Iterator[tuple[str, str]]:
@@ -82,7 +106,7 @@ def _compare_with_neighbors(ranking: SignalRankJson) -> Iterator[str]:
     format_value = partial(format_signal_amount, signal)
     if ties["count"]:
         names = join_truncated(ties["pods"], ties["count"])
-        yield f"  - tied with {names}"
+        yield f"  - It ties with {names}."
     for side, neighbor in (("after", ranking["previous"]), ("before", ranking["next"])):
         if neighbor is None:
             continue
@@ -94,10 +118,12 @@ def _compare_with_neighbors(ranking: SignalRankJson) -> Iterator[str]:
             reason = f"has priority {other['priority']}"
         elif neighbor["decidedBy"] == "aboveRequest":
             reason = "is over its request" if other["exceedsRequest"] else "is within its request"
+        elif other["fillsNode"] != row["fillsNode"]:
+            reason = "can fill the node" if other["fillsNode"] else "cannot fill the node"
         elif not signal.startswith("pid"):
             theirs, ours = format_value(other["overage"]), format_value(row["overage"])
             reason = f"has usage minus request {theirs} (this pod: {ours})"
-        yield f"  - {side} {other['pod']}, which {reason}"
+        yield f"  - It goes {side} {other['pod']}, which {reason}."
 
 
 def _describe_details(rank: WorkloadRankJson) -> Iterator[Block]:
@@ -107,11 +133,12 @@ def _describe_details(rank: WorkloadRankJson) -> Iterator[Block]:
         ("SIGNAL", *map(str.upper, _RANK_TITLES)),
         [(entry["signal"], *_format_ranks(entry)) for entry in rank["signals"]],
     )
-    yield "Possible: with any usage. Feasible: with usage that fits and meets a threshold."
+    yield "Possible ranks allow any usage. Feasible ones fit the node and start an eviction."
     first, last = row["victimEarliest"], row["victimLatest"]
     if first and last and (first, last) != (row["earliest"], row["latest"]):
-        yield f"Among evictable pods: {format_rank_range(first['bound'], last['bound'])}"
+        ranks = format_rank_range(first["bound"], last["bound"])
+        yield f"Without the critical pods, its possible ranks are {ranks}."
     if ranking["replicaPositions"]:
         yield f"Ranks of its other replicas: {join_with_and(map(str, ranking['replicaPositions']))}"
     if ranking["message"]:
-        yield f"Status if evicted: {ranking['message'].strip()}"
+        yield f"If it is evicted, its status says: {ranking['message'].strip()}"

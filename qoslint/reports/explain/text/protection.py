@@ -2,119 +2,179 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
+from qoslint.analysis.equal_amounts import SMALLER_AMOUNTS_ADVICE
 from qoslint.cluster.admission.wording import format_size
+from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.eviction.groups import EvictionGroup
-from qoslint.k8s.api.pod import MEMORY
-from qoslint.reports.common.console import Block, Role, join, styled
+from qoslint.reports.common.console import Block, Cell, Role, join, styled
 from qoslint.reports.common.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
-from qoslint.reports.explain.protection import PriorityAdviceJson, ProtectionJson, ResizeJson
+from qoslint.reports.explain.protection import (
+    ExposureCauseJson,
+    PriorityAdviceJson,
+    ProtectionJson,
+    ResizeJson,
+)
 from qoslint.reports.explain.text.edits import (
     adds_limit,
     describe_cost,
-    format_assignment,
     format_edit_set,
-    format_source,
+    format_edits,
     has_placeholder,
 )
-from qoslint.reports.explain.text.labels import abridge
-
-_MAX_LISTED_EDITS = 5
 
 GROUP_NAMES: dict[str, str] = {
     EvictionGroup.EXPOSED: "exposed",
     EvictionGroup.WITHIN_REQUEST: "within request",
     EvictionGroup.NEVER_EVICTED: "never evicted",
 }
+_EVICTED_FIRST = "pods that exceed their request are evicted first"
 
 
-def describe_group(protection: ProtectionJson) -> Iterator[Block]:
-    """State the group and its reason, and then the containers that can exceed their request."""
-    is_safe = protection["group"] != EvictionGroup.EXPOSED and not protection["uncertain"]
+def describe_group(protection: ProtectionJson) -> Cell:
+    """Answer whether the pod is evicted early, and name the containers that cause it."""
+    group = protection["group"]
+    name = GROUP_NAMES[group].capitalize()
+    if protection["uncertain"]:
+        name = "Unknown"
+    elif group == EvictionGroup.WITHIN_REQUEST and not protection["causes"]:
+        name = "Within request" if protection["measured"] else "Protected"
+    is_safe = group != EvictionGroup.EXPOSED and not protection["uncertain"]
     role: Role = "good" if is_safe else "warning"
-    name = "unknown" if protection["uncertain"] else GROUP_NAMES[protection["group"]]
-    yield join("Eviction: ", styled(name, role), f". {_explain_group(protection)}")
-    causes = []
-    for cause in protection["causes"]:
-        excess = f"by {format_size(cause['excess'])}" if cause["excess"] else "no limit"
-        causes.append(f"{cause['container'] or 'the pod'} ({excess})")
-    if causes:
-        label = "Can still exceed it" if is_safe else "Cause"
-        yield f"{label}: {join_truncated(causes)}."
+    return join(styled(name, role), f". {_explain_group(protection)}")
 
 
 def _explain_group(protection: ProtectionJson) -> str:
     group, request = protection["group"], f"{protection['resource']} request"
     if group == EvictionGroup.NEVER_EVICTED:
-        return "It is critical, so the kubelet skips it."
+        return "The pod is critical, so the kubelet skips it."
     if protection["resource"] is None:
         return "No request protects against this signal."
     if protection["uncertain"]:
-        return f"Unknown input may let it exceed its {request}."
+        return f"The unknown part of the pod may let it exceed its {request}."
+    causes = _describe_causes(protection["causes"])
     if group == EvictionGroup.WITHIN_REQUEST and protection["measured"]:
-        return f"It was measured within its {request}."
+        risk = f" That can change: the {causes}." if causes else ""
+        return f"The pod was measured within its {request}.{risk}"
     if group == EvictionGroup.WITHIN_REQUEST:
-        return f"It cannot exceed its {request}, so it goes late."
+        return f"The pod cannot exceed its {request}, so it is evicted only after all pods that do."
     if protection["minimums"]:
-        return f"Its autoscaler may lower its {request}, and then it goes first."
+        return f"Its autoscaler may lower its {request}, and {_EVICTED_FIRST}."
     if not protection["hasRequest"]:
-        return f"It has no {request}, so it is among the first to go."
+        return f"The pod has no {request}, so it is among the first pods evicted."
     if protection["measured"]:
-        return f"It was measured over its {request}, so it goes first."
-    amount = ""
-    if protection["resource"] == MEMORY:
-        excess = protection["excess"]
-        amount = f" by {format_size(excess)}" if excess else " by any amount"
-    return f"It can exceed its {request}{amount}, and then go first."
+        return f"The pod was measured over its {request}, and {_EVICTED_FIRST}."
+    if not causes:
+        return f"The pod can exceed its {request}, and {_EVICTED_FIRST}."
+    return f"The {causes}. Once the pod exceeds its request, it is among the first pods evicted."
 
 
-def describe_remedies(
+def _describe_causes(causes: Sequence[ExposureCauseJson]) -> str:
+    """Return a clause that follows "the", such as `container app has no memory limit`."""
+    clauses = []
+    if unlimited := [cause["container"] or "" for cause in causes if cause["excess"] is None]:
+        subject = "containers {} have" if unlimited[1:] else "container {} has"
+        clauses.append(f"{subject.format(join_truncated(unlimited))} no memory limit")
+    limited = [cause for cause in causes if cause["excess"]]
+    if len(limited) > 1:
+        names = join_truncated(cause["container"] or "" for cause in limited)
+        clauses.append(f"containers {names} can use more memory than they request")
+    elif limited:
+        name, excess = limited[0]["container"], format_size(limited[0]["excess"] or "0")
+        subject = f"container {name}" if name else "pod"
+        clauses.append(f"{subject} can use {excess} more memory than it requests")
+    return ", and the ".join(clauses)
+
+
+def list_remedies(
     pod: PodExplanation, protection: ProtectionJson, verbose: bool
-) -> Iterator[str]:
-    """Describe the changes of resources that protect the pod."""
-    resize = protection["resize"]
-    if pod["result"]["unknowns"] and protection["group"] != EvictionGroup.NEVER_EVICTED:
-        yield "  This assumes that the unknown input changes neither resources nor priority."
-    is_resolved = resize is not None and resize["obstacle"] is None
+) -> Iterator[list[Block]]:
+    """Yield a paragraph for each change of resources that protects the pod."""
+    resize, peak_resize = protection["resize"], protection["peakResize"]
     if resize:
-        yield "To protect it, set:"
-        yield from abridge(format_edit_set(pod, resize), verbose, _MAX_LISTED_EDITS)
-        yield from _describe_consequences(pod, protection, resize, verbose)
-    peak_resize = protection["peakResize"]
+        yield [
+            f"To protect it, {_summarize_resize(resize, protection)}:",
+            *format_edit_set(pod, resize),
+            *_describe_consequences(pod, resize, verbose, _suggest_measuring(resize, protection)),
+        ]
     if peak_resize and not (resize and resize["changes"] == peak_resize["changes"]):
-        yield "To cover only its measured peak, set:"
-        yield from abridge(format_edit_set(pod, peak_resize), verbose, _MAX_LISTED_EDITS)
-        yield from _describe_consequences(pod, protection, peak_resize, verbose)
+        yield [
+            "To cover only its measured peak, a smaller request is enough:",
+            *format_edit_set(pod, peak_resize),
+            *_describe_consequences(pod, peak_resize, verbose, ""),
+        ]
     if minimums := protection["minimums"]:
-        yield "Also set:" if resize else "To protect it, set:"
-        for minimum in minimums:
-            yield f"  - {minimum['setting']} ({format_file_line(minimum['at'])})"
+        yield [
+            "Also change its autoscaler:" if resize else "To protect it, change its autoscaler:",
+            *(f"  {format_file_line(item['at'])}  Set {item['setting']}." for item in minimums),
+        ]
+    is_resolved = resize is not None and resize["obstacle"] is None
     if not is_resolved and (fixed := join_with_and(protection["fixedContainers"])):
-        owner = "injector" if pod["builtIn"] else "operator or injector"
-        yield (
-            f"To protect it, the {owner} must give {fixed} a {protection['resource']} request "
-            "equal to its limit."
+        owner = "injector that adds it" if pod["builtIn"] else "operator or injector that adds it"
+        yield [
+            f"To protect the pod, {fixed} must have a {protection['resource']} request and an "
+            f"equal limit. qoslint knows no field for that, so configure the {owner}."
+        ]
+    if pod["result"]["unknowns"] and (resize or minimums):
+        yield ["This assumes that the unknown part changes neither resources nor priority."]
+
+
+def _summarize_resize(resize: ResizeJson, protection: ProtectionJson) -> str:
+    """Return an instruction such as `raise the memory request of app to its limit`."""
+    unlimited, raised = [], []
+    by_container = group_by(resize["changes"], lambda change: change["container"] or "the pod")
+    for name, changes in by_container.items():
+        if adds_limit({"changes": changes, "unchanged": []}):
+            unlimited.append(name)
+        else:
+            raised.append(name)
+    resource, steps = protection["resource"], []
+    if unlimited:
+        steps.append(f"give {join_with_and(unlimited)} a {resource} request and an equal limit")
+    if raised[1:]:
+        steps.append(f"raise the {resource} requests of {join_with_and(raised)} to their limits")
+    elif raised:
+        steps.append(f"raise the {resource} request of {raised[0]} to its limit")
+    return ", and ".join(steps)
+
+
+def _suggest_measuring(resize: ResizeJson, protection: ProtectionJson) -> str:
+    """Say where a new limit comes from, and that the whole of an old limit may not be needed."""
+    sentences = []
+    if has_placeholder(resize):
+        sentences.append(
+            "For <value>, measure the real peak with `qoslint snapshot`, and add headroom."
         )
+    elif adds_limit(resize):
+        sentences.append("The new limit is the peak in its history, plus headroom.")
+    has_copied_limit = any(change["after"] for change in resize["changes"])
+    if has_copied_limit and not protection["measured"]:
+        sentences.append(
+            SMALLER_AMOUNTS_ADVICE
+            if protection["expected"]
+            else "A smaller request is enough if it covers the real peak, which "
+            "`qoslint snapshot` measures."
+        )
+    return " ".join(sentences)
 
 
 def _describe_consequences(
-    pod: PodExplanation, protection: ProtectionJson, resize: ResizeJson, verbose: bool
+    pod: PodExplanation, resize: ResizeJson, verbose: bool, advice: str
 ) -> Iterator[str]:
+    effect = describe_cost(pod, resize["cost"], verbose)
     if resize["obstacle"]:
-        yield f"  But {resize['obstacle']}."
-        if not (protection["measured"] or protection["fixedContainers"] or protection["minimums"]):
-            yield "  With --usage FILE, the request only has to cover the measured peak."
-        return
-    yield from describe_cost(pod, resize["cost"], verbose)
-    if adds_limit(resize) and not has_placeholder(resize):
-        yield "  The new limit is the peak in its history, plus headroom."
+        effect = f"But {resize['obstacle']}."
+    if text := f"{effect} {advice}".strip():
+        yield text
 
 
-def describe_priority(advice: PriorityAdviceJson) -> Iterator[str]:
+def describe_priority(pod: PodExplanation, advice: PriorityAdviceJson) -> Iterator[Block]:
     """Say which priority would make the pod last in its group."""
-    change = advice["change"]
-    yield f"To outlast similar pods, it needs a priority above {advice['highestRival']}:"
-    yield f"  - {format_assignment(change, '<name>')} ({format_source(change)})"
+    yield (
+        "To be evicted after similar pods, it needs a PriorityClass with a value above "
+        f"{advice['highestRival']}:"
+    )
+    yield from format_edits(pod, [advice["change"]], "<name>")

@@ -17,7 +17,7 @@ from qoslint.reports.explain.text.labels import (
     label_container,
     list_scores,
 )
-from qoslint.reports.explain.text.node_rank import describe_rank, list_rank_values
+from qoslint.reports.explain.text.node_rank import describe_rank_details, list_rank_values
 from qoslint.reports.explain.text.protection import GROUP_NAMES
 from qoslint.reports.explain.text.runtime import list_memory_qos
 from qoslint.reports.explain.workload_rank import WorkloadRankJson
@@ -26,6 +26,8 @@ from qoslint.reports.explain.workload_rank import WorkloadRankJson
 def describe_what_if(pod: PodExplanation, what_if: WhatIfJson, verbose: bool) -> Iterator[Block]:
     """List the edits, the values that they change, and any rejections."""
     before, after = pod["result"], what_if["result"]
+    if pod["partial"]:
+        yield f"The real pods may differ, because {pod['partial']}."
     yield "With these changes:"
     yield from abridge((_format_edit(pod, edit) for edit in what_if["changes"]), verbose)
     if after["evaluation"]:
@@ -39,6 +41,7 @@ def describe_what_if(pod: PodExplanation, what_if: WhatIfJson, verbose: bool) ->
             for title in new | old
             if old.get(title) != new.get(title)
         ]
+        yield ""
         yield (
             Table(("VALUE", "BEFORE", "AFTER"), rows)
             if rows
@@ -46,6 +49,7 @@ def describe_what_if(pod: PodExplanation, what_if: WhatIfJson, verbose: bool) ->
         )
     if after["rejections"]:
         known = {rejection["message"] for rejection in before["rejections"]}
+        yield ""
         verb = "rejects" if after["admitted"] is False else "may reject"
         yield f"The API server {verb} the pods:"
         rejections = []
@@ -58,12 +62,9 @@ def describe_what_if(pod: PodExplanation, what_if: WhatIfJson, verbose: bool) ->
     for warning in after["warnings"]:
         title = "Warning (as before)" if warning in before["warnings"] else "Warning"
         yield f"{title}: {warning}"
-    if pod["rank"] and (rank := what_if["rank"]):
-        if verbose:
-            yield from build_section("Before the change", describe_rank(pod["rank"], verbose))
-            yield from build_section("After the change", describe_rank(rank, verbose))
-        else:
-            yield next(describe_rank(rank, verbose))
+    if verbose and pod["rank"] and (rank := what_if["rank"]):
+        yield from build_section("Before the change", describe_rank_details(pod["rank"]))
+        yield from build_section("After the change", describe_rank_details(rank))
 
 
 def format_transition(before: str, after: str) -> str:

@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
+from qoslint.core.grouping import group_by
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
-from qoslint.reports.common.console import Block, Column, Role, Table, join, render, styled
-from qoslint.reports.common.prose import BYTE_RESOURCES, format_file_line
+from qoslint.reports.common.console import Block, Cell, Column, Role, Table, join, render, styled
+from qoslint.reports.common.prose import BYTE_RESOURCES, format_clusters, format_file_line
 from qoslint.reports.explain.document import (
+    AdmissionJson,
     ExplainDocument,
     PodExplanation,
     QosJson,
     QosResourceJson,
 )
-from qoslint.reports.explain.edits import EditSetJson
 from qoslint.reports.explain.text.admission import (
     describe_admission,
     describe_manifest,
@@ -24,7 +25,6 @@ from qoslint.reports.explain.text.admission import (
     describe_scaling,
     describe_unknowns,
 )
-from qoslint.reports.explain.text.edits import has_placeholder
 from qoslint.reports.explain.text.guaranteed import describe_guaranteed_edits, is_recipe_relevant
 from qoslint.reports.explain.text.labels import (
     abridge,
@@ -34,11 +34,11 @@ from qoslint.reports.explain.text.labels import (
     label_container,
     list_scores,
 )
-from qoslint.reports.explain.text.node_rank import describe_rank
+from qoslint.reports.explain.text.node_rank import describe_rank, describe_rank_details
 from qoslint.reports.explain.text.protection import (
     describe_group,
     describe_priority,
-    describe_remedies,
+    list_remedies,
 )
 from qoslint.reports.explain.text.runtime import (
     describe_node,
@@ -49,7 +49,8 @@ from qoslint.reports.explain.text.what_if import describe_what_if, format_transi
 from qoslint.reports.facts.document import EvaluationJson, ResourcesJson
 from qoslint.reports.usage import ContainerUsageJson
 
-_MAX_ROWS = 5
+_ANSWER_COLUMNS = (Column(""), Column("", shrink=1, wraps=True))
+_NO_NODE = "To see the rank and oom_score_adj, add a node, such as --node m6i.large."
 _KIB = 1024
 _STATUS_ROLES: dict[str, Role] = {
     "Guaranteed": "good",
@@ -60,100 +61,103 @@ _STATUS_ROLES: dict[str, Role] = {
 
 def render_explanation(document: ExplainDocument, style: Style) -> str:
     """Render a workload's explanation, once for all clusters in which it is the same."""
-    groups: dict[tuple[str, str], list[PodExplanation]] = {}
+    groups: dict[tuple[str, bool, str], list[PodExplanation]] = {}
     for pod in document["pods"]:
         body = render(_describe_pod(pod, style.verbosity > 0), style)
-        groups.setdefault((render([_format_headline(pod, "")], style), body), []).append(pod)
+        groups.setdefault((_name_workload(pod), pod["standalone"], body), []).append(pod)
     sections = []
-    for (_, body), pods in groups.items():
-        clusters = ", ".join(dict.fromkeys(pod["cluster"] for pod in pods))
-        sections.append(render([_format_headline(pods[0], clusters)], style) + body)
-    text = "\n".join(sections)
-    footer: list[Block] = [
-        f"note: {file} is shared with {join_truncated(targets)}."
+    for (name, is_variant, body), pods in groups.items():
+        clusters = format_clusters(dict.fromkeys(pod["cluster"] for pod in pods), is_variant)
+        sections.append(render([join(styled(name, "strong"), clusters)], style) + body)
+    notes = [
+        f"An edit of {file} also changes {join_truncated(targets)}."
         for file, targets in document["sharedFiles"].items()
     ]
-    if not style.verbosity:
-        footer.append(styled("Add -v for each step.", "faint"))
-    return text + render(footer, style)
+    return "\n".join(sections) + render(["", *notes] if notes else [], style)
 
 
-def _format_headline(pod: PodExplanation, clusters: str) -> Block:
-    results = [pod["result"]]
-    if pod["whatIf"]:
-        results.append(pod["whatIf"]["result"])
-    statuses = []
-    for result in results:
-        possible = list(result["qosClasses"])
-        # A rejection that is only possible does not replace "unknown".
-        if result["rejections"] and (possible or result["admitted"] is False):
-            possible.append("rejected")
-        statuses.append(" or ".join(possible) or "unknown")
-    priorities = [
-        format_optional(result["evaluation"]["priority"])
-        for result in results
-        if result["evaluation"]
-    ]
-    return join(
-        styled(f"{pod['namespace']}/{pod['name']}", "strong"),
-        ": " if clusters == "default" else f" ({clusters}): ",
-        styled(
-            format_transition(statuses[0], statuses[-1]), _STATUS_ROLES.get(statuses[-1], "strong")
-        ),
-        f", priority {format_transition(priorities[0], priorities[-1])}"
-        if results[-1]["evaluation"]
-        else "",
-    )
+def _name_workload(pod: PodExplanation) -> str:
+    return f"{pod['kind']} {pod['namespace']}/{pod['name']}"
 
 
 def _describe_pod(pod: PodExplanation, verbose: bool) -> Iterator[Block]:
-    evaluation = pod["result"]["evaluation"]
-    if not pod["builtIn"]:
-        yield f"Template: {pod['kind']} {pod['field']}"
-    if pod["partial"] and pod["whatIf"]:
-        yield f"note: the real pods may differ: {pod['partial']}"
-    if pod["whatIf"]:
-        yield from describe_what_if(pod, pod["whatIf"], verbose)
-        return
-    yield from describe_unknowns(pod["result"], verbose)
-    yield from describe_rejections(pod, verbose)
-    if evaluation and pod["qos"]:
-        label = "Why" if pod["result"]["qosClass"] else "In the case shown"
-        yield f"{label}: {_explain_class(pod['qos'])}."
-    if protection := pod["eviction"]:
-        yield from describe_group(protection)
-    yield from _describe_advice(pod, verbose)
-    if evaluation and pod["qos"]:
-        yield from _tabulate_resources(pod, evaluation, pod["qos"], verbose)
-        yield from _describe_memory_qos(pod, evaluation, verbose)
-        if warnings := abridge(dict.fromkeys(_list_warnings(pod, evaluation, verbose)), verbose):
-            yield styled("Warning:", "warning")
-            yield from warnings
-    yield from describe_scaling(pod["scaled"], verbose)
-    if protection and pod["rank"]:
-        yield from describe_rank(pod["rank"], verbose)
-    if verbose:
+    """Yield the parts of the explanation, each after an empty line."""
+    for part in _iter_parts(pod, verbose):
+        if blocks := list(part):
+            yield from ("", *blocks)
+    if verbose and not pod["whatIf"]:
         yield from _describe_derivation(pod)
 
 
-def _describe_advice(pod: PodExplanation, verbose: bool) -> Iterator[str]:
+def _iter_parts(pod: PodExplanation, verbose: bool) -> Iterator[Iterable[Block]]:
+    yield [Table(_ANSWER_COLUMNS, list(_list_answers(pod, verbose)))]
+    if pod["whatIf"]:
+        yield describe_what_if(pod, pod["whatIf"], verbose)
+        return
+    yield describe_unknowns(pod["result"], verbose)
+    yield describe_rejections(pod, verbose)
+    evaluation = pod["result"]["evaluation"]
+    if evaluation and pod["qos"]:
+        yield _tabulate_resources(pod, evaluation, pod["qos"], verbose)
+        yield _describe_memory_qos(pod, evaluation, verbose)
+        if warnings := abridge(dict.fromkeys(_list_warnings(pod, evaluation, verbose)), verbose):
+            yield [styled("Warning:", "warning"), *warnings]
+    yield describe_scaling(pod["scaled"], verbose)
+    yield from _iter_advice(pod, verbose)
+    if verbose and pod["eviction"] and pod["rank"]:
+        yield describe_rank_details(pod["rank"])
+
+
+def _list_answers(pod: PodExplanation, verbose: bool) -> Iterator[tuple[str, Cell]]:
+    """Yield the labels and values at the top. A what-if shows each before and after its edits."""
+    before, what_if = pod["result"], pod["whatIf"]
+    after = what_if["result"] if what_if else before
+    status = _format_status(after)
+    role = _STATUS_ROLES.get(status, "strong")
+    reason = ""
+    if before["evaluation"] and pod["qos"] and not what_if:
+        link = ", because" if before["qosClass"] else ". In the case shown,"
+        reason = f"{link} {_explain_class(pod, pod['qos'], verbose)}"
+    yield (
+        "QoS class:",
+        join(styled(format_transition(_format_status(before), status), role), reason),
+    )
+    if evaluation := after["evaluation"]:
+        old = format_optional((before["evaluation"] or evaluation)["priority"])
+        name = evaluation["priorityClassName"]
+        priority = format_transition(old, format_optional(evaluation["priority"]))
+        yield "Priority:", f"{priority} (PriorityClass {name})" if name else priority
+    if what_if:
+        if after["evaluation"] and pod["rank"] and what_if["rank"]:
+            yield "Rank:", describe_rank(what_if["rank"])
+    elif protection := pod["eviction"]:
+        yield "Eviction:", describe_group(protection)
+        yield "Rank:", describe_rank(pod["rank"]) if pod["rank"] else styled(_NO_NODE, "faint")
+    if not (pod["builtIn"] or pod["field"] in ("", "spec")):
+        yield "Pods from:", pod["field"]
+
+
+def _format_status(result: AdmissionJson) -> str:
+    possible: list[str] = list(result["qosClasses"])
+    # A rejection that is only possible does not replace "unknown".
+    if result["rejections"] and (possible or result["admitted"] is False):
+        possible.append("rejected")
+    return " or ".join(possible) or "unknown"
+
+
+def _iter_advice(pod: PodExplanation, verbose: bool) -> Iterator[Iterable[Block]]:
     """Give the edits that protect the pod, those for Guaranteed, and then a better priority."""
     protection, guaranteed = pod["eviction"], pod["guaranteed"]
-    shown: list[EditSetJson | None] = []
     if protection:
-        yield from describe_remedies(pod, protection, verbose)
-        shown.append(protection["resize"])
+        yield from list_remedies(pod, protection, verbose)
     if guaranteed and (verbose or is_recipe_relevant(guaranteed)):
-        yield from describe_guaranteed_edits(pod, guaranteed, verbose)
-        shown.append(guaranteed["proposal"])
-    if any(edit_set and has_placeholder(edit_set) for edit_set in shown):
-        yield "  For <value>, measure the peak usage (`qoslint snapshot`) and add headroom."
+        yield describe_guaranteed_edits(pod, guaranteed, verbose)
     # No priority helps a pod that is over its request, so the resize comes first.
     if protection and protection["priority"] and (verbose or not protection["resize"]):
-        yield from describe_priority(protection["priority"])
+        yield describe_priority(pod, protection["priority"])
 
 
-def _explain_class(qos: QosJson) -> str:
+def _explain_class(pod: PodExplanation, qos: QosJson, verbose: bool) -> str:
     is_pod_level = qos["decidedBy"] == "pod"
     prefix = "pod-level resources take precedence, and " if is_pod_level else ""
     if all({entry["request"], entry["limit"]} <= {None, "0"} for entry in qos["resources"]):
@@ -163,12 +167,18 @@ def _explain_class(qos: QosJson) -> str:
     if not failing:
         subject = "the pod" if is_pod_level else "every container"
         return f"{prefix}{subject} has CPU and memory requests equal to its limits"
-    first, *others = dict.fromkeys(entry["container"] for entry in failing)
-    problems = _describe_obstacles([entry for entry in failing if entry["container"] == first])
-    more = (
-        f"; also not Guaranteed: {join_truncated(map(str, others), len(others))}" if others else ""
-    )
-    return f"{prefix}{first or 'the pod'} has {problems}{more}"
+    # The regular containers, which have no suffix such as `(init)`, are named first.
+    failing.sort(key=lambda entry: label_container(pod, entry["container"]) != entry["container"])
+    containers: dict[str, list[str]] = {}
+    for name, entries in group_by(failing, lambda entry: entry["container"]).items():
+        containers.setdefault(_describe_obstacles(entries), []).append(name or "the pod")
+    reasons = [
+        f"{join_truncated(names)} {'have' if names[1:] else 'has'} {obstacles}"
+        for obstacles, names in containers.items()
+    ]
+    if verbose or len(reasons) == 1:
+        return prefix + "; ".join(reasons)
+    return f"{prefix}{reasons[0]} (and {format_count(len(reasons) - 1, 'more reason')})"
 
 
 def _describe_obstacles(entries: Sequence[QosResourceJson]) -> str:
@@ -177,12 +187,13 @@ def _describe_obstacles(entries: Sequence[QosResourceJson]) -> str:
         for entry in entries
     }
     unlimited = " or ".join(name for name, limited in has_limit.items() if not limited)
-    unequal = " and ".join(name for name, limited in has_limit.items() if limited)
-    parts = (
-        unlimited and f"no {unlimited} limit",
-        unequal and f"a request below its limit for {unequal}",
-    )
-    return join_with_and(filter(None, parts))
+    unequal = [name for name, limited in has_limit.items() if limited]
+    parts = [f"no {unlimited} limit"] if unlimited else []
+    if unequal[1:]:
+        parts.append(f"{join_with_and(unequal)} requests below the limits")
+    elif unequal:
+        parts.append(f"a {unequal[0]} request below the limit")
+    return join_with_and(parts)
 
 
 def _tabulate_resources(
@@ -210,12 +221,8 @@ def _tabulate_resources(
     ]
     if qos["decidedBy"] == "pod":
         owners.insert(0, (None, evaluation["podResources"], []))
-    shown = owners
-    if not verbose and len(owners) > _MAX_ROWS:
-        failing = {entry["container"] for entry in qos["resources"] if not entry["equal"]}
-        shown = sorted(owners, key=lambda owner: owner[0] not in failing)[: _MAX_ROWS - 1]
     rows = []
-    for name, resources, scores in shown:
+    for name, resources, scores in owners:
         cells = [label_container(pod, name)]
         for key in (CPU, MEMORY):
             request = format_value(name, f"requests.{key}", resources["requests"].get(key))
@@ -233,16 +240,10 @@ def _tabulate_resources(
         columns.append("USAGE CPU/MEMORY")
     columns.append("OOM_SCORE_ADJ" if nodes else "")
     yield Table(tuple(columns), rows)
-    if shown is not owners:
-        yield f"and {len(owners) - len(shown)} more containers"
     for count, (source, location) in enumerate(footnotes.items(), start=1):
         yield styled(f"{'*' * count} from {source}{location}", "faint")
-    if verbose and any(len(scores) > 1 for _, _, scores in shown):
-        yield styled("oom_score_adj depends on the memory of the node.", "faint")
-    if not pod["nodes"]:
-        yield styled(
-            "For oom_score_adj and the eviction rank, add --node (such as m6i.large).", "faint"
-        )
+    if verbose and any(len(scores) > 1 for _, _, scores in owners):
+        yield styled("oom_score_adj is a range, because it depends on the node's memory.", "faint")
 
 
 def _format_usage(usage: ContainerUsageJson | None) -> str:
@@ -268,7 +269,7 @@ def _describe_memory_qos(
 
 def _list_warnings(pod: PodExplanation, evaluation: EvaluationJson, verbose: bool) -> Iterator[str]:
     if pod["authored"] and pod["authored"]["podResourcesIgnored"]:
-        yield f"Kubernetes {pod['kubernetes']} ignores pod-level resources (feature gate off)."
+        yield f"Kubernetes {pod['kubernetes']} ignores pod-level resources: their gate is off."
     for node in pod["nodes"]:
         for name in node["tooSmallFor"]:
             yield (
@@ -279,7 +280,7 @@ def _list_warnings(pod: PodExplanation, evaluation: EvaluationJson, verbose: boo
         for name, value in (*resources["requests"].items(), *resources["limits"].items()):
             if name in BYTE_RESOURCES and 0 < parse_quantity(value).nanos < _KIB * NANOS_PER_UNIT:
                 count = format_count(parse_quantity(value).value(), "byte")
-                yield f"{name} {value} is only {count}; check the unit (QOS701)."
+                yield f"{name} {value} is only {count}. Check the unit (QOS701)."
     yield from pod["result"]["warnings"] if verbose else ()
 
 

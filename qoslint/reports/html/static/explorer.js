@@ -31,7 +31,7 @@ function buildScenario(node) {
   const replicas = new Map();
   const isWorstCase = state.get("worst") === "1";
   const members = node.members.map(([workload, initialUsage, isSelected], id) => {
-    const { namespace, name } = data.workloads[workload];
+    const { namespace, name, eviction } = data.workloads[workload];
     const replica = (replicas.get(workload) ?? 0) + 1;
     replicas.set(workload, replica);
     const pod = getPod(workload);
@@ -45,6 +45,8 @@ function buildScenario(node) {
       maxUsage,
       // A running pod uses some memory, so one without a request always exceeds it.
       usage: Math.max(1, Math.min(usage, maxUsage)),
+      fillsNode: isWorstCase && Math.min(usage, maxUsage) >= node.memory,
+      isJob: eviction?.isJob ?? false,
       isSelected: Boolean(Number(state.get(`on.${id}`) ?? isSelected)),
     };
   });
@@ -169,7 +171,7 @@ function renderOutcome({ node, isWorstCase, ranked, used, evicted, met, isResolv
   if (used > node.memory) {
     caveats.push(
       isWorstCase
-        ? "The pods cannot all peak at once, but the order of any two holds."
+        ? "The pods cannot all peak at once, so those that can fill the node tie: whichever grows most goes first."
         : "If usage grows faster than the kubelet evicts, the OOM killer acts first.",
     );
   }

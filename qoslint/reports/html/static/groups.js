@@ -10,8 +10,6 @@ const GROUP_NAMES = {
   neverEvicted: "never evicted",
 };
 
-const LONG_RUNNING_KINDS = new Set(["StatefulSet", "Deployment", "DaemonSet"]);
-
 /** @typedef {Workload & {eviction: Eviction}} RankedWorkload */
 
 /** @param {Eviction["group"]} group */
@@ -47,31 +45,49 @@ export function renderGroups(workloads) {
 }
 
 /**
- * Follow the kubelet, as `qoslint rank` does. Among ties, put stateful workloads first and Jobs last.
+ * Follow the kubelet, and list tied pods as `qoslint rank` does.
  * @type {(a: RankedWorkload, b: RankedWorkload) => number}
  */
 function compareRank(a, b) {
+  const [first, second] = [a, b].map(({ eviction }) => (eviction.peak ? 0 : eviction.request));
   return (
     Number(a.priority) - Number(b.priority) ||
     getOverage(b.eviction) - getOverage(a.eviction) ||
-    Number(isStateful(b)) - Number(isStateful(a)) ||
-    Number(LONG_RUNNING_KINDS.has(b.kind)) - Number(LONG_RUNNING_KINDS.has(a.kind))
+    Number(a.eviction.isJob) - Number(b.eviction.isJob) ||
+    Number(first > 0) - Number(second > 0) ||
+    second - first ||
+    Number(isStateful(b)) - Number(isStateful(a))
   );
 }
 
 /** @param {RankedWorkload} workload */
 const isStateful = ({ eviction }) => eviction.concerns.includes("stateful");
 
+/** @param {RankedWorkload} workload */
+const lacksRequest = ({ eviction }) => !eviction.request && !eviction.isJob;
+
 /** @param {Eviction} eviction */
-const getOverage = ({ peak, limit, request }) =>
-  (peak ?? limit ?? Number.MAX_SAFE_INTEGER) - request;
+const getOverage = ({ fillsNode, peak, limit, request }) =>
+  fillsNode ? Number.MAX_SAFE_INTEGER : (peak ?? limit ?? request) - request;
+
+/**
+ * @param {string} label
+ * @param {RankedWorkload[]} workloads
+ */
+function renderHidden(label, workloads) {
+  const names = workloads.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
+  return names
+    ? html`<p>Further down and <span class="badge warning">${label}</span>: ${names}</p>`
+    : "";
+}
 
 /** @param {RankedWorkload[]} exposed */
 function renderExposed(exposed) {
   const ordered = exposed.toSorted(compareRank);
   const { visible, more } = paginate("exposed", ordered, 8);
-  const hidden = ordered.slice(visible.length).filter(isStateful);
-  const hiddenNames = hidden.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
+  const hidden = ordered.slice(visible.length);
+  const filling = exposed.filter(({ eviction }) => eviction.fillsNode);
+  const hasTie = new Set(filling.map(({ priority }) => priority)).size < filling.length;
   const hasPeaks = exposed.some(({ eviction }) => eviction.peak !== null);
   const rows = visible.map(({ namespace, name, kind, priority, eviction }) => {
     const { request, limit, peak, concerns } = eviction;
@@ -86,14 +102,19 @@ function renderExposed(exposed) {
       ${hasPeaks ? html`<td>${peak === null ? "-" : formatBytes(peak)}</td>` : ""}
     </tr>`;
   });
-  return html`<div class="scroll"><table>
+  const tie = html`<p class="muted">
+    Pods of equal priority that can fill the node tie, because whichever grows most goes first.
+  </p>`;
+  return html`${hasTie ? tie : ""}
+    <div class="scroll"><table>
       <thead><tr>
         <th>Workload</th><th>Kind</th><th>Priority</th><th>Request</th><th>Limit</th>
         ${hasPeaks ? html`<th>Peak</th>` : ""}
       </tr></thead>
       <tbody>${rows}</tbody>
     </table></div>${more}
-    ${hidden.length ? html`<p>Further down and <span class="badge warning">stateful</span>: ${hiddenNames}</p>` : ""}
+    ${renderHidden("without a request", hidden.filter(lacksRequest))}
+    ${renderHidden("stateful", hidden.filter(isStateful))}
     <p class="muted">For the smallest change that protects a workload, run a command like this:</p>
     <pre>${formatExplainCommand(visible[0])}</pre>`;
 }

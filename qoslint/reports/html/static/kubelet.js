@@ -156,7 +156,8 @@ export function computeMaxUsage(pod, node) {
 /**
  * Sort pods into eviction order (`rankMemoryPressure`). Ties share a rank. `decidedBy` is the index
  * of the sort key that puts a pod before the next one, or -1 for a tie or the last pod.
- * @template {RunningPod} T
+ * Pods that each fill the node tie within a priority, and are listed as in `qoslint rank`.
+ * @template {RunningPod & {fillsNode?: boolean, isJob?: boolean}} T
  * @param {T[]} pods
  * @param {NodeProfile} node
  */
@@ -164,14 +165,21 @@ export function rankForEviction(pods, node) {
   const rows = pods.map((entry) => {
     const request = computeEvictionRequest(entry.pod, node);
     const overage = BigInt(entry.usage) * 1000n - request;
-    const keys = [overage > 0n ? 0n : 1n, BigInt(entry.pod.priority), -overage];
+    const growth = entry.fillsNode ? overage + request : overage;
+    const keys = [overage > 0n ? 0n : 1n, BigInt(entry.pod.priority), -growth];
     return { ...entry, request: Number(request) / 1000, keys, rank: 1, decidedBy: -1 };
   });
   /** @type {(a: bigint[], b: bigint[]) => number} */
   const findDifference = (a, b) => a.findIndex((key, i) => key !== b[i]);
   rows.sort((a, b) => {
     const i = findDifference(a.keys, b.keys);
-    return i < 0 ? 0 : Number(a.keys[i] - b.keys[i]);
+    if (i >= 0) return Number(a.keys[i] - b.keys[i]);
+    if (!a.fillsNode || !b.fillsNode) return 0;
+    return (
+      Number(a.isJob) - Number(b.isJob) ||
+      Number(a.request > 0) - Number(b.request > 0) ||
+      b.request - a.request
+    );
   });
   rows.slice(1).forEach((row, i) => {
     rows[i].decidedBy = findDifference(rows[i].keys, row.keys);

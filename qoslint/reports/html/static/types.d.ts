@@ -24,6 +24,8 @@ interface Eviction {
   request: number;
   limit: number | null;
   peak: number | null;
+  fillsNode: boolean;
+  isJob: boolean;
   concerns: string[];
 }
 

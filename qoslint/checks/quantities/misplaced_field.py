@@ -31,6 +31,7 @@ from qoslint.core.findings import (
 from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines, walk_fields
 from qoslint.core.text import join_truncated, join_with_and
+from qoslint.source.document import parse_if_text
 from qoslint.source.locations import locate_field
 
 
@@ -75,6 +76,8 @@ def _collect_lost_values(declared: DeclaredObject, fields: list[MisplacedField])
     obj, values = declared.object, set()
     for field in fields:
         content = get_at_path(obj.data, field.path)
+        if isinstance(content, str) and "\n" in content:  # Argo CD's `values` is YAML in a string.
+            content = parse_if_text(content)
         for path, value in [(field.path, content), *walk_fields(content, field.path)]:
             if not isinstance(value, dict | list):
                 values.add((path, str(value)))

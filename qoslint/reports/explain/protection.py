@@ -1,5 +1,6 @@
 """The eviction group of a workload and its remedies, in the result of `qoslint explain`."""
 
+from collections.abc import Iterable
 from typing import Annotated, TypedDict
 
 from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
@@ -9,10 +10,17 @@ from qoslint.cluster.admission.vertical_scaling import describe_needed_minimum
 from qoslint.cluster.admission.what_if import TemplateEdit
 from qoslint.cluster.assembly.expectations import ExpectProtected
 from qoslint.cluster.manifests.autoscalers import ScaledAmounts
+from qoslint.core.span import format_field_path
+from qoslint.discovery.result import UnreadValue
 from qoslint.eviction.exposure import MemoryBounds
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.quantity import format_bytes
-from qoslint.reports.common.documents import Choices, LocationJson, defer_location
+from qoslint.reports.common.documents import (
+    Choices,
+    LocationJson,
+    defer_location,
+    serialize_location,
+)
 from qoslint.reports.explain.edits import (
     CostJson,
     EditJson,
@@ -60,6 +68,14 @@ class ExposureCauseJson(TypedDict):
     """Its limit minus its request; None if it has no limit."""
 
 
+class MisplacedValueJson(TypedDict):
+    """A Helm value that the chart does not read, and that is meant for a field to edit."""
+
+    key: str
+    intendedKey: str
+    at: LocationJson
+
+
 class ProtectionJson(TypedDict):
     """A workload's eviction group, and the changes that would make it later."""
 
@@ -81,6 +97,8 @@ class ProtectionJson(TypedDict):
     """The causes of the excess, the largest first."""
     resize: ResizeJson | None
     """Edits after which the pod cannot exceed its request."""
+    misplacedValues: list[MisplacedValueJson]
+    """Values that already have a request or limit of `resize`, but under the wrong key."""
     peakResize: ResizeJson | None
     """Edits that only cover the peak, if the pod was measured over its request."""
     minimums: list[MinimumJson]
@@ -108,11 +126,31 @@ def serialize_protection(protection: Protection, evaluated: EvaluatedWorkload) -
         "excess": None if protection.excess is None else format_bytes(protection.excess),
         "causes": [_serialize_cause(bounds) for bounds in protection.exposing],
         "resize": _serialize_resize(resize, evaluated) if resize else None,
+        "misplacedValues": [],
         "peakResize": _serialize_resize(peak_resize, evaluated) if peak_resize else None,
         "minimums": [_serialize_minimum(item) for item in protection.autoscaled],
         "fixedContainers": list(protection.fixed_containers),
         "priority": _serialize_priority(priority, evaluated) if priority is not None else None,
     }
+
+
+def list_misplaced_values(
+    resize: ResizeJson, unread: Iterable[UnreadValue]
+) -> list[MisplacedValueJson]:
+    """Return the unread values that are meant for the fields of a resize, which must be located."""
+    edited = [change["at"].get("valuesKey") for change in resize["changes"]]
+    found: dict[str, MisplacedValueJson] = {}
+    for value in unread:
+        name, below = value.unread.name, value.unread.key[len(value.unread.name) :]
+        for intended in value.unread.suggestions:
+            if format_field_path((*intended, *below)) in edited:
+                key = format_field_path(name)
+                found[key] = {
+                    "key": key,
+                    "intendedKey": format_field_path(intended),
+                    "at": serialize_location(value.location),
+                }
+    return list(found.values())
 
 
 def _serialize_cause(bounds: MemoryBounds) -> ExposureCauseJson:

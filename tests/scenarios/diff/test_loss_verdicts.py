@@ -379,6 +379,20 @@ def test_a_full_run_only_warns_and_says_what_follows(history):
     assert "QOS103" in history.run("check", "--ignore=QOS711").stdout
 
 
+def test_explain_names_the_misplaced_value_instead_of_asking_for_a_measurement(history):
+    history.commit(CHART | {"web/values.yaml": indent("web", SIZED)})
+
+    text = history.run("explain", "web").stdout
+
+    assert "web/values.yaml:2  Move `web.resources` to `resources`." in text
+    assert "snapshot" not in text
+
+
+def test_values_that_argo_cd_ignores_are_one_finding(check):
+    after = deploy(values=SIZED, valuesObject={"tag": "2"})
+    assert summarize(check(CHART | deploy(values=SIZED), after)) == ["error QOS710"]
+
+
 LATER = json_patch("0/resources/limits/memory", "512Mi")
 POST_RENDERERS = [{"kustomize": {"patches": [json.loads(LATER)]}}]
 OVERRIDES = {

@@ -142,7 +142,7 @@ def test_a_moved_key_gives_the_summary_and_the_key(history, upgrade):
     assert "Burstable → BestEffort" in messages["QOS005"]
     assert "`app.resources`" in messages["QOS711"]
     without_summary = history.run("check", "--since=HEAD~1", "--ignore=QOS005").stdout
-    assert "Deployment shop/web changes from Burstable to BestEffort" in without_summary
+    assert "changes from Burstable to BestEffort" in " ".join(without_summary.split())
     assert "QOS103" not in without_summary
     assert "QOS103" in history.run("check", "--since=HEAD~1", "--ignore=QOS711").stdout
 

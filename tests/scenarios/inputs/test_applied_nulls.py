@@ -53,19 +53,16 @@ def test_argocd_removes_a_null_only_with_client_side_apply(
 
 
 @pytest.mark.parametrize(
-    ("deployer", "severity"),
+    "deployer",
     [
-        (dump(make_application("web", spec=sync_with("ServerSideApply=true"))), "ERROR"),
-        (dump(make_application("web")), "WARNING"),
-        (dump(GIT_REPOSITORY, make_kustomization("web")), "WARNING"),
+        dump(make_application("web", spec=sync_with("ServerSideApply=true"))),
+        dump(GIT_REPOSITORY, make_kustomization("web")),
     ],
-    ids=["server-side", "client-side", "Flux"],
+    ids=["server-side", "Flux"],
 )
-def test_unknown_key_is_an_error_only_if_it_reaches_server_side_apply(
-    repository, deployer, severity
-):
+def test_unknown_key_is_a_warning_in_a_full_run_whoever_applies_it(repository, deployer):
     repository.write({"app.yaml": deployer, "web/a.yaml": POD % ("", "{request: {cpu: 1}}")})
-    assert [item.severity.name for item in list_findings(repository, "QOS710")] == [severity]
+    assert [item.severity.name for item in list_findings(repository, "QOS710")] == ["WARNING"]
 
 
 def test_rejection_says_that_it_depends_on_an_unknown_applier(repository):

@@ -14,6 +14,7 @@ from qoslint.reports.common.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.protection import (
     ExposureCauseJson,
+    MisplacedValueJson,
     PriorityAdviceJson,
     ProtectionJson,
     ResizeJson,
@@ -94,6 +95,9 @@ def list_remedies(
 ) -> Iterator[list[Block]]:
     """Yield a paragraph for each change of resources that protects the pod."""
     resize, peak_resize = protection["resize"], protection["peakResize"]
+    if misplaced := protection["misplacedValues"]:
+        yield _describe_misplaced_values(misplaced)
+        return
     if resize:
         yield [
             f"To protect it, {_summarize_resize(resize, protection)}:",
@@ -120,6 +124,16 @@ def list_remedies(
         ]
     if pod["result"]["unknowns"] and (resize or minimums):
         yield ["This assumes that the unknown part changes neither resources nor priority."]
+
+
+def _describe_misplaced_values(values: Sequence[MisplacedValueJson]) -> list[Block]:
+    lines: list[Block] = [
+        "Your values size this pod, but under a key that the chart does not read:"
+    ]
+    for value in values:
+        move = f"Move `{value['key']}` to `{value['intendedKey']}`."
+        lines.append(f"  {format_file_line(value['at'])}  {move}")
+    return [*lines, "Then run this command again, to see whether the pod is protected."]
 
 
 def _summarize_resize(resize: ResizeJson, protection: ProtectionJson) -> str:

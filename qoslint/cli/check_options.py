@@ -213,7 +213,7 @@ def pass_check_options(command: Callable[[CheckOptions], int]) -> Callable[..., 
     @click.option(
         "--cluster",
         metavar="NAME",
-        help="Report only this cluster.",
+        help="Report only this cluster or environment.",
     )
     @config_from_option
     @click.option(

@@ -108,7 +108,7 @@ paths_argument = click.argument(
     "paths", nargs=-1, metavar="[PATH]...", shell_complete=complete_files
 )
 namespace_option = click.option("-n", "--namespace", metavar="NAME", help="Only this namespace.")
-cluster_option = click.option("--cluster", metavar="NAME", help="Only this cluster.")
+cluster_option = click.option("--cluster", metavar="NAME", help="Only this cluster or environment.")
 context_option = click.option(
     "--context",
     multiple=True,
@@ -222,11 +222,10 @@ _LOAD_OPTIONS: dict[str, Callable[[_Callback], _Callback]] = {
         shell_complete=complete_directories,
         help="Cache directory. Default: qoslint in $XDG_CACHE_HOME or ~/.cache.",
     ),
-    "no_cache": click.option(
-        "--no-cache", is_flag=True, help="Do not use cached renders or plans."
-    ),
+    "no_cache": click.option("--no-cache", is_flag=True, help="Do not use the cache."),
     "fetch": click.option(
-        "--fetch/--no-fetch", help="Download remote sources and missing renderers first."
+        "--fetch/--no-fetch",
+        help="First download remote charts and bases, and Helm and Kustomize if they are missing.",
     ),
     "locked": click.option(
         "--locked", is_flag=True, help="Fail if qoslint.lock is missing or stale."

@@ -327,6 +327,10 @@ class Finding:
     location: Location
     objects: tuple[str, ...] = ()
     clusters: tuple[str, ...] = ()
+    environments: Mapping[str, str] = dataclasses.field(
+        default_factory=dict, compare=False, kw_only=True
+    )
+    """`Report.environments`, which a finding gets when it is prepared for output."""
     field: str = ""
     related: tuple[RelatedLocation, ...] = ()
     fixes: tuple[Replacement, ...] = ()
@@ -577,6 +581,8 @@ class Report:
     """Every effective pod, sorted by cluster, namespace, kind and name."""
     clusters: frozenset[str] = frozenset()
     """The names of all deployed clusters, even with `--cluster`."""
+    environments: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """The environment for each name that is not the user's name for a cluster; "" for none."""
     category: str = ""
     """The code scanning category, which distinguishes runs on the same commit."""
     suppressed: tuple[SuppressedFinding, ...] = ()

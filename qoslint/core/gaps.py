@@ -15,10 +15,15 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.serialization import register_types
 
 ADD_TO_CONTEXT = "a file that you pass with --context"
-OR_EXCLUDE = ", or pass `{exclude}`."
+OR_EXCLUDE = ". To skip this instead, pass `{exclude}`."
 _IGNORE_FIELDS = "add `ignoreFields: {fields}` to .qoslint.yaml."
 _SKIP_KINDS = "add `kinds: {kinds}` to .qoslint.yaml."
-_CHECK_LIVE_PODS = "Check its pods with `kubectl get pods -A -o yaml | qoslint check -`"
+_CHECK_LIVE_PODS = (
+    "To check the running pods instead, run `kubectl get pods -A -o yaml | qoslint check -`. "
+    f"To skip this field after that, {_IGNORE_FIELDS}"
+)
+SEE_ERROR = "To see what to fix, run `qoslint check {paths}`"
+_SEE_UNKNOWN = "The result depends on {unknown}. For details, run `{command}`."
 
 
 class GapCause(StrEnum):
@@ -49,12 +54,17 @@ class GapCause(StrEnum):
         "object",
         "Confirm that it deploys.",
     )
-    LEFT_CLUSTER = "left its cluster", "file", "State the cluster's `paths` under `clusters`."
+    LEFT_CLUSTER = (
+        "left its cluster",
+        "file",
+        "In .qoslint.yaml, list the cluster's directories as its `paths` under `clusters`.",
+    )
     MISSPELLED_FIELD = "misspelled field", "input"
     UNREFERENCED_CONTEXT = (
         "LimitRange, quota or class not listed in a kustomization",
         "file",
-        "Add it to `resources` and check again for rejected pods" + OR_EXCLUDE,
+        "If it should apply, add it to `resources` of a kustomization, and check for rejected pods"
+        + OR_EXCLUDE,
     )
     SHADOWED = "pod settings after a `---`, where they are ignored", "file"
     JOINED = (
@@ -101,7 +111,7 @@ class GapCause(StrEnum):
     INVALID_OUTPUT = (
         "output does not parse",
         "target",
-        "Fix what `qoslint check {paths}` reports.",
+        f"{SEE_ERROR}.",
         "QOS901",
     )
     EMPTY_CLUSTER = "empty cluster", "input", "Correct its name, or give it `paths`."
@@ -110,7 +120,7 @@ class GapCause(StrEnum):
     BROKEN_CONTEXT = (
         "LimitRanges, quotas or classes cannot be read",
         "input",
-        "Fix what `qoslint check {paths}` reports.",
+        f"{SEE_ERROR}.",
     )
     MISSING_CONTEXT = "LimitRanges, quotas or classes are unavailable", "input"
     INVALID_SNAPSHOT = (
@@ -130,7 +140,8 @@ class GapCause(StrEnum):
     UNDETERMINED_PATCH = (
         "patch matches nothing so far, but part of the build is missing",
         "setting",
-        "Fetch or repair the rest of the build, or correct the `target` of the patch.",
+        "The patch may be meant for an object in the missing part. Download that part with "
+        "--fetch, or repair it. If the patch still matches nothing, correct its `target`.",
     )
     NEW_CONDITION = (
         "condition on the cluster",
@@ -144,11 +155,11 @@ class GapCause(StrEnum):
     )
     NESTED_TOO_DEEP = "nested too deeply", "input", "Look for an object that deploys itself."
     RENDERING_DISABLED = "rendering is disabled", "input", "Choose another renderer than `none`."
-    UNKNOWN_CLASS = "QoS class unknown", "pod", "The result depends on {unknown}; see `{command}`."
+    UNKNOWN_CLASS = "QoS class unknown", "pod", _SEE_UNKNOWN
     UNKNOWN_ADMISSION = (
         "admission unknown",
         "pod",
-        "The result depends on {unknown}; see `{command}`.",
+        _SEE_UNKNOWN,
     )
     RUN_TEMPLATE = (
         "template whose resources are set per run",
@@ -169,7 +180,8 @@ class GapCause(StrEnum):
     TEMPLATE = (
         "a template, not plain YAML",
         "file",
-        "Pipe its output to `qoslint check -`" + OR_EXCLUDE,
+        "Fill in the template with your own tool, and pipe the result to `qoslint check -`"
+        + OR_EXCLUDE,
     )
     UNREADABLE = "cannot be read", "file", "Fix it" + OR_EXCLUDE
     SOPS = "encrypted with SOPS", "file", "Run `sops -d {file} | qoslint check -`" + OR_EXCLUDE
@@ -177,7 +189,8 @@ class GapCause(StrEnum):
     UNREFERENCED = (
         "not listed in a kustomization",
         "file",
-        "If it should apply, add it to `resources` or `patches`" + OR_EXCLUDE,
+        "If it should be deployed, add it to `resources` or `patches` of a kustomization"
+        + OR_EXCLUDE,
     )
     RAW_INPUT = (
         "input of a chart or kustomization that did not render",
@@ -187,7 +200,7 @@ class GapCause(StrEnum):
     KUSTOMIZATION = (
         "kustomization that is not built",
         "file",
-        "Include it in a kustomization that builds" + OR_EXCLUDE,
+        "If it should be deployed, list its directory in a kustomization that builds" + OR_EXCLUDE,
     )
     ONLY_DATA = (
         "manifest that is read only as data or values",
@@ -212,19 +225,21 @@ class GapCause(StrEnum):
     UNPAIRED = (
         "values whose chart is unclear",
         "file",
-        "Copy the `charts` setting from {verbose_report} to .qoslint.yaml" + OR_EXCLUDE,
+        "To say which chart these values are for, copy the `charts` setting from "
+        "{verbose_report} to .qoslint.yaml" + OR_EXCLUDE,
     )
-    STANDALONE = "does not render on its own", "target", "Fix what `qoslint check {paths}` reports."
+    STANDALONE = "does not render on its own", "target", f"{SEE_ERROR}."
     WITHHELD = (
         "part of a chart or kustomization that does not render",
         "target",
-        "Fix what `qoslint check {paths}` reports.",
+        f"{SEE_ERROR}.",
     )
     UNSUPPORTED = "unsupported feature or missing input", "target", "", "QOS901"
     OTHER_REVISION = (
         "another Git revision",
         "target",
-        "Check out that revision, or configure `revisions: {revisions}`.",
+        "Check out that revision, or add `revisions: {revisions}` to .qoslint.yaml to "
+        "check the current files in its place.",
         "QOS901",
     )
     ENCRYPTED_OUTPUT = (
@@ -239,28 +254,53 @@ class GapCause(StrEnum):
         "QOS901",
     )
     FETCH_FAILED = "fetch failed", "target", "Run `{fetch}` to list the errors.", "QOS902"
-    TEXT_SETTING = "in the text of a field", "setting", f"{_CHECK_LIVE_PODS}, and {_IGNORE_FIELDS}"
+    TEXT_SETTING = "in the text of a field", "setting", _CHECK_LIVE_PODS
     DATA_SETTING = (
         "read by an unknown program",
         "setting",
-        f"{_CHECK_LIVE_PODS}, and {_IGNORE_FIELDS}",
+        _CHECK_LIVE_PODS,
     )
     EXTERNAL_PODS = (
         "installs pods that are not in Git",
         "object",
-        "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`. "
+        "To check what it installed, run "
+        "`kubectl get deploy {namespaces} -o yaml | qoslint check -`. "
         f"To skip the object after that, {_SKIP_KINDS}",
     )
     NO_MODEL = (
         "custom resource with unknown pods",
         "object",
-        "Describe {names} under `kinds` in .qoslint.yaml, which says where a custom resource sets "
-        "the resources of its pods. To skip such objects, add `kinds: {kinds}` there.",
+        "qoslint does not know which pods an operator creates for {names}. To teach it, see "
+        f'"Describe your own operator" in the documentation. To skip such objects, {_SKIP_KINDS}',
     )
 
     # Nothing is wrong with these. They only need a permission or a download.
     NEEDS_PROGRAM = "needs a program", "target", "", "QOS901"
-    REMOTE = "remote source", "target", "Pass --fetch, or run `{fetch}`.", "QOS902"
+    REMOTE = (
+        "remote source",
+        "target",
+        "To download what is missing, pass --fetch, or run `{fetch}`.",
+        "QOS902",
+    )
+
+
+_DESCRIPTIONS: Mapping[str, str] = {
+    GapCause.REMOTE: "remote source, not downloaded",
+    GapCause.STANDALONE: "failed to render, but may work in your deployment",
+    GapCause.UNSUPPORTED: "a file, value or feature is not available to qoslint",
+    GapCause.NO_RENDERER: "Helm or Kustomize is not installed",
+    GapCause.NEEDS_PROGRAM: "qoslint needs permission to run a program",
+    GapCause.OTHER_REVISION: "deployed from another Git revision",
+    GapCause.ASSUMED_EMPTY: "missing file of a ConfigMap or Secret generator, treated as empty",
+    GapCause.RAW_INPUT: "used by a chart or kustomization that did not render",
+    GapCause.NO_TARGET: "requests, limits or priorities that no chart or kustomization uses",
+    GapCause.UNPAIRED: "Helm values for an unknown chart",
+    GapCause.UNKNOWN_ADMISSION: "unknown whether the API server accepts the pod",
+    GapCause.STRAY_SETTING: "not a field that qoslint knows to reach a pod",
+    GapCause.TEXT_SETTING: "requests or limits inside a string",
+    GapCause.DATA_SETTING: "requests or limits that an unknown program reads",
+}
+"""What people read in place of a terse wording, which JSON keeps for the programs that match it."""
 
 
 class Advice(NamedTuple):
@@ -337,6 +377,11 @@ class GapGroup:
     def cause(self) -> GapCause:
         """The cause of all gaps."""
         return self.gaps[0].cause
+
+    @property
+    def description(self) -> str:
+        """The wording for people."""
+        return _DESCRIPTIONS.get(self.wording, self.wording)
 
     @property
     def kind(self) -> str:

@@ -194,9 +194,9 @@ _LOSSES: Mapping[LossKind, _LossRow] = {
 }  # fmt: skip
 
 _REASONS = {
-    DeploymentStatus.IGNORED: "it is a sample, is retired, or is left out by GitOps",
-    DeploymentStatus.UNREACHED: "Argo CD and Flux do not reach it",
-    DeploymentStatus.STANDALONE: "nothing shows that it is deployed as it is",
+    DeploymentStatus.IGNORED: "it seems to be an example or retired, or Argo CD or Flux skips it",
+    DeploymentStatus.UNREACHED: "neither Argo CD nor Flux deploys it",
+    DeploymentStatus.STANDALONE: "nothing in the repository shows that it is deployed like this",
 }
 _BEYOND_GIT = (
     DoubtKind.LOOKUP,
@@ -229,7 +229,8 @@ def decide(evidence: Evidence) -> Verdict:
         return Verdict(_LISTED)
     if maximum is _WARNING:
         return _lower(
-            _REASONS[deployment_status], "add it to a cluster's `paths`, or pass it as a PATH"
+            _REASONS[deployment_status],
+            "pass its path to `qoslint check`, or add it to a cluster's `paths` in .qoslint.yaml",
         )
 
     for doubt in evidence.doubts:

@@ -440,7 +440,9 @@ def _iter_placeholder_notices(targets: Iterable[TargetStatus]) -> Iterator[Notic
             by_file.setdefault(target.files[-1], set()).update(target.missing_values)
     for file, keys in by_file.items():
         names = ", ".join(sorted(keys))
-        yield Notice(f"Using placeholders for unset values: {names}.", file)
+        yield Notice(
+            f"The chart needs values that are not set, so qoslint made them up: {names}.", file
+        )
 
 
 def _iter_gitops_gaps(documents: Iterable[Document]) -> Iterator[Gap]:

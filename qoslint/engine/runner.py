@@ -49,7 +49,7 @@ _MAX_STATED_ASSUMPTIONS = 2
 _FRAGMENT = Doubt(
     DoubtKind.FRAGMENT,
     "qoslint does not know what reads this field",
-    "configure its reader under `charts`, `kinds` or `nodes`",
+    "describe what reads it under `charts`, `kinds` or `nodes` in .qoslint.yaml",
 )
 
 

@@ -56,7 +56,7 @@ class ProjectSizes(ClusterSizes):
             if rendered and source.rendered and rendered.target == source.rendered.target:
                 message = failure.message.replace(OBJECT, rendered.target)
                 file = failure.file or failure.source.name or failure.source.path
-                return f"{file} would no longer render with these amounts ({message})"
+                return f"{file} would no longer render with these values ({message})"
         return super().explain_absence(old)
 
     def sum_requests(self, name: str, resource: UsageResource) -> int:

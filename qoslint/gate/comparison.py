@@ -49,6 +49,7 @@ from qoslint.project.selection.footprint import collect_context_paths
 from qoslint.project.selection.types import Selection, TargetName
 from qoslint.project.state import ProjectState
 from qoslint.renderers.records import PatchResult
+from qoslint.reports.common.prose import list_environments
 from qoslint.reports.diff.document import DiffDocument, build_diff_document
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet
@@ -104,7 +105,7 @@ class ComparedRevisions:
         """Return the variant of each group of standalone targets, by the name of the group."""
         groups = (item.cluster for item in (*self.base.all_clusters, *self.head.all_clusters))
         variants = {group.name: group.variant for group in groups}
-        return {name: variant for name, variant in sorted(variants.items()) if variant is not None}
+        return dict(sorted(list_environments(variants).items()))
 
     def build_check_input(self) -> ChangeInput:
         """Return the input of the rules that compare revisions."""

@@ -11,13 +11,13 @@ from qoslint.renderers.secrets import iter_placeholders, name_placeholder
 
 UNKNOWN_INPUT = Doubt(
     DoubtKind.UNKNOWN_INPUT,
-    "it depends on input that qoslint cannot read",
-    "make that input available",
+    "it depends on a source or a variable that qoslint cannot read",
+    "make that available to qoslint",
 )
 OTHER_REVISION = Doubt(
     DoubtKind.OTHER_REVISION,
     "it deploys another Git revision, which may differ",
-    "list that revision under `revisions`",
+    "list that revision under `revisions` in .qoslint.yaml",
 )
 IGNORED_FILE = Doubt(
     DoubtKind.IGNORED_FILE,
@@ -26,8 +26,8 @@ IGNORED_FILE = Doubt(
 )
 ASSUMED_REPOSITORY = Doubt(
     DoubtKind.GUESSED_OPTIONS,
-    "its URL is only assumed to be this repository",
-    "map the URL to `.` under `remotes`",
+    "qoslint only guessed that its URL is this repository",
+    "map the URL to `.` under `remotes` in .qoslint.yaml",
 )
 SUSPENDED = Doubt(DoubtKind.GUESSED_OPTIONS, "the object is suspended", "resume it")
 _PLACEHOLDER = Doubt(

@@ -54,6 +54,7 @@ from qoslint.project.state import ProjectState
 from qoslint.project.tracing import list_shown_violations, trace_for_filters, trace_reported
 from qoslint.project.unchecked_definers import lower_if_defined_elsewhere
 from qoslint.project.undeployed_values import suggest_exclusion
+from qoslint.reports.common.prose import list_environments
 from qoslint.source.document import InvalidDocument
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
 
@@ -319,6 +320,7 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
     stale = find_stale_entries(rule_run.baseline_match.missing, codes, rule_run.scanned)
     gaps = (*state.gaps, *state.patches.gaps, *select_gaps(rule_run.remarks))
     versions = {str(evaluated.cluster.features.version) for evaluated in state.clusters}
+    variants = {item.cluster.name: item.cluster.variant for item in state.all_clusters}
     report = Report(
         findings=finish_findings(rule_run.baseline_match.new, state),
         notices=(
@@ -332,6 +334,7 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
         failed_checks=rule_run.failed_checks,
         pods=tuple(summarize_pods(state.clusters)),
         clusters=state.cluster_names,
+        environments=list_environments(variants),
         suppressed=tuple(
             build_suppressed_findings(
                 rule_run.filtered.suppressed, rule_run.baseline_match.baselined, documents

@@ -25,7 +25,7 @@ from qoslint.source.paths import PathSet
 _INVALID_OBJECT_RULES = ("QOS213", "QOS214")
 _TEMPLATE_DEFAULTS = Doubt(
     DoubtKind.GUESSED_VALUES,
-    "it rests on the default of a Template's parameter",
+    "it depends on the default of a Template's parameter",
     "pipe the output of `oc process` to `qoslint check -`",
 )
 
@@ -115,7 +115,9 @@ class ErrorEvidence:
         if route not in self._guessed_routes:
             return ()
         reason = f"the values are guessed, and {self._guessed_routes[route]} may set others"
-        return (Doubt(DoubtKind.GUESSED_VALUES, reason, "list them under `charts`"),)
+        return (
+            Doubt(DoubtKind.GUESSED_VALUES, reason, "list them under `charts` in .qoslint.yaml"),
+        )
 
     @cached_property
     def _guessed_routes(self) -> Mapping[Route, str]:

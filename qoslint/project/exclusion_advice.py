@@ -45,7 +45,9 @@ def suggest_error_exclusion(
         return
     listed = [format_exclude_pattern(path) for path in sorted(paths)[:_MAX_PATTERNS]]
     patterns = json.dumps(listed, ensure_ascii=False)
-    message = f"If the files with errors are not deployed, configure `exclude: {patterns}`."
+    message = (
+        f"If the files with errors are not deployed, add `exclude: {patterns}` to .qoslint.yaml."
+    )
     if len(paths) > _MAX_PATTERNS:
         message += f" Run again for the other {len(paths) - _MAX_PATTERNS}."
     yield Notice(message, kind=NoticeKind.HINT)

@@ -18,12 +18,13 @@ LOOKUP = Doubt(
 LOAD_RESTRICTION = Doubt(
     DoubtKind.GUESSED_OPTIONS,
     "a script may build it with `--load-restrictor LoadRestrictionsNone`",
-    "state its build command under `commands`",
+    "state its build command under `commands` in .qoslint.yaml",
 )
 EMPTY_KUSTOMIZATION = Doubt(
     DoubtKind.GUESSED_OPTIONS,
     "Flux builds an empty kustomization, and a bootstrap outside Git may name this one",
-    "commit the Application that deploys it, or state its build command under `commands`",
+    "commit the Application that deploys it, or state its build command "
+    "under `commands` in .qoslint.yaml",
 )
 
 

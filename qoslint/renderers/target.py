@@ -214,7 +214,8 @@ class RenderTarget(TargetDeclaration):
         if self.doubts or not has_only_defaults:
             return self.doubts
         reason = f"{self.name} is rendered only with its default values"
-        return (Doubt(DoubtKind.GUESSED_OPTIONS, reason, "list its environments under `charts`"),)
+        remedy = "list its environments under `charts` in .qoslint.yaml"
+        return (Doubt(DoubtKind.GUESSED_OPTIONS, reason, remedy),)
 
     @property
     def directory(self) -> str:

@@ -59,7 +59,9 @@ from qoslint.source.remote import MOUNT_ROOT, is_mounted, split_mount, strip_mou
 from qoslint.source.worktree import WorkTree
 
 _UNPUBLISHED_DEPENDENCY = Doubt(
-    DoubtKind.GUESSED_OPTIONS, "a script may supply the dependency", "list the chart under `charts`"
+    DoubtKind.GUESSED_OPTIONS,
+    "a script may supply the dependency",
+    "list the chart under `charts` in .qoslint.yaml",
 )
 _CAUSES = {Fault.UNAVAILABLE: GapCause.UNSUPPORTED, Fault.CONSEQUENCE: GapCause.WITHHELD}
 _LOOKUP_HELP = "To have the release checked, set the values that the chart would look up."

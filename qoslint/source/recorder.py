@@ -42,7 +42,9 @@ class StalePlanError(QoslintError):
 
     def __init__(self) -> None:
         """Give the remedy, in case discovery cannot start again."""
-        super().__init__("a target rendered differently than before; run the command again")
+        super().__init__(
+            "a chart or overlay rendered differently than before; run the command again"
+        )
 
 
 class _Row(NamedTuple):

@@ -23,6 +23,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload, Fact
 from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
+from qoslint.cluster.assembly.assignment import append_place
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.findings import OBJECT, BuiltinProblem, FieldRef, Problem, SuggestedSize
 from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageResource
@@ -186,7 +187,7 @@ class MeasuredRequest:
             if size.is_change:
                 advice = (
                     f"{self.describe_size(size)} If others share this line, override it only for "
-                    f"{OBJECT} in {self.evaluated.cluster}."
+                    f"{append_place(OBJECT, self.evaluated.cluster)}."
                 )
             yield BuiltinProblem(
                 self.ref("requests"),

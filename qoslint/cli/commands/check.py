@@ -89,9 +89,9 @@ def _locate_baseline(file: str, config: Config) -> str:
 
 
 _EVERYDAY_OPTIONS = {
-    "--fetch": "Download remote sources and missing renderers.",
+    "--fetch": "Download remote charts, Helm and Kustomize.",
     "--since": "Report only what changed since REF.",
-    "--cluster": "Report only this cluster.",
+    "--cluster": "Report only this cluster or environment.",
     "--values": "Values file for the chart at PATH.",
     "--node": "Node type, such as m6i.2xlarge.",
     "--kube-version": "Kubernetes version, such as 1.33.",
@@ -278,7 +278,7 @@ def _describe_unmet_requirements(report: Report, options: CheckOptions) -> Itera
     if options.require_complete and (groups := report.coverage.unchecked):
         names: list[str] = []
         for group in groups:
-            names += (f"{name} ({group.wording})" for name in dict.fromkeys(group.names))
+            names += (f"{name} ({group.description})" for name in dict.fromkeys(group.names))
         state = "newly unchecked" if report.is_change else "not checked"
         yield sanitize_text(f"--require-complete: {state}: {join_truncated(names)}.")
     # Failing on errors needs no explanation.

@@ -30,7 +30,7 @@ from qoslint.reports.fetch.text import render_fetch
 def command(
     paths: tuple[str, ...], lock: bool, update: bool, options: Options, output: Output
 ) -> int:
-    """Download remote sources and missing renderers.
+    """Download remote charts and bases, Helm and Kustomize.
 
     The other commands then read them from the cache, without using the network. Exits with status 1
     if a download fails.

@@ -10,6 +10,7 @@ from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkl
 from qoslint.cluster.admission.pipeline import admit_workloads
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation, evaluate_pod
 from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
+from qoslint.cluster.assembly.assignment import append_place
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
@@ -154,7 +155,7 @@ def build_cluster_kubelet(cluster: str, cluster_features: Features, node: NodePr
             node, cluster_features if same_version else resolve_features(node.version)
         )
     except ProfileError as error:
-        message = f"cluster {cluster}: the profile {node.name} {error.message}"
+        message = f"{append_place(f'the profile {node.name}', cluster)} {error.message}"
         raise UsageError(message) from error
 
 

@@ -81,12 +81,12 @@ _admit_cached = lru_cache(maxsize=_MAX_CACHED_WORKLOADS)(admit_pod)
 _UNKNOWN_MUTATION = Doubt(
     DoubtKind.CLUSTER_DEFAULTS,
     "a policy or injector may change the pod",
-    "describe it under `injectors`, or exempt the pod from it",
+    "describe it under `injectors` in .qoslint.yaml, or exempt the pod from it",
 )
 _ASSUMED_DEFAULTS = Doubt(
     DoubtKind.CLUSTER_DEFAULTS,
-    "the operator's defaults are assumed",
-    "set the amounts in the object",
+    "qoslint assumed the operator's default requests and limits",
+    "set the requests and limits in the object",
 )
 _DEFAULTS_CONDITION = ", if the operator has its default configuration"
 

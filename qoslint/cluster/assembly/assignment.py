@@ -375,6 +375,13 @@ def is_standalone_name(name: str) -> bool:
     return name.partition("/")[0] == STANDALONE
 
 
+def append_place(text: str, name: str) -> str:
+    """Append `in prod` for a cluster or an environment, unless qoslint made up its name."""
+    if name in (STANDALONE, DEFAULT_VARIANT):
+        return text
+    return f"{text} in {name.removeprefix(f'{STANDALONE}/')}"
+
+
 def rank_environment(name: str) -> int:
     """Put a name that says nothing, such as `default`, between production and the other stages."""
     if is_standalone_name(name):

@@ -598,7 +598,7 @@ def _iter_workloads(
 
 def report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
     """Yield a notice if webhooks select on Namespaces that are not in the repository."""
-    cluster_names, namespaces = set(), set()
+    namespaces: set[str] = set()
     mutators: list[str] = []
     for cluster in clusters:
         dependent = cluster.webhooks.namespace_dependent_mutators
@@ -606,9 +606,7 @@ def report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
             continue
         mutators += dependent
         used = {cluster.resolve_namespace(workload.object) for workload in cluster.workloads}
-        if missing := used.difference(cluster.namespaces):
-            cluster_names.add(cluster.name)
-            namespaces.update(missing)
+        namespaces.update(used.difference(cluster.namespaces))
     if not namespaces:
         return
     listed = join_truncated(sorted(namespaces))
@@ -616,9 +614,8 @@ def report_missing_namespaces(clusters: Sequence[Cluster]) -> Iterator[Notice]:
         subject, pronoun = f"Namespaces {listed} are", "they have"
     else:
         subject, pronoun = f"Namespace {listed} is", "it has"
-    noun = "clusters" if len(cluster_names) > 1 else "cluster"
     yield Notice(
-        f"{subject} not defined in {noun} {join_truncated(sorted(cluster_names))}. "
+        f"{subject} not defined in the manifests that are deployed with the pods. "
         f"Assuming that {pronoun} no labels or annotations that enable "
         f"{join_truncated(dict.fromkeys(mutators))}.",
         kind=NoticeKind.ASSUMPTION,

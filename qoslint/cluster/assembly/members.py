@@ -22,6 +22,7 @@ from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import Notice, Remark
 from qoslint.discovery.inference.roots import ClusterEvidence
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.source.document import Route
 from qoslint.source.worktree import STDIN
 
@@ -256,7 +257,7 @@ def report_conflicts(
     cluster: str, distinct: Mapping[InventoryKey, list[InventoryItem]], outcome: str
 ) -> Iterator[Notice]:
     """Report each object with several definitions. `outcome` is that for a supporting one."""
-    where = f" in cluster {cluster}" if cluster else ""
+    where = f" in cluster {cluster}" if cluster not in ("", DEFAULT_VARIANT) else ""
     for key, items in distinct.items():
         if len(items) > 1 and not items[0].is_namespace:
             resolution = outcome if items[0].is_supporting else "each is checked"

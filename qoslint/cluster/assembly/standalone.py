@@ -94,7 +94,7 @@ class StandaloneTargets:
             workloads=tuple(item for item in own if not item.is_supporting),
             supporting=tuple(supporting),
             context=tuple(inherited),
-            notices=tuple(report_conflicts("", rivals, "none is shared with other targets")),
+            notices=tuple(report_conflicts("", rivals, "each applies only where it is defined")),
             conflicts=tuple(map(tuple, rivals.values())),
             local=frozenset(item.object for item in candidates if item not in shared),
             possible=tuple(item.object for item in dict.fromkeys(possible) if item not in shared),

@@ -44,7 +44,7 @@ _UNKNOWN_FILE = "OTHER_FILE"
 _PARTIAL_VALUES = Doubt(
     DoubtKind.GUESSED_VALUES,
     "qoslint guessed which values files are used together",
-    "list the files of each environment under `charts`",
+    "list the files of each environment under `charts` in .qoslint.yaml",
 )
 
 

@@ -48,7 +48,7 @@ _ENTRY_POINT_KINDS = frozenset({"Application", "ApplicationSet", "FluxInstance",
 _GENERATOR_INPUT = Doubt(
     DoubtKind.GENERATOR_INPUT,
     "a script may create the file first",
-    "add the target to a cluster's `paths`",
+    "add its directory to a cluster's `paths` in .qoslint.yaml",
 )
 _PATCHED_DEPLOYER = Doubt(
     DoubtKind.UNKNOWN_INPUT, "a kustomization that may patch it does not build", "repair that build"

@@ -25,15 +25,15 @@ class LeftOutKind(StrEnum):
 _MESSAGES = {
     LeftOutKind.ENTRY_POINT: (
         "Assuming that nobody applies {count}, because {reason}. "
-        "To correct this, add the path to a cluster in the configuration."
+        "To correct this, add it to a cluster's `paths` in .qoslint.yaml."
     ),
     LeftOutKind.FILE: (
         "Skipping {count} with pods or settings, because {reason}. "
-        "To read it, see `exclude` and `charts` in the configuration."
+        "To read it, see `exclude` and `charts` in .qoslint.yaml."
     ),
     LeftOutKind.DEFAULTS: (
         "Assuming that nobody installs this chart with only its defaults, because {reason}. "
-        "To correct this, list its environments under `charts`."
+        "To correct this, list its environments under `charts` in .qoslint.yaml."
     ),
 }
 
@@ -55,9 +55,9 @@ def report_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
     counts = Counter(item.kind for item in items if item.kind is not LeftOutKind.DEFAULTS)
     if counts:
         listed = join_with_and([format_count(count, kind) for kind, count in counts.items()])
-        message = f"Left out {listed} that seem unused or for tests."
+        message = f"Left out {listed} that seem to be unused or only for tests."
         if counts.total() == 1:
-            message = f"Left out {listed} that seems unused or for tests."
+            message = f"Left out {listed} that seems to be unused or only for tests."
         yield Notice(message, kind=NoticeKind.HINT)
 
     places = Counter((item.directory or item.file, item.kind, item.reason) for item in items)
@@ -70,5 +70,5 @@ def name_left_out(items: Sequence[LeftOut]) -> Iterator[Notice]:
     """Yield the notice for a change, whose author must learn which edits were not checked."""
     if files := sorted({item.file for item in items if item.kind is not LeftOutKind.DEFAULTS}):
         verb = "seems" if len(files) == 1 else "seem"
-        message = f"Left out {join_truncated(files)}, which {verb} unused or for tests."
+        message = f"Left out {join_truncated(files)}, which {verb} to be unused or only for tests."
         yield Notice(message, kind=NoticeKind.HINT)

@@ -379,7 +379,9 @@ class UnreadValueSearch:
     ) -> SourceField | LocationQuery | Location:
         source = setting.source
         if isinstance(source, HelmParameter):
-            assert release is not None, "the parameters of unresolved targets are not known"
+            assert release is not None, (
+                "the parameters of some Applications or releases are not known"
+            )
             return self._find_parameter(release.target, source)
         key = setting.key[setting.depth :]
         step = enter_layer(self._files, source, key)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_names import build_pod_owner
+from qoslint.cluster.assembly.assignment import append_place
 from qoslint.cluster.manifests.heaps import resolve_program_inputs
 from qoslint.cluster.manifests.objects import iter_authored_containers
 from qoslint.core.findings import OBJECT, FieldRef
@@ -122,7 +123,7 @@ class SizeBounds:
     def _explain_breach(self, key: WorkloadKey, after: ClusterSizes) -> str:
         evaluated = self.sizes.workloads[key]
         edited = after.workloads.get(key, evaluated)
-        subject = f"{evaluated.label} in {evaluated.cluster}"
+        subject = append_place(evaluated.label, evaluated.cluster)
         old_blocks, new_blocks = self.sizes.get_resources(key), after.get_resources(key)
         for name, old in old_blocks.items():
             new = new_blocks.get(name, Resources())

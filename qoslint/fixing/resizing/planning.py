@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.assignment import append_place
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.fields import as_mapping, as_str
@@ -181,7 +182,7 @@ class ResizePlanner:
         if self.bounds.is_vertically_scaled(measured.evaluated):
             return "a VerticalPodAutoscaler sets its resources"
         if proposal.size == (measured.request, measured.limit):
-            return proposal.refusal or "the formula gives the current amounts"
+            return proposal.refusal or "the recommended values are the current ones"
         tool_file = self.bounds.sizes.tool_files.get(measured.evaluated.workload.object.route)
         if tool_file and proposal.is_reduction:
             return f"{tool_file} deploys the chart with other values (list them under `charts`)"
@@ -193,7 +194,7 @@ class ResizePlanner:
             if query.path[-1:] != (measured.resource,):
                 return "an injector or operator sizes the container"
             if has_placeholder(as_str(get_at_path(query.data, query.path))):
-                return "a template parameter sets the amount"
+                return "a template parameter sets the value"
         return "lowering needs --downsize" if proposal.is_reduction and not downsize else ""
 
     def _find_destinations(
@@ -249,7 +250,7 @@ class ResizePlanner:
             need = max(self._needs.get(source, ()), key=attrgetter("amount"), default=None)
             if need and need.amount > amount:
                 amounts[source] = need.amount
-                largest_users[source] = f"{need.evaluated.label} in {need.evaluated.cluster}"
+                largest_users[source] = append_place(need.evaluated.label, need.evaluated.cluster)
         for proposal in reductions:
             source = next(iter(fields[proposal].values()))  # The request comes first.
             if amounts[source] >= proposal.measured.request:

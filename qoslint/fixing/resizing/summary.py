@@ -158,4 +158,7 @@ def _iter_unmatched(last: ResizePass) -> Iterator[tuple[EvaluatedWorkload, str]]
                 if others[owner].is_known(Fact.AMOUNTS):
                     yield others[owner], "its usage matches several workloads, or no container"
                 else:
-                    yield others[owner], "its pods are rejected, or their amounts are unknown"
+                    yield (
+                        others[owner],
+                        "its pods are rejected, or their requests and limits are unknown",
+                    )

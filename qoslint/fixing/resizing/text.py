@@ -7,6 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.assignment import append_place
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import join_with_and
@@ -29,7 +30,7 @@ def describe_resizes(summary: ResizeSummary, wrap: Callable[[str], list[str]]) -
     """
     for cluster, totals in summary.totals.items():
         changes = [item for item in summary.changes if item.evaluated.cluster == cluster]
-        yield f"Resized in {cluster} (request/limit):"
+        yield f"{append_place('Resized', cluster)} (request/limit):"
         notes = list(dict.fromkeys(item.note for item in changes if item.note))
         yield from render([_build_table(changes, notes)], PLAIN_STYLE).splitlines()
         yield from (f"({number}) {note}." for number, note in enumerate(notes, 1))
@@ -45,7 +46,8 @@ def describe_resizes(summary: ResizeSummary, wrap: Callable[[str], list[str]]) -
     snippets = set()
     for proposal, snippet in summary.snippets.items():
         evaluated, container = proposal.measured.evaluated, proposal.measured.container
-        snippets.add((f"{_format_container(evaluated, container)} in {evaluated.cluster}", snippet))
+        subject = append_place(_format_container(evaluated, container), evaluated.cluster)
+        snippets.add((subject, snippet))
     for subject, snippet in sorted(snippets):
         yield f"To resize {subject}, merge this into {snippet.place}:"
         yield from (f"  {line}" for line in snippet.lines)
@@ -57,7 +59,7 @@ def _describe_refusals(summary: ResizeSummary, wrap: Callable[[str], list[str]])
     for item, reason in summary.refusals.items():
         by_reason.setdefault(reason, []).append(_describe_request(item))
     for evaluated, reason in summary.unmatched.items():
-        by_reason.setdefault(reason, []).append(f"{evaluated.label} in {evaluated.cluster}")
+        by_reason.setdefault(reason, []).append(append_place(evaluated.label, evaluated.cluster))
     for reason, lines in sorted(by_reason.items()):
         yield f"Held back, because {reason}:"
         for line in sorted(lines):
@@ -70,9 +72,10 @@ def _describe_request(item: MeasuredRequest) -> str:
     amounts = "/".join(
         _format_amount(amount, item.resource) for amount in (item.request, item.limit)
     )
+    resource = append_place(item.resource, item.evaluated.cluster)
     return (
-        f"{_format_container(item.evaluated, item.container)}: {item.resource} in "
-        f"{item.evaluated.cluster} (has {amounts}, uses {_format_usage(item.usage, item.resource)})"
+        f"{_format_container(item.evaluated, item.container)}: {resource} "
+        f"(has {amounts}, uses {_format_usage(item.usage, item.resource)})"
     )
 
 

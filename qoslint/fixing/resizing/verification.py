@@ -25,7 +25,7 @@ from qoslint.usage.sizing import get_amounts
 _LOGGER = logging.getLogger(__name__)
 _MAX_TRIALS = 40
 _UNSAFE = "the text is unsafe to edit (for example a tag, folded scalar or SOPS)"
-NO_EFFECT = "rendering again did not give the new amount"
+NO_EFFECT = "rendering again did not give the new value"
 _TOO_MANY = "there are too many edits to verify; fix fewer paths at once"
 
 

@@ -69,7 +69,9 @@ _CLUSTERS_ADVICE = (
     "commit the cluster Secrets, or configure `labels` and `annotations` under `clusters`"
 )
 _ASSUMED_CLUSTER = Doubt(
-    DoubtKind.GUESSED_OPTIONS, "the cluster is a placeholder", _CLUSTERS_ADVICE
+    DoubtKind.GUESSED_OPTIONS,
+    "qoslint had to make up the name and labels of the cluster",
+    _CLUSTERS_ADVICE,
 )
 _UNKNOWN_CLUSTERS = (
     "its ApplicationSet may select clusters that are not in Git (list all of them, with `labels`, "

@@ -210,7 +210,9 @@ class HelmfileResolver:
                 yield from self._resolve_built(built, variant)
         if program.placeholders:
             variables = join_truncated(sorted(program.placeholders))
-            yield Notice(f"Using placeholders for environment variables: {variables}.", file)
+            yield Notice(
+                f"qoslint made up values for these environment variables: {variables}.", file
+            )
 
     def _resolve_built(self, built: BuiltHelmfile, variant: str) -> Iterator[TargetResolution]:
         text = self._repository.read(built.file) or ""

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from qoslint.core.findings import OBJECT
-from qoslint.core.gaps import OR_EXCLUDE, Gap, GapCause
+from qoslint.core.gaps import OR_EXCLUDE, SEE_ERROR, Gap, GapCause
 from qoslint.core.serialization import compute_digest
 from qoslint.discovery.inference.other_tools import get_tool_advice
 from qoslint.discovery.inference.variants import is_production
@@ -28,7 +28,8 @@ from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTr
 
 _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _VALUES_REMEDY = (
-    "If it has Helm values, run `qoslint check {chart} -f {file}` and list it under `charts`"
+    "If it has Helm values, check them with `qoslint check {chart} -f {file}`, and list the file "
+    "under `charts` in .qoslint.yaml"
 )
 _LISTED_CAUSES = (GapCause.RENDER_FAILED, GapCause.UNSUPPORTED)
 _SKIP_CAUSES: Mapping[str, GapCause] = {
@@ -84,14 +85,15 @@ def iter_target_gaps(
             yield replace(
                 gap,
                 wording="its URL may be a former one of this repository",
-                remedy="If so, map the URL to `.` under `remotes`.",
+                remedy="If the URL is this repository, map it to `.` under `remotes` "
+                "in .qoslint.yaml.",
             )
         elif gap.cause is GapCause.REMOTE and not has_untried_source:
             yield replace(gap, is_unfetchable=True)
         elif gap.cause is GapCause.STANDALONE and values_advice:
             yield replace(gap, remedy=values_advice)
         elif gap.cause is GapCause.STANDALONE and is_root and directory not in used_directories:
-            remedy = "Fix what `qoslint check {paths}` reports" + OR_EXCLUDE
+            remedy = SEE_ERROR + OR_EXCLUDE
             yield replace(
                 gap, remedy=remedy, arguments={**gap.arguments, "exclude": f"{directory}/"}
             )

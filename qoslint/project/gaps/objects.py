@@ -28,7 +28,9 @@ from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 _HASH_SUFFIX = re.compile(r"-[a-z0-9]{10}$")
 _EXCLUSION_REMEDIES = {
     GapCause.EXTERNAL_PODS: (
-        "Run `kubectl get deploy {namespaces} -o yaml | qoslint check -`, then pass `{exclude}`."
+        "To check what it installed, run "
+        "`kubectl get deploy {namespaces} -o yaml | qoslint check -`. "
+        "To skip the object after that, pass `{exclude}`."
     ),
     GapCause.RUN_TEMPLATE: "Check the runs that use it instead, and pass `{exclude}`.",
 }

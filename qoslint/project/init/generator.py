@@ -131,7 +131,7 @@ def _iter_lines(
     # If every entry had paths, a workload that is added elsewhere would not be checked. Until
     # there is one, this entry is not a cluster.
     if has_paths and all(entry.has_paths for entry in proposal.clusters):
-        yield AnnotatedLine(f"  - name: {STANDALONE}", "checks what is outside all paths")
+        yield AnnotatedLine(f"  - name: {STANDALONE}", "not a cluster: it checks all other paths")
         yield f"{_INDENT}complete: false"
         yield from _iter_list(
             "context", _build_context_hints(proposal, proposal.context, directory), _INDENT

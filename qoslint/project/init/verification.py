@@ -75,7 +75,7 @@ def _comment_out_entries(
             return
         labels = {name: fact.label for fact in changes for name in fact.entries}
         for name in [name for name in stated if name in labels] or stated:
-            entries[name].doubt = f"this would change {labels.get(name, changes[0].label)}"
+            entries[name].doubt = f"listing this would change {labels.get(name, changes[0].label)}"
     for entry in entries.values():
         entry.doubt = entry.doubt or _OTHER_ENTRY
 

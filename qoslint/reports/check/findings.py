@@ -12,12 +12,15 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple, TypeAlias
 
+from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import Finding, Location, Report, SourceTextLookup
 from qoslint.core.span import LineIndex, Position, Span, get_line_span
 from qoslint.core.text import format_count, join_truncated
+from qoslint.reports.common.prose import describe_places
 
 _MAX_ANNOTATED_FINDINGS = 5
+_MAX_PLACES = 4
 _HASH_WINDOW = 100
 _HASH_FACTOR = 37
 _HASH_MASK = (1 << 64) - 1
@@ -162,10 +165,13 @@ def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Fi
     findings = _sort_findings(report)
     show_clusters = keep_clusters or _has_multiple_clusters(report)
     fingerprints = compute_fingerprints(findings, len(report.clusters) > 1)
+    environments = {**report.environments, **report.overview.environments}
     prepared = []
     for finding, fingerprint in zip(findings, fingerprints, strict=True):
         clusters = finding.clusters if show_clusters else ()
-        prepared.append(replace(finding, fingerprint=fingerprint, clusters=clusters))
+        prepared.append(
+            replace(finding, fingerprint=fingerprint, clusters=clusters, environments=environments)
+        )
     return tuple(prepared)
 
 
@@ -197,9 +203,6 @@ def _finding_sort_key(finding: Finding) -> tuple[object, ...]:
     )
 
 
-_CLUSTER_NOUNS = ("cluster", "clusters")
-
-
 def join_sentences(*sentences: str) -> str:
     """Join sentences, adding a period between them where one is missing."""
     *leading, last = sentences or [""]
@@ -207,12 +210,18 @@ def join_sentences(*sentences: str) -> str:
     return " ".join([*complete, last])
 
 
-def describe_affected(objects: Sequence[str], clusters: Sequence[str]) -> Iterator[str]:
-    """Yield sentences that list the clusters and, if there are several, the objects."""
+def describe_finding_places(findings: Sequence[Finding], limit: int = _MAX_PLACES) -> str:
+    """Say where prepared findings apply, as in `in cluster prod`; "" if the place has no name."""
+    names = (name for finding in findings for name in finding.clusters)
+    return sanitize_text(describe_places(names, findings[0].environments, limit, rank_environment))
+
+
+def describe_affected(objects: Sequence[str], places: str = "") -> Iterator[str]:
+    """Yield sentences that list the objects, if there are several, and their places."""
     if len(objects) > 1:
-        yield f"Objects: {join_truncated(objects, separator=', ')}."
-    if clusters:
-        yield f"In {_CLUSTER_NOUNS[len(clusters) > 1]} {join_truncated(clusters, separator=', ')}."
+        yield f"This affects {join_truncated(objects)}."
+    if places:
+        yield f"Found {places}."
 
 
 def format_message_with_help(finding: Finding) -> str:
@@ -225,10 +234,10 @@ def format_message_with_help(finding: Finding) -> str:
 
 def format_message(finding: Finding) -> str:
     """Return the finding's message followed by its own help, objects and clusters."""
-    objects, clusters = (
-        [*map(sanitize_text, names)] for names in (finding.objects, finding.clusters)
+    affected = describe_affected(
+        [*map(sanitize_text, finding.objects)], describe_finding_places([finding])
     )
-    return join_sentences(format_message_with_help(finding), *describe_affected(objects, clusters))
+    return join_sentences(format_message_with_help(finding), *affected)
 
 
 def format_message_with_related(finding: Finding) -> str:

@@ -114,7 +114,7 @@ def summarize_groups(groups: Sequence[GapGroup], limit: int) -> list[GapEntry]:
     for group, entry in zip(shown, describe_groups(shown), strict=True):
         # A command is never cut, and one that lists dozens of files would drown the report.
         if len(entry.remedy) > _MAX_REMEDY_LENGTH and len(group.gaps) > _MAX_LISTED:
-            hint = f"This names only the first; `qoslint check -v` names all {len(group.gaps)}."
+            hint = f"That covers only the first of {len(group.gaps)}. Add -v for the others."
             entry = entry._replace(remedy=f"{escape_hidden(group.first_remedy)} {hint}")
         entries.append(entry)
     if rest := [group for group in groups if group not in shown]:
@@ -144,8 +144,8 @@ def _describe_group(group: GapGroup) -> str:
     if group.kind == "input":
         return format_remark(first)
     if len(group.gaps) == 1:
-        return _describe_single_gap(first, group.wording)
-    text = f"{_count_subjects(len(group.gaps), group.kind)} ({group.wording})"
+        return _describe_single_gap(first, group.description)
+    text = f"{_count_subjects(len(group.gaps), group.kind)} ({group.description})"
     if group.kind == "file":
         places = [gap.subject for gap in group.gaps]
     else:
@@ -188,7 +188,7 @@ def format_unchecked_names(groups: Iterable[GapGroup]) -> Iterator[str]:
     for group in groups:
         if len(group.gaps) > 1:
             subjects = _name_kind(group.kind, is_plural=True)
-            yield sanitize_text(f"Unchecked {subjects} ({group.wording}):")
+            yield sanitize_text(f"Unchecked {subjects} ({group.description}):")
             lines = []
             for gap in group.gaps:
                 if gap.needs_message:

@@ -22,7 +22,6 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.assembly.assignment import rank_environment
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import (
     LISTED_MISSING_REQUESTS,
@@ -41,6 +40,7 @@ from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
 from qoslint.reports.check.findings import (
     describe_causing_edit,
+    describe_finding_places,
     format_location,
     join_sentences,
 )
@@ -49,7 +49,7 @@ _MAX_WARNING_ENTRIES = 15
 """The number of entries that the lists of warnings share, apart from missing requests."""
 _MIN_ENTRIES = 5
 _MAX_KEYS = 6
-_MAX_CLUSTERS = 4
+_MAX_LISTED_PLACES = 2
 _MAX_ENTRIES_PER_LINE = 2
 """A template that many workloads share must not crowd out the other places to edit."""
 _MAX_FULL_ERRORS = 4
@@ -201,8 +201,9 @@ def _build_list(
     first = findings[0]
     rule = _find_rule(first, report)
     title = _get_wording(first).heading or (rule.summary if rule else "")
-    if first.clusters and all(set(item.clusters) == set(first.clusters) for item in findings):
-        title = join_sentences(title, f"Found in {_name_clusters(first.clusters)}.")
+    places = describe_finding_places([first], _MAX_LISTED_PLACES)
+    if places and all(set(item.clusters) == set(first.clusters) for item in findings):
+        title = join_sentences(title, f"Found {places}.")
         entries = [[replace(item, clusters=()) for item in alike] for alike in entries]
     edit = first.edit_elsewhere
     if edit and all(item.edit_elsewhere == edit for item in findings):
@@ -231,7 +232,8 @@ def _build_entries(entries: Iterable[_Alike]) -> Iterator[GroupEntry]:
         finding = _merge_findings(alike)
         wording, problem = _get_wording(finding), _identify_problem(finding)
         objects = join_truncated(finding.objects, limit=1)
-        clusters = f" ({_name_clusters(finding.clusters)})" if finding.clusters else ""
+        places = describe_finding_places([finding], _MAX_LISTED_PLACES)
+        clusters = f" ({places})" if places else ""
         keys = describe_values_keys(finding.location, finding.values_keys)
         if _is_named_by_keys(finding):
             sentences = [f"{objects}{clusters}: set {_name_values(finding)}"]
@@ -261,19 +263,13 @@ def _name_values(finding: Finding) -> str:
     return f"the Helm {noun} {join_truncated(names, limit=_MAX_KEYS)}"
 
 
-def _name_clusters(names: Iterable[str], limit: int = 2) -> str:
-    ordered = sorted(names, key=rank_environment)
-    noun = "clusters" if len(ordered) > 1 else "cluster"
-    return f"{noun} {join_truncated(ordered, limit=limit)}"
-
-
 def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> str:
-    """Name the clusters and objects that the message omits: `(cluster a; affects Job a/b)`."""
+    """Name the places and objects that the message omits: `(in cluster a; affects Job a/b)`."""
     named = _get_wording(finding).subject
     others = [label for label in finding.objects if label not in (named, finding.location.file)]
     parts = []
-    if finding.clusters:
-        parts.append(_name_clusters(finding.clusters, _MAX_CLUSTERS))
+    if places := describe_finding_places([finding]):
+        parts.append(places)
     if others:
         listed = join_truncated(others, limit=1 if is_shortened else len(others))
         verb = "also affects" if named else "affects"

@@ -85,7 +85,7 @@ def _describe_result(report: Report, is_failing: bool) -> str:
     if is_incomplete and not count_checked_pods(report):
         counts = f"{counts or 'no findings'}. No pods were checked"
     elif not counts:
-        counts = "no findings in the checked input" if is_incomplete else "no findings"
+        counts = "no findings in what could be checked" if is_incomplete else "no findings"
     result = "failed" if is_failing else "passed"
     return f"qoslint {result}: {counts}"
 
@@ -139,8 +139,7 @@ def _format_finding(finding: Finding, rule: RuleInfo | None, report: Report) -> 
 
 
 def _describe_places(clusters: Sequence[str], report: Report) -> str:
-    environments = {row.name: row.variant for row in report.checked if row.variant is not None}
-    return describe_places(clusters, {**environments, **report.overview.environments})
+    return describe_places(clusters, {**report.environments, **report.overview.environments})
 
 
 def _link_line(file: str, line: int, report: Report) -> str:

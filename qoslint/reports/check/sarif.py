@@ -35,6 +35,7 @@ from qoslint.reports.check.findings import (
     clip_to_first_line,
     compute_line_hashes,
     describe_affected,
+    describe_finding_places,
     format_message_with_help,
     join_sentences,
     make_line_lookup,
@@ -76,7 +77,6 @@ def _build_result(
     first = findings[0]
     related = [*dict.fromkeys(note for finding in findings for note in finding.related)]
     related = related[:MAX_RELATED_LOCATIONS]
-    clusters = [*dict.fromkeys(sanitize_text(name) for item in group for name in item.clusters)]
     objects = [*dict.fromkeys(name for item in findings for name in _qualify_object_names(item))]
     has_common_fix = first.fixes and all(finding.fixes == first.fixes for finding in findings)
     fingerprints = {"qoslint/v1": group[0].fingerprint}
@@ -90,7 +90,7 @@ def _build_result(
         rule_id=first.rule,
         rule_index=rule_index,
         level=str(first.severity),
-        message=om.Message(text=_format_alert_message(findings, related, clusters)),
+        message=om.Message(text=_format_alert_message(findings, related)),
         locations=[location],
         related_locations=[*starmap(_build_related_location, enumerate(related, 1))] or None,
         fixes=[_build_fix(first.fixes)] if has_common_fix else None,
@@ -121,16 +121,15 @@ def _qualify_object_names(finding: Finding) -> Iterable[str]:
     return (sanitize_text(f"{name}{field}") for name in finding.objects)
 
 
-def _format_alert_message(
-    findings: Sequence[Finding], related: Sequence[RelatedLocation], clusters: Sequence[str]
-) -> str:
+def _format_alert_message(findings: Sequence[Finding], related: Sequence[RelatedLocation]) -> str:
     *leading, last = dict.fromkeys(map(format_message_with_help, findings))
     # A message that another follows must end like a sentence.
     messages = [*(join_sentences(message, "").rstrip() for message in leading), last]
     names = list(dict.fromkeys(sanitize_text(name) for item in findings for name in item.objects))
     # Escape after joining: a link could start in one message and end in the next.
     text = join_sentences(
-        join_truncated(messages, separator=" "), *describe_affected(names, clusters)
+        join_truncated(messages, separator=" "),
+        *describe_affected(names, describe_finding_places(findings)),
     )
     sentences = [_escape_links(text)]
     if related:
@@ -389,7 +388,7 @@ def _build_gap_notification(group: GapGroup) -> object:
     for gap in group.gaps:
         subjects.append(f"{gap.subject} ({gap.message})" if gap.message else gap.subject)
     listed = join_truncated(dict.fromkeys(subjects), limit=_MAX_NOTIFICATIONS)
-    text = f"Not checked ({group.wording}): {listed}. {group.remedy}"
+    text = f"Not checked ({group.description}): {listed}. {group.remedy}"
     first = group.gaps[0]
     return om.Notification(
         level="warning",

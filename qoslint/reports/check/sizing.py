@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import shlex
+from collections import Counter
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.assignment import STANDALONE, rank_environment
+from qoslint.cluster.assembly.assignment import is_standalone_name, rank_environment
 from qoslint.core.escaping import escape_hidden, sanitize_text
-from qoslint.core.findings import Report, Severity
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT
+from qoslint.core.findings import Finding, Report, Severity
 from qoslint.reports.check.findings import prepare_findings_by_severity
 from qoslint.reports.check.grouping import ReportItem
 
 _USAGE_FILE = "top.txt"
-SAMPLE_CAVEAT = "One sample is only a starting point; `qoslint snapshot` uses history."
+SAMPLE_CAVEAT = (
+    "That measures only one moment. To use the history in Prometheus, see `qoslint snapshot -h`."
+)
 
 
 class SizingSteps(NamedTuple):
@@ -35,13 +38,14 @@ def build_sizing_steps(report: Report) -> SizingSteps | None:
     missing = list(filter(needs_sizing, prepare_findings_by_severity(report)))
     if not missing:
         return None
-    # Usage describes one cluster. Findings name theirs only if the project has several.
-    cluster = min(missing[0].clusters, key=rank_environment, default="")
+    cluster = _choose_cluster(missing, report)
     usage = shlex.quote(f"{cluster}={_USAGE_FILE}" if cluster else _USAGE_FILE)
-    is_named = cluster.partition("/")[0] not in ("", STANDALONE, DEFAULT_VARIANT)
-    place = f"cluster {sanitize_text(cluster)}" if is_named else "your cluster"
-    if is_named and any(row.name == cluster and row.variant for row in report.checked):
-        place = f"the cluster that runs {sanitize_text(cluster)}"  # Only a path has this name.
+    if environment := report.environments.get(cluster):
+        place = f"the cluster that runs {sanitize_text(environment)}"
+    elif cluster and cluster not in report.environments:
+        place = f"cluster {sanitize_text(cluster)}"
+    else:
+        place = "your cluster"
     return SizingSteps(
         f"To set requests from current usage, point kubectl at {place} and run:",
         (
@@ -49,3 +53,21 @@ def build_sizing_steps(report: Report) -> SizingSteps | None:
             escape_hidden(f"{report.sizing_command} --usage {usage} --fix --unsafe-fixes"),
         ),
     )
+
+
+def _choose_cluster(missing: Sequence[Finding], report: Report) -> str:
+    """Return the name to give to `--usage`, or "" if the command works without one.
+
+    Usage describes one cluster. A name that qoslint made up is the last resort, for workloads that
+    only it tells from their namesakes.
+    """
+    pods = [(f"{pod.kind} {pod.namespace}/{pod.name}", pod.cluster) for pod in report.pods]
+    copies = Counter(label for label, _ in set(pods))
+    for finding in missing:
+        for name in sorted(finding.clusters, key=rank_environment):
+            if report.environments.get(name) != "" and not is_standalone_name(name):
+                return name
+        # Findings name their clusters only if the project has several.
+        if not finding.clusters or all(copies[label] <= 1 for label in finding.objects):
+            return ""
+    return min(missing[0].clusters, key=rank_environment)

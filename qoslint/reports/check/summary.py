@@ -30,6 +30,7 @@ from qoslint.reports.check.gaps import (
     summarize_groups,
 )
 from qoslint.reports.common.console import Cell, Column, ListItem, Role, Table, join, styled
+from qoslint.reports.common.prose import describe_places, label_places, list_environments
 from qoslint.source.annotated_yaml import iter_block_lines
 
 SEVERITY_ROLES: Mapping[Severity, Role] = {
@@ -46,6 +47,7 @@ MAX_CAVEAT_LINES = 3
 _MAX_GAPS = 5
 """The number of entries for unchecked input in the report of `check`, without `-v`."""
 _MAX_LISTED_KINDS = 8
+_GUESSES = "The guesses come from file and directory names. To correct a guess,"
 
 
 def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
@@ -80,30 +82,29 @@ def format_summary(report: Report, style: Style) -> Iterator[Cell | ListItem | T
 def format_checked(report: Report) -> Iterator[Cell | Table]:
     """Say what was checked: a row for each cluster or variant, and the pods of all."""
     rows = _merge_standalone([row for row in report.checked if any(row.pods.values())])
-    # A project without clusters and variants has nothing to name.
-    has_names = len(rows) > 1 or any(row.variant != "" for row in rows)
+    environments = list_environments({row.name: row.variant for row in rows})
+    guessed = [row for row in rows if row.is_guessed and environments.get(row.name) != ""]
     if len(rows) > 1:
-        yield _build_cluster_table(rows[:_MAX_ROWS])
+        yield _build_cluster_table(rows[:_MAX_ROWS], guessed)
     if rest := rows[_MAX_ROWS:]:
-        guessed = sum(row.is_guessed for row in rest)
-        remark = f" ({guessed} guessed)" if guessed else ""
+        count = sum(row in guessed for row in rest)
+        remark = f" ({count} guessed)" if count else ""
         yield f"To see {len(rest)} more{remark}, run `qoslint clusters`."
     if pods := report.coverage.pods:
         counts = ", ".join(f"{pods[key]} {key}" for key in _POD_STATUSES if pods.get(key))
         total = format_count(sum(pods.values()), "pod")
         if report.coverage.test_pods:
             total += f", including {format_count(report.coverage.test_pods, 'Helm test')}"
-        if has_names and len(rows) == 1:
-            yield f"{total}: {counts} in cluster {_name_cluster(rows[0])}"
-        elif len(rows) > 1:
+        if len(rows) > 1:
             yield f"{total}: {counts}"
+        elif place := describe_places((row.name for row in rows), environments):
+            yield f"{total}: {counts} {sanitize_text(place)}{' (guessed)' if guessed else ''}"
         else:
             yield join(f"{total}: {counts}. ", styled("Run `qoslint pods` for the list.", "faint"))
-    if has_names and any(row.is_guessed for row in rows):
-        if report.has_config:
-            yield "To correct a guess, run `qoslint init`, which prints the entries to copy."
-        else:
-            yield "To correct a guess, run `qoslint init --write` and edit .qoslint.yaml."
+    if guessed and report.has_config:
+        yield f"{_GUESSES} run `qoslint init`, and copy what you need to .qoslint.yaml."
+    elif guessed:
+        yield f"{_GUESSES} run `qoslint init --write` and edit .qoslint.yaml."
 
 
 def _merge_standalone(rows: Sequence[ClusterSummary]) -> list[ClusterSummary]:
@@ -116,23 +117,23 @@ def _merge_standalone(rows: Sequence[ClusterSummary]) -> list[ClusterSummary]:
         else:
             merged.append(row)
     if pods:
-        merged.append(ClusterSummary(f"{STANDALONE} (no cluster)", pods, origin="", variant=""))
+        merged.append(ClusterSummary(STANDALONE, pods, origin="", variant=""))
     return merged
 
 
-def _build_cluster_table(rows: Sequence[ClusterSummary]) -> Table:
+def _build_cluster_table(
+    rows: Sequence[ClusterSummary], guessed: Sequence[ClusterSummary]
+) -> Table:
     present = {status for row in rows for status in row.pods}
     statuses = [key for key in _POD_STATUSES if key in _QOS_CLASSES or key in present]
+    header, labels = label_places({row.name: row.variant for row in rows})
     cells = []
     for row in rows:
-        cells.append([_name_cluster(row), *(str(row.pods.get(key, 0)) for key in statuses)])
-    names = Column("CLUSTER", shrink=1, overflows=True)
+        name = f"{labels[row.name]} (guessed)" if row in guessed else labels[row.name]
+        cells.append([sanitize_text(name), *(str(row.pods.get(key, 0)) for key in statuses)])
+    names = Column(header, shrink=1, overflows=True)
     numbers = (Column(key.upper(), "right") for key in statuses)
     return Table((names, *numbers), cells, max_width=_TABLE_WIDTH)
-
-
-def _name_cluster(row: ClusterSummary) -> str:
-    return sanitize_text(f"{row.name} (guessed)" if row.is_guessed else row.name)
 
 
 def _select_notices(report: Report, kind: NoticeKind) -> list[Notice]:
@@ -201,7 +202,7 @@ def _format_conclusion(report: Report, style: Style, hint: str) -> Cell:
     if not count_checked_pods(report):
         text = ". ".join(filter(None, [_describe_empty_run(report), text]))
     elif not text and _is_incomplete(report):
-        text = "No findings in the checked input"
+        text = "No findings in what could be checked"
     elif not text:
         text, role = "No findings", "good"
     suppressed = f" ({len(report.suppressed)} suppressed)" if report.suppressed else ""
@@ -248,7 +249,9 @@ def format_details(report: Report) -> Iterator[str]:
         "Files": f"{coverage.read} read, {unread} not understood, {skipped} skipped",
         "  not understood": _format_counts(coverage.not_understood),
         "  skipped": _format_counts(coverage.skipped),
-        "Targets": f"{rendered} of {coverage.targets} rendered" if coverage.targets else "",
+        "Charts and directories": f"{rendered} of {coverage.targets} rendered"
+        if coverage.targets
+        else "",
         "Rules": str(len(report.rules)),
         "Suppressed": _format_counts(
             Counter(f"by {item.suppressed_by}" for item in report.suppressed)

@@ -41,6 +41,7 @@ from qoslint.reports.check.summary import (
 )
 from qoslint.reports.common import console
 from qoslint.reports.common.console import Block, Cell, Column, ListItem, Role, Table, join, styled
+from qoslint.reports.common.prose import label_places
 
 _TAB = "    "
 _ELLIPSIS = "…"
@@ -176,7 +177,7 @@ def _format_body(
         yield ""
     if style.verbosity > 0:
         if report.pods:
-            yield from (_build_pod_table(report.pods, style), "")
+            yield from (_build_pod_table(report, style), "")
         yield from (*format_details(report), "")
         if settings := list(format_settings(report.coverage.unchecked)):
             yield from (join(line, wrap=False) for line in (*settings, ""))
@@ -235,7 +236,7 @@ def _format_finding(
     affected = sanitize_text(describe_other_objects(finding, is_shortened=style.verbosity <= 0))
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
-    remark = "" if location.exact else f" closest line to {_shorten_field(finding.field)}"
+    remark = "" if location.exact else f" {_describe_inexact_line(finding.field)}"
     if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
     yield from (f"  - {sanitize_text(line)}" for line in finding.details)
@@ -251,8 +252,10 @@ def _format_finding(
         yield f"  To see {format_count(omitted, 'more location')}, add -v."
 
 
-def _shorten_field(field: str) -> str:
-    return f"`{sanitize_text(field.rpartition('].')[2])}`" if field else "the object"
+def _describe_inexact_line(field: str) -> str:
+    if not field:
+        return "the object comes from here"
+    return f"found no line for `{sanitize_text(field.rpartition('].')[2])}`; this is the closest"
 
 
 def _format_source(
@@ -274,19 +277,25 @@ def _format_source(
     )
 
 
-def _build_pod_table(pods: Sequence[PodSummary], style: Style) -> Table:
-    identities = [(pod.cluster, f"{pod.namespace}/{pod.kind}/{pod.name}") for pod in pods]
+def _build_pod_table(report: Report, style: Style) -> Table:
+    pods = report.pods
+    variants = {row.name: row.variant for row in report.checked}
+    header, labels = label_places({pod.cluster: variants.get(pod.cluster) for pod in pods})
+    identities = [(labels[pod.cluster], f"{pod.namespace}/{pod.kind}/{pod.name}") for pod in pods]
     counts = Counter(identities)
     rows = []
     for pod, identity in zip(pods, identities, strict=True):
         priority = "-" if pod.priority is None else str(pod.priority)
         details = [" or ".join(pod.classes), pod.reason or _format_scores(pod)]
         if counts[identity] > 1:
-            details.append(f"target={pod.target}")
+            details.append(f"from {pod.target}")
         cells = (*identity, pod.status, priority, "; ".join(filter(None, details)))
         rows.append([*map(sanitize_text, cells)])
     workload = Column("WORKLOAD", shrink=1, has_names=True, overflows=True)
-    table = Table(("CLUSTER", workload, "QOS", "PRIO", "DETAILS"), rows)
+    columns: list[Column | str] = [header, workload, "QOS", "PRIO", "DETAILS"]
+    if len(labels) == 1 and report.environments.get(pods[0].cluster) == "":
+        columns, rows = columns[1:], [row[1:] for row in rows]
+    table = Table(columns, rows)
     below = {index: f"  {row[-1]}" for index, row in enumerate(rows) if row[-1]}
     if not below or (style.is_terminal and table.measure_width() > style.width):
         return Table(table.columns[:-1], [row[:-1] for row in rows], details=below)

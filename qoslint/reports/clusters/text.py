@@ -2,31 +2,45 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.style import Style
 from qoslint.core.text import join_truncated
 from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument
 from qoslint.reports.common.console import Block, Column, Table, join, render, styled
+from qoslint.reports.common.prose import infer_variant, label_places
 
 _COLUMNS = (
-    *(Column(header, "right") for header in ("WORKLOADS", "TARGETS", "INCOMPLETE")),
-    Column("EVIDENCE", shrink=1, wraps=True),
+    *(Column(header, "right") for header in ("WORKLOADS", "SOURCES", "UNRENDERED")),
+    Column("BASED ON", shrink=1, wraps=True),
 )
 
 
 def render_clusters(document: ClustersDocument, style: Style) -> str:
     """Return a table of the clusters, then their gaps or, if verbose, all targets."""
     blocks: list[Block] = []
-    if entries := sorted(document["clusters"], key=lambda item: item["standalone"]):
-        blocks.append(Table((Column("CLUSTER"), *_COLUMNS), [*map(_build_row, entries)]))
+    entries = sorted(document["clusters"], key=lambda item: item["standalone"])
+    variants = {
+        item["name"]: infer_variant(item["name"], is_standalone=item["standalone"])
+        for item in entries
+    }
+    header, labels = label_places(variants)
+    if entries:
+        rows = [_build_row(item, labels[item["name"]], variants[item["name"]]) for item in entries]
+        blocks.append(Table((Column(header), *_COLUMNS), rows))
+    if style.verbosity >= 0 and len(entries) > 1:
+        for name, label in labels.items():
+            if name not in (label, variants[name]):
+                blocks.append(
+                    f"With --cluster and in .qoslint.yaml, the row {label} is called `{name}`."
+                )
     if style.verbosity >= 0 and any(item["guessed"] for item in document["clusters"]):
         blocks.append("To correct a guess, edit the configuration that `qoslint init` prints.")
     if style.verbosity > 0:
-        blocks += _iter_details(document)
+        blocks += _iter_details(document, labels)
     elif style.verbosity == 0 and (gaps := [*_iter_gaps(document)]):
-        blocks += ["", *gaps, styled("Use -v to list every target, with reasons.", "faint")]
+        blocks += ["", *gaps, styled("Add -v to list every chart and directory.", "faint")]
     return render(blocks, style)
 
 
@@ -35,10 +49,10 @@ def render_cluster_names(names: Sequence[str], _: Style) -> str:
     return "".join(f"{sanitize_text(name)}\n" for name in names)
 
 
-def _build_row(cluster: ClusterEntry) -> list[str]:
+def _build_row(cluster: ClusterEntry, label: str, variant: str | None) -> list[str]:
     incomplete = sum(not target["rendered"] for target in cluster["targets"])
     counts = cluster["workloads"], len(cluster["targets"]), incomplete
-    name = f"{cluster['name']} (guessed)" if cluster["guessed"] else cluster["name"]
+    name = f"{label} (guessed)" if cluster["guessed"] and variant != "" else label
     return [name, *map(str, counts), cluster["evidence"]]
 
 
@@ -48,10 +62,10 @@ def _iter_gaps(document: ClustersDocument) -> Iterator[Block]:
         yield join(styled("Not fully rendered: ", "strong"), join_truncated(sorted(names)))
 
 
-def _iter_details(document: ClustersDocument) -> Iterator[Block]:
+def _iter_details(document: ClustersDocument, labels: Mapping[str, str]) -> Iterator[Block]:
     for cluster in document["clusters"]:
         if cluster["targets"]:
-            yield from ("", styled(cluster["name"], "strong"))
+            yield from ("", styled(labels[cluster["name"]], "strong"))
         for target in cluster["targets"]:
             failure = (": ", styled(target["reason"], "warning")) if target["reason"] else ()
             yield join("- ", target["name"], *failure)

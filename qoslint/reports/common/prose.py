@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import TypeAlias
 
 from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.reports.common.documents import LocationJson
 
 BYTE_RESOURCES = ("memory", "ephemeral-storage")
+
+Variants: TypeAlias = Mapping[str, str | None]
+"""`Cluster.variant` by the name of the cluster: None for a real one, and "" for no variant."""
 
 _MIB = 2**20
 _MAX_NAMES = 10
@@ -93,11 +98,16 @@ def format_container_label(name: str, type: str) -> str:
     return f"{kind} '{name}'"
 
 
-def describe_places(names: Iterable[str], environments: Mapping[str, str]) -> str:
+def describe_places(
+    names: Iterable[str],
+    environments: Mapping[str, str],
+    limit: int = _MAX_NAMES,
+    rank: Callable[[str], int] = lambda _: 0,
+) -> str:
     """Say where pods run: `in cluster prod`, or `in environments dev and staging`.
 
-    `environments` has the variant of each name that is not a real cluster. The result is "" if
-    the pods have neither a cluster nor an environment.
+    `environments` comes from `list_environments`. The result is "" if the pods have neither a
+    cluster nor an environment. Names are sorted by `rank`, and then alphabetically.
     """
     unique = set(names)
     clusters = unique - environments.keys()
@@ -106,10 +116,42 @@ def describe_places(names: Iterable[str], environments: Mapping[str, str]) -> st
     for noun, own in (("cluster", clusters), ("environment", variants - {""})):
         if own:
             plural = "s" if len(own) > 1 else ""
-            phrases.append(f"in {noun}{plural} {join_truncated(sorted(own), limit=_MAX_NAMES)}")
+            listed = join_truncated(sorted(sorted(own), key=rank), limit=limit)
+            phrases.append(f"in {noun}{plural} {listed}")
     if phrases and "" in variants:
-        phrases.append("with no environment")
+        phrases.append("elsewhere")
     return ", and ".join(phrases)
+
+
+def list_environments(variants: Variants) -> dict[str, str]:
+    """Return the environment for each name that is not the user's name for a cluster, or ""."""
+    environments = {name: variant for name, variant in variants.items() if variant is not None}
+    # A lone Flux cluster is called `default` if no directory gives it a name.
+    if variants.keys() - environments.keys() == {DEFAULT_VARIANT}:
+        environments[DEFAULT_VARIANT] = ""
+    return environments
+
+
+def infer_variant(name: str, *, is_standalone: bool) -> str | None:
+    """Return the variant of a row of a JSON document, which has only its name."""
+    if not is_standalone:
+        return None
+    return "" if name in (DEFAULT_VARIANT, STANDALONE) else name.removeprefix(f"{STANDALONE}/")
+
+
+def label_places(variants: Variants) -> tuple[str, dict[str, str]]:
+    """Return the header of a column of clusters and environments, and the cell for each name."""
+    environments = list_environments(variants)
+    has_clusters = None in variants.values()
+    labels = {}
+    for name, variant in variants.items():
+        if variant is None:
+            labels[name] = "(unnamed)" if name in environments else name
+        elif variant:
+            labels[name] = f"environment {variant}" if has_clusters else variant
+        else:
+            labels[name] = "(no cluster)" if has_clusters else "(no environment)"
+    return "CLUSTER" if has_clusters else "ENVIRONMENT", labels
 
 
 def describe_uncompared(at_head: Sequence[str], only_at_base: Sequence[str]) -> Iterator[str]:

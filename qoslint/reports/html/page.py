@@ -92,7 +92,7 @@ def _serialize_findings(report: Report, lines: LineLookup) -> Iterator[dict[str,
         yield {
             "rule": finding.rule,
             "severity": finding.severity.name.lower(),
-            "message": join_sentences(message, *describe_affected(finding.objects, ())),
+            "message": join_sentences(message, *describe_affected(finding.objects)),
             "clusters": list(finding.clusters),
             "help": advice,
             "location": format_location(finding.location),

@@ -13,10 +13,11 @@ from qoslint.core.escaping import escape_hidden
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_with_and
 from qoslint.reports.common.console import Block, Cell, Column, Role, Table, render, styled
+from qoslint.reports.common.prose import Variants, infer_variant, label_places, list_environments
 from qoslint.reports.pods.document import QOS_VALUES, PodRow, PodsDocument
 
 _ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}
-_OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "TARGET", "CPU", "MEMORY", "PRIO", "OOM")
+_OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "SOURCE", "CPU", "MEMORY", "PRIO", "OOM")
 """The columns to hide, in this order, until the table fits the terminal."""
 _TEMPLATE_KINDS = ("WorkflowTemplate", "ClusterWorkflowTemplate", "Task", "ClusterTask", "Pipeline")
 """The kinds that have a pod for each step, which only a run completes."""
@@ -36,7 +37,7 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     rows = [_build_cells(pod, wide=wide) for pod in pods]
     identities = Counter(map(_get_identity, pods))
     if len(identities) < len(pods):
-        rows = _prepend_column("TARGET", [pod["target"] for pod in pods], rows)
+        rows = _prepend_column("SOURCE", [pod["target"] for pod in pods], rows)
     if any(pod["memoryPeak"] for pod in pods):
         rows = [_add_memory_usage(row, pod) for row, pod in zip(rows, pods, strict=True)]
     has_clusters = len({pod["cluster"] for pod in pods}) > 1
@@ -44,12 +45,12 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     if style.is_terminal and has_clusters:
         headings = _build_cluster_headings(pods)
     elif not style.is_terminal and (wide or has_clusters):
-        rows = _prepend_column("CLUSTER", [pod["cluster"] for pod in pods], rows)
+        rows = _prepend_places(pods, rows)
     hidden = _choose_hidden_columns(pods, rows, style.width) if style.is_terminal else []
     details = _describe_hidden_cells(rows, hidden) if wide else {}
     for index, pod in enumerate(pods):
-        if "TARGET" in hidden and identities[_get_identity(pod)] > 1:
-            details.setdefault(index, styled(f"  target={pod['target']}", "faint"))
+        if "SOURCE" in hidden and identities[_get_identity(pod)] > 1:
+            details.setdefault(index, styled(f"  source={pod['target']}", "faint"))
     blocks: list[Block] = [replace(_build_table(rows, hidden), headings=headings, details=details)]
     if style.verbosity >= 0:
         totals = ", ".join(f"{counts[name]} {name}" for name in QOS_VALUES if counts[name])
@@ -58,7 +59,7 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
             blocks.append(f"To see {folded} unknown pods of workflow templates, add -v.")
         unscored = any(pod["qos"] == "Burstable" and pod["minOomScoreAdj"] is None for pod in pods)
         if unscored and (wide or "OOM" not in hidden):
-            hint = "OOM scores of Burstable pods need a matching node, such as --node m6i.2xlarge."
+            hint = "To see the OOM scores of Burstable pods, name a node type: --node m6i.2xlarge."
             blocks.append(styled(hint, "faint"))
         if hidden and not wide:
             blocks.append(styled(_describe_hidden_columns(hidden), "faint"))
@@ -79,12 +80,40 @@ def _fold_unknown_templates(pods: list[PodRow]) -> list[PodRow]:
     return kept if kept and len(pods) - len(kept) > 1 else pods
 
 
+def _list_variants(pods: list[PodRow]) -> Variants:
+    return {
+        pod["cluster"]: infer_variant(pod["cluster"], is_standalone=pod["standalone"])
+        for pod in pods
+    }
+
+
+def _prepend_places(pods: list[PodRow], rows: list[dict[Column, Cell]]) -> list[dict[Column, Cell]]:
+    """Add a column for the clusters and one for the environments, if any of them has a name."""
+    variants = _list_variants(pods)
+    if any(variants.values()):
+        rows = _prepend_column(
+            "ENVIRONMENT", [variants[pod["cluster"]] or "-" for pod in pods], rows
+        )
+    if None in variants.values() and (len(variants) > 1 or not list_environments(variants)):
+        _, labels = label_places(variants)
+        names = ["-" if pod["standalone"] else labels[pod["cluster"]] for pod in pods]
+        rows = _prepend_column("CLUSTER", names, rows)
+    return rows
+
+
 def _build_cluster_headings(pods: list[PodRow]) -> dict[int, Cell]:
-    """Name each cluster above its pods, which takes less room than a column."""
+    """Name each cluster or environment above its pods, which takes less room than a column."""
+    variants = _list_variants(pods)
+    header, labels = label_places(variants)
     headings: dict[int, Cell] = {}
     for index, pod in enumerate(pods):
         if index == 0 or pod["cluster"] != pods[index - 1]["cluster"]:
-            headings[index] = styled(f"Cluster {pod['cluster']}", "note")
+            variant = variants[pod["cluster"]]
+            if variant is None:
+                title = f"Cluster {labels[pod['cluster']]}"
+            else:
+                title = f"Environment {variant}" if variant else f"In no {header.lower()}"
+            headings[index] = styled(title, "note")
     return headings
 
 

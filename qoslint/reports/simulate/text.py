@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.cluster.admission.wording import format_size
+from qoslint.cluster.assembly.assignment import append_place
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.eviction.timing import SLOW_STOP_SECONDS, TimingFactor
@@ -89,7 +90,8 @@ def _describe_selection(document: SimulationDocument) -> Iterator[Cell]:
     """Describe the chosen node, and whether it has only some of the pods, or too many."""
     population, count = document["population"], len(document["pods"])
     if others := document["otherClusters"]:
-        yield f"In cluster {document['cluster']}. Pass --cluster for {join_truncated(others)}."
+        subject = append_place("This simulates the pods", document["cluster"])
+        yield f"{subject}. Pass --cluster for {join_truncated(others)}."
     if others := document["otherNodes"]:
         yield f"On node {document['node']['name']}. Pass --node for {join_truncated(others)}."
     if count < document["eligible"]:
@@ -357,7 +359,7 @@ def _format_ramp(ramp: RampJson) -> str:
 def _describe_node(document: SimulationDocument) -> Iterator[str]:
     node, daemons, headroom = document["node"], document["daemons"], document["daemonHeadroom"]
     yield (
-        f"Cluster {document['cluster']}, kubelet {node['version']}, "
+        f"{append_place('A node', document['cluster'])} with kubelet {node['version']} and "
         f"{format_mebibytes(node['memory'])} of memory."
     )
     yield from map(_describe_threshold, node["thresholds"])

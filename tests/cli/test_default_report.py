@@ -185,7 +185,7 @@ def test_quiet_hook_counts_only_the_left_out_files_of_the_change(qoslint, reposi
     result = qoslint("check", "--staged", "--quiet")
     assert result.returncode == 0
     assert result.stdout.startswith(
-        "note: Left out tests/app.yaml, which seems unused or for tests"
+        "note: Left out tests/app.yaml, which seems to be unused or only for tests"
     )
 
 
@@ -213,7 +213,7 @@ def environments(repository):
 
 def test_table_counts_rejected_and_unknown_pods(qoslint, environments):
     assert (
-        "CLUSTER         GUARANTEED  BURSTABLE  BESTEFFORT  REJECTED  UNKNOWN\n"
+        "ENVIRONMENT     GUARANTEED  BURSTABLE  BESTEFFORT  REJECTED  UNKNOWN\n"
         "prod (guessed)           1          0           0         1        1\n"
         "dev (guessed)            0          1           1         0        0\n"
     ) in qoslint("check").stdout
@@ -225,7 +225,7 @@ def test_table_counts_rejected_and_unknown_pods(qoslint, environments):
     ("config", "advice"),
     [
         ({}, ["run `qoslint init --write` and edit .qoslint.yaml."]),
-        ({".qoslint.yaml": "{}"}, ["run `qoslint init`, which prints the entries to copy."]),
+        ({".qoslint.yaml": "{}"}, ["run `qoslint init`, and copy what you need to .qoslint.yaml."]),
         ({".qoslint.yaml": "clusters: [{name: all, paths: [envs]}]"}, []),
     ],
 )
@@ -237,8 +237,8 @@ def test_only_a_guess_gets_advice(qoslint, environments, config, advice):
 def test_single_row_is_one_line(qoslint, environments):
     environments.commit()
     output = qoslint("check", "envs/dev").stdout
-    assert "2 pods: 1 Burstable, 1 BestEffort in cluster dev (guessed)" in output
-    assert "CLUSTER" not in output
+    assert "2 pods: 1 Burstable, 1 BestEffort in environment dev (guessed)" in output
+    assert "GUARANTEED" not in output
 
 
 def test_check_of_a_change_has_no_table(qoslint, environments):
@@ -246,7 +246,7 @@ def test_check_of_a_change_has_no_table(qoslint, environments):
     environments.write({f"envs/{name}/new.yaml": pod("new") for name in ("dev", "prod")})
     output = qoslint("check", "--since", "HEAD").stdout
     assert "Pod default/new" in output
-    assert "CLUSTER" not in output
+    assert "GUARANTEED" not in output
     assert "guess" not in output
 
 
@@ -262,20 +262,42 @@ def test_table_has_six_rows_and_fits_80_columns_with_whole_names(qoslint, reposi
 def test_variants_that_no_cluster_deploys_share_a_row(qoslint, repository):
     files = {f"{path}/a.yaml": pod("a") for path in ("ok", "envs/dev", "tools")}
     repository.write(files | {"app.yaml": PINNED_APPLICATION.replace("in-cluster", "dev")})
-    rows = re.findall(r"(?m)^(\w.*?) +0 +0 +(\d)$", qoslint("check").stdout)
-    assert rows == [("dev", "1"), ("standalone (no cluster)", "2")]
+    rows = re.findall(r"(?m)^(\S.*?) +0 +0 +(\d)$", qoslint("check").stdout)
+    assert rows == [("dev", "1"), ("(no cluster)", "2")]
 
 
-def test_entries_name_their_cluster(qoslint, repository):
+def test_entries_name_their_environment(qoslint, repository):
     repository.write({f"{name}/a.yaml": pod("web") for name in ("dev", "prod")})
     entries = qoslint("check").stdout.splitlines()[1:3]
     assert entries == [
-        "  prod/a.yaml:9:7  Pod default/web (cluster prod)",
-        "  dev/a.yaml:9:7  Pod default/web (cluster dev)",
+        "  prod/a.yaml:9:7  Pod default/web (in environment prod)",
+        "  dev/a.yaml:9:7  Pod default/web (in environment dev)",
     ]
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("command", ["check", "check -v", "check -o concise", "pods", "pods -v"])
+@pytest.mark.parametrize(
+    "neighbors",
+    [
+        {"envs/dev/a.yaml": pod("a", GUARANTEED)},
+        {"ok/a.yaml": pod("a", GUARANTEED), "app.yaml": PINNED_APPLICATION},
+    ],
+    ids=["environment", "cluster"],
+)
+def test_made_up_names_are_not_printed(qoslint, repository, neighbors, command):
+    repository.write({"tools/b.yaml": pod("b"), **neighbors})
+    output = qoslint(*command.split()).stdout
+    assert "BestEffort" in output
+    assert not re.findall(r"(?i)standalone|cluster (?:default|dev)|default=", output)
+
+
+@pytest.mark.parametrize(("neighbor", "usage"), [("a", "top.txt"), ("b", "default=top.txt")])
+def test_usage_is_named_only_to_tell_namesakes_apart(qoslint, repository, neighbor, usage):
+    repository.write({"tools/b.yaml": pod("b"), "envs/dev/a.yaml": pod(neighbor, GUARANTEED)})
+    assert f"qoslint check --usage {usage} --fix" in qoslint("check").stdout
+
+
 def test_table_has_no_row_without_pods(qoslint, environments):
     remote = "resources: [https://example.com/a.yaml]"
     environments.write({f"{path}/kustomization.yaml": remote for path in ("tools", "envs/qa")})
@@ -301,7 +323,10 @@ def test_gap_is_located_at_all_targets_that_share_a_finding(qoslint, repository)
     for name in "ab":
         application = APPLICATION.replace("name: NAME", f"name: {name}")
         repository.write({f"apps/{name}/app.yaml": application})
-    assert "2 charts or directories (remote source) in apps/\n" in qoslint("check").stdout
+    assert (
+        "2 charts or directories (remote source, not downloaded) in apps/\n"
+        in qoslint("check").stdout
+    )
 
 
 @pytest.mark.slow

@@ -130,7 +130,7 @@ def test_narrow_pod_table_has_whole_names_and_targets(qoslint, repository, monke
     )
     monkeypatch.setenv("COLUMNS", "80")
     output = qoslint(*command.split()).stdout
-    rows = re.findall(rf"/{name}\n +(\w+) .*\n(?:   .*\n)*  target=(\w+)", output)
+    rows = re.findall(rf"/{name}\n +(\w+) .*\n(?:   .*\n)*  source=(\w+)", output)
     assert rows == [("BestEffort", "one"), ("Burstable", "two")]
 
 

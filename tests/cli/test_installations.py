@@ -113,10 +113,10 @@ def test_context_applies_if_it_has_one_namespace(qoslint, repository, files):
     result = qoslint(*both)
     assert result.returncode == 0
     assert "has the namespaces blog and shop" in " ".join(result.stdout.split())
-    assert "Pass one with --context" not in result.stdout
+    assert "pass its file with --context" not in result.stdout
     explained = qoslint("explain", "ledger", "-v", *both[1:]).stderr
     assert "has the namespaces blog and shop" in " ".join(explained.split())
-    assert "Pass one with --context" not in explained
+    assert "pass its file with --context" not in explained
     (setting,) = re.findall(r"Add `(.*)` to \.qoslint\.yaml", result.stdout)
     repository.write({"app/.qoslint.yaml": setting})
     assert qoslint(*both).returncode == 1

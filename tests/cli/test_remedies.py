@@ -106,7 +106,7 @@ def test_one_option_removes_a_directory_but_nothing_that_is_checked(read_remedy,
 
 def test_options_that_are_too_long_are_printed_with_verbose(repository, qoslint):
     repository.write({"web.yaml": WEB} | {f"job-{n}.yaml": PROW_JOB for n in range(20)})
-    assert "`qoslint check -v` names all 20" in qoslint("check").stdout
+    assert "only the first of 20" in qoslint("check").stdout
     [options] = re.findall("`(--exclude .*)`", qoslint("check", "-v").stdout)
     assert_complete(qoslint, *shlex.split(options))
 
@@ -134,7 +134,7 @@ def test_unlisted_file_is_checked_once_it_is_in_resources(repository, qoslint, f
     repository.write({**OVERLAY, f"app/{file}": text})
     output = qoslint("check").stdout
     assert "add it to `resources`" in output.lower()
-    assert ("check again for rejected pods" in output) is (file == "limits.yaml")
+    assert ("check for rejected pods" in output) is (file == "limits.yaml")
     repository.write({"app/kustomization.yaml": f"resources: [web.yaml, {file}]"})
     assert_complete(qoslint)
 
@@ -154,12 +154,12 @@ def test_printed_remote_confirms_the_assumed_repository(repository, qoslint):
     repository.write({".qoslint.yaml": setting})
     after = qoslint("check", "-v").stdout
     assert "is assumed to be" not in after
-    assert "Targets: 1 of 1 rendered" in after
+    assert "Charts and directories: 1 of 1 rendered" in after
 
 
 def test_context_settles_the_assumed_limit_range(repository, qoslint, tmp_path_factory):
     repository.write({"web.yaml": flow_workload()}).commit()
-    assert "Pass one with --context" in qoslint("check").stdout
+    assert "pass its file with --context" in qoslint("check").stdout
     platform = tmp_path_factory.mktemp("platform") / "limits.yaml"
     platform.write_text(LIMIT_RANGE)
     after = qoslint("check", "-v", "--context", str(platform)).stdout
@@ -429,7 +429,7 @@ EDITS = {
         {"a.yaml": WEB.replace("spec:", "---\nspec:")},
         {"a.yaml": WEB},
     ),
-    "Include it in a kustomization": (
+    "list its directory in a kustomization": (
         {**OVERLAY, **EXCLUDABLE["kustomization that is not built"]},
         {"app/kustomization.yaml": KUSTOMIZATION % "components: [../c]"},
     ),
@@ -445,7 +445,7 @@ EDITS = {
         EXCLUDABLE["in no cluster"],
         {".qoslint.yaml": "clusters: [{name: a, paths: [ok, web.yaml]}]"},
     ),
-    "list it under `charts`": (
+    "list the file under `charts`": (
         {**PRESET_CHART, "misc/agent.yaml": PRESET_VALUES},
         {".qoslint.yaml": PAIRING},
     ),

@@ -335,7 +335,7 @@ def test_shared_line_does_not_change_a_workload_that_a_vertical_autoscaler_sizes
     files = {"all.yaml": text.replace('"WEB"', f"&same {memory(100)}").replace('"DB"', "*same")}
     changed, output = resize(files, {"shop/web": PEAK}, verticalAutoscalers=["shop/Deployment/db"])
     assert not changed
-    assert "shop/db in default, which a VerticalPodAutoscaler sizes" in output
+    assert "shop/db, which a VerticalPodAutoscaler sizes" in output
     assert resize(files, {"shop/web": PEAK})[0]
 
 
@@ -405,7 +405,7 @@ def test_memory_target_of_a_container_that_shares_the_line_is_named(resize):
     text = deployment("web", f"&same {memory(100)}") + sidecar + autoscaler("memory", "log")
     changed, output = resize({"web.yaml": text}, {"shop/web": PEAK})
     assert not changed
-    assert "(HorizontalPodAutoscaler web) of Deployment shop/web in default;" in output
+    assert "(HorizontalPodAutoscaler web) of Deployment shop/web;" in output
 
 
 def test_heap_guard_ignores_an_overridden_variable(fix):

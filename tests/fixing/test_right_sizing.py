@@ -135,7 +135,7 @@ def test_template_parameter_is_not_replaced(resize):
     template["parameters"] = [{"name": "MEMORY", "value": "100Mi"}]
     changed, output = resize({"web.json": json.dumps(template)}, {"shop/web": PEAK})
     assert not changed
-    assert "a template parameter sets the amount" in output
+    assert "a template parameter sets the value" in output
 
 
 def test_krr_recommendation_is_written_without_headroom(resize):

@@ -24,7 +24,7 @@ def list_held_back(output):
         (deployment("web", memory(2000, 2000)), {**PEAK, **KILL}, "it was OOM-killed"),
         (deployment("web", f"{memory(100)} # qoslint: ignore[QOS412] ok"), PEAK, "is suppressed"),
         (deployment().replace("name: app", "name: main") + INIT, PEAK, "an init container"),
-        (deployment("web", "{requests: {memory: '${MEMORY}'}}"), PEAK, "amounts are unknown"),
+        (deployment("web", "{requests: {memory: '${MEMORY}'}}"), PEAK, "limits are unknown"),
     ],
 )
 def test_request_without_a_finding_is_listed(resize, text, usage, reason):
@@ -96,7 +96,7 @@ def test_unknown_sidecar_does_not_hide_a_container(resize):
     )
     assert changed == {"web.yaml": text.replace("420Mi", "528Mi")}
     assert "memory +108Mi" in output
-    assert "cpu in default (has 1000m/1000m, uses 100m p95)" in output
+    assert "cpu (has 1000m/1000m, uses 100m p95)" in output
 
 
 @pytest.mark.parametrize(("usage", "label"), [(HISTORY, "p95"), ({"sample": True}, "sample")])

@@ -387,7 +387,7 @@ def test_selector_that_matches_no_known_cluster_is_reported(argo):
 def test_path_that_depends_on_unknown_cluster_is_unresolved(argo):
     text = make_application_set("- clusters: {}", "'apps/{{metadata.labels.app}}'")
     unresolved, _ = argo({**APPS, "set.yaml": text})
-    assert unresolved.doubts[0].reason == "the cluster is a placeholder"
+    assert unresolved.doubts[0].reason.endswith("make up the name and labels of the cluster")
 
 
 @pytest.mark.slow

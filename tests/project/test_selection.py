@@ -340,7 +340,7 @@ def test_edit_of_a_withheld_target_is_a_gap(repository, check, files):
 
 def test_withheld_target_points_at_the_failure(repository, check):
     repository.write(THIS_REPOSITORY | BROKEN_ROOT | overlay("web", sized_pod("web"))).commit()
-    assert "Fix what `qoslint check root.yaml` reports" in check("web").stdout
+    assert "To see what to fix, run `qoslint check root.yaml`" in check("web").stdout
     assert "gone.yaml does not exist" in check("root.yaml").stdout
     repository.write({"argo/kustomization.yaml": "resources: [web.yaml]"})
     assert check("web", "--require-complete").return_value == 0

@@ -102,9 +102,9 @@ def test_conflicting_value_is_related_location(outputs):
 def test_finding_names_its_clusters(outputs):
     _, text = outputs
     [unknown] = [entry for entry in text.split("\n\n") if " QOS301 " in entry]
-    assert " (cluster branch)\n" in unknown
+    assert " (in cluster branch)\n" in unknown
     [shared] = [entry for entry in text.split("\n\n") if " QOS102 " in entry]
-    assert " (clusters central and branch)\n" in shared
+    assert " (in clusters branch and central)\n" in shared
 
 
 def test_summary_explains_unchecked_targets(outputs):
@@ -113,7 +113,7 @@ def test_summary_explains_unchecked_targets(outputs):
     assert list(report["coverage"]["unrendered"].values()) == [1]
     [group] = report["coverage"]["unchecked"]
     assert group["names"] == ["HelmRelease flux-system/metrics"]
-    assert "Not checked: HelmRelease flux-system/metrics (remote source)" in text
+    assert "Not checked: HelmRelease flux-system/metrics (remote source, not downloaded)" in text
 
 
 def read_source_line(finding):

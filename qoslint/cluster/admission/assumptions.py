@@ -88,7 +88,6 @@ def _report_missing_namespaces(workloads: Sequence[EvaluatedWorkload]) -> Notice
         subject = f"namespace {names[0]}" if names[0] else "the namespace that you deploy to"
     is_decisive = any(item.qos and lacks_main_request(item) for item in workloads)
     return Notice(
-        f"Assuming no LimitRange in {subject}. If your cluster has one that sets default "
-        "requests, pass its manifest with --context FILE.",
+        f"Assuming no LimitRange in {subject}. If there is one, pass its file with --context.",
         kind=NoticeKind.INFO if is_decisive else NoticeKind.ASSUMPTION,
     )

@@ -288,7 +288,7 @@ def _build_pod_table(report: Report, style: Style) -> Table:
         priority = "-" if pod.priority is None else str(pod.priority)
         details = [" or ".join(pod.classes), pod.reason or _format_scores(pod)]
         if counts[identity] > 1:
-            details.append(f"from {pod.target}")
+            details.append(f"source={pod.target}")
         cells = (*identity, pod.status, priority, "; ".join(filter(None, details)))
         rows.append([*map(sanitize_text, cells)])
     workload = Column("WORKLOAD", shrink=1, has_names=True, overflows=True)

@@ -253,7 +253,7 @@ TEMPLATE = {"chart/a.yaml": "kind: Pod\nspec:\n{{ if .more }}\n  a: b\n{{ end }}
 def test_unparsed_file_is_reported_once(qoslint, shop):
     shop.write(TEMPLATE)
     lines = qoslint("explain", "web", "-v").stderr.splitlines()
-    (line,) = (line for line in lines if "chart/a.yaml" in line)
+    (line,) = (line for line in lines if " chart/a.yaml" in line)
     assert line.startswith("qoslint: not checked: ")
     assert not [line for line in lines if "not understood" in line]
 

@@ -231,8 +231,9 @@ def test_missing_namespace_is_assumed_unlabeled_with_notice(
     (evaluated,) = admit_workloads(clusters["default"])
     assert is_mutated(evaluated) is expected
     assert notice.message == (
-        "Namespace shop is not defined in cluster default. Assuming that it has no labels or "
-        "annotations that enable Webhook a-kuma-injector.kuma.io."
+        "Namespace shop is not defined in the manifests that are deployed with the pods. "
+        "Assuming that it has no labels or annotations that enable "
+        "Webhook a-kuma-injector.kuma.io."
     )
     repository.write_documents("other.yaml", POD.replace("shop", "web"))
     _, (notice,) = repository.assemble(ClusterSpec(complete=complete))

@@ -119,4 +119,4 @@ def test_a_gap_in_a_fetched_chart_is_placed_at_its_release(project, server):
     server.add_chart("web", "1.0.0", pack(chart_files() | unknown))
     project.write(deploy(server, "1.0.0") | {"kustomization.yaml": "resources: [a.yaml]"})
 
-    assert "(admission unknown) in a.yaml" in project.run("check", "--fetch").stdout
+    assert "accepts the pod) in a.yaml" in project.run("check", "--fetch").stdout

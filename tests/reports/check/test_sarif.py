@@ -57,7 +57,7 @@ def test_merged_findings_keep_both_sentences_and_the_worst_level(results):
     assert merged["level"] == "warning"
     assert merged["message"]["text"] == (
         "The pod has no limits. A second sentence about the same line. "
-        "Objects: shop/Deployment/api, shop/Deployment/web."
+        "This affects shop/Deployment/api and shop/Deployment/web."
     )
 
 

@@ -44,7 +44,7 @@ def test_assumptions_are_hidden_unless_verbose(repository):
 def test_remote_charts_are_summarized_once(remote_report, name):
     output = render(remote_report, name)
     assert (
-        output.count("5 charts or directories (remote source)")
+        output.count("5 charts or directories (remote source, not downloaded)")
         == output.count("qoslint fetch")
         == 1
     )
@@ -72,7 +72,7 @@ def test_warning_that_only_asks_to_fetch_is_not_counted(remote_report):
     coverage = replace(remote_report.coverage, pods={"Burstable": 1})
     output = render(replace(remote_report, findings=findings, coverage=coverage), "text")
     assert "QOS902" not in output
-    assert "No findings in the checked input. Add -v for details." in output
+    assert "No findings in what could be checked. Add -v for details." in output
 
 
 @pytest.mark.parametrize("name", HUMAN_FORMATS)
@@ -89,7 +89,7 @@ def test_file_in_no_cluster_is_named(repository, name):
 def test_unsupported_tool_is_not_a_clean_run(repository):
     report = repository.write({"pod.yaml": POD, "app.jsonnet": "{}"}).check()
     assert render(report, "concise").startswith("Not checked: app.jsonnet")
-    assert render(report).endswith("No findings in the checked input\n")
+    assert render(report).endswith("No findings in what could be checked\n")
 
 
 def test_clean_run_with_notices_is_three_lines(repository):

@@ -43,9 +43,8 @@ def test_a_line_of_a_crlf_file_is_shown_without_its_line_end(report, texts):
 
 
 def test_a_missing_field_is_named_at_its_nearest_parent(report, texts):
-    assert "   |           ^^^^^^^^^ closest line to `resources.limits`" in render_lines(
-        report, texts
-    )
+    remark = "found no line for `resources.limits`; this is the closest"
+    assert f"   |           ^^^^^^^^^ {remark}" in render_lines(report, texts)
 
 
 def test_related_location_has_source_line_only_if_verbose(report, texts):
@@ -66,7 +65,7 @@ def test_output_fits_the_terminal(report, texts):
     ("changes", "conclusion"),
     [
         ({"unchecked": (), "pods": {"Burstable": 3}}, "No findings"),
-        ({"pods": {"Burstable": 3}}, "No findings in the checked input"),
+        ({"pods": {"Burstable": 3}}, "No findings in what could be checked"),
         ({"pods": {"unknown": 1}}, "No pods were checked, for the reasons above"),
         ({"unchecked": (), "pods": {}}, "No pods were checked: no workloads in 20 files"),
     ],

@@ -347,11 +347,12 @@ def test_chart_gets_the_version_of_its_cluster(repository, files):
 def test_clusters_command(run_command):
     plugin = app("c", "a", "name: east", "plugin: {name: vault}")
     files = {**FLEET, "argo/c.yaml": plugin, "old/pod.yaml": sized_pod("old")}
-    assert run_command("clusters", files).splitlines()[:6] == [
-        "CLUSTER     WORKLOADS  TARGETS  INCOMPLETE  EVIDENCE",
-        "east                1        2           1  destination of Application argocd/a",
-        "west                1        1           0  destination of Application argocd/b",
-        "standalone          1        1           0  no cluster is stated",
+    assert run_command("clusters", files).splitlines()[:7] == [
+        "CLUSTER       WORKLOADS  SOURCES  UNRENDERED  BASED ON",
+        "east                  1        2           1  destination of Application argocd/a",
+        "west                  1        1           0  destination of Application argocd/b",
+        "(no cluster)          1        1           0  no cluster is stated",
+        "With --cluster and in .qoslint.yaml, the row (no cluster) is called `standalone`.",
         "",
         "Not fully rendered: Application argocd/c",
     ]

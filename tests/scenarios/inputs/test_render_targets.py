@@ -276,7 +276,7 @@ def test_failure_with_default_values_suggests_environments(run_check):
         "web/Chart.yaml": CHART,
     }
     [finding] = run_check(files).findings
-    assert finding.help.endswith("list its environments under `charts`.")
+    assert finding.help.endswith("list its environments under `charts` in .qoslint.yaml.")
     config = "charts: [{path: apps, environments: {prod: {values: [site.yaml]}}}]\n"
     [finding] = run_check({**files, ".qoslint.yaml": config}).findings
     assert "values-prod.yaml" in finding.message

@@ -361,7 +361,10 @@ def test_environment_file_of_a_subchart_is_listed(repository):
 
 @pytest.mark.parametrize(
     ("values", "status", "expected"),
-    [("a: [", 1, "cannot parse values"), ("a: 2", 0, "Not checked: deploy/web (remote source)")],
+    [
+        ("a: [", 1, "cannot parse values"),
+        ("a: 2", 0, "Not checked: deploy/web (remote source, not downloaded)"),
+    ],
 )
 def test_edit_to_the_values_of_an_unfetched_chart(repository, values, status, expected):
     files = chart(image='{{ include "common.image" . }}') | {"deploy/web/values-prod.yaml": "a: 1"}

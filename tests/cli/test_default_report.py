@@ -225,7 +225,7 @@ def test_table_counts_rejected_and_unknown_pods(qoslint, environments):
     ("config", "advice"),
     [
         ({}, ["run `qoslint init --write` and edit .qoslint.yaml."]),
-        ({".qoslint.yaml": "{}"}, ["run `qoslint init`, and copy what you need to .qoslint.yaml."]),
+        ({".qoslint.yaml": "{}"}, ["run `qoslint init`, which prints the entries to copy."]),
         ({".qoslint.yaml": "clusters: [{name: all, paths: [envs]}]"}, []),
     ],
 )

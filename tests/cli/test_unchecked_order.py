@@ -45,7 +45,7 @@ def test_remote_sources_lead_only_if_they_are_most_of_the_input(qoslint, reposit
     result = qoslint("check")
     remote, second, *_ = list_entries(result)
     assert remote.startswith("Not checked: 2 charts or directories (remote source, not downloaded)")
-    assert "help: Pass --fetch" in result.stdout
+    assert "pass --fetch" in result.stdout
     assert second == first
 
 

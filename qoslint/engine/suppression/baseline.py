@@ -15,6 +15,7 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
+from qoslint.cluster.assembly.assignment import append_place
 from qoslint.core.findings import Baseline, Finding, FindingKey, Notice, Report
 from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
@@ -164,8 +165,8 @@ def report_stale_entries(stale: Mapping[FindingKey, int]) -> Iterator[Notice]:
         first = f"{key.rule} on {key.object}"
         if key.field:
             first += f" at {key.field}"
-        if key.cluster not in ("", "default"):
-            first += f" in {key.cluster}"
+        if key.cluster:
+            first = append_place(first, key.cluster)
         separator = ": " if total == 1 else ", such as "
         yield Notice(
             f"{format_count(total, 'baseline finding')} no longer {verb}"

@@ -47,7 +47,6 @@ MAX_CAVEAT_LINES = 3
 _MAX_GAPS = 5
 """The number of entries for unchecked input in the report of `check`, without `-v`."""
 _MAX_LISTED_KINDS = 8
-_GUESSES = "The guesses come from file and directory names. To correct a guess,"
 
 
 def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
@@ -101,10 +100,12 @@ def format_checked(report: Report) -> Iterator[Cell | Table]:
             yield f"{total}: {counts} {sanitize_text(place)}{' (guessed)' if guessed else ''}"
         else:
             yield join(f"{total}: {counts}. ", styled("Run `qoslint pods` for the list.", "faint"))
-    if guessed and report.has_config:
-        yield f"{_GUESSES} run `qoslint init`, and copy what you need to .qoslint.yaml."
-    elif guessed:
-        yield f"{_GUESSES} run `qoslint init --write` and edit .qoslint.yaml."
+    if guessed:
+        yield "The guesses are based on the names of files and directories."
+        if report.has_config:
+            yield "To correct a guess, run `qoslint init`, which prints the entries to copy."
+        else:
+            yield "To correct a guess, run `qoslint init --write` and edit .qoslint.yaml."
 
 
 def _merge_standalone(rows: Sequence[ClusterSummary]) -> list[ClusterSummary]:

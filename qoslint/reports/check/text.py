@@ -268,13 +268,16 @@ def _format_source(
     width = style.width - len(gutter) if style.is_terminal else _MAX_PIPED_EXCERPT_WIDTH
     excerpt = build_excerpt(line, location.span, max(width, _MIN_EXCERPT_WIDTH))
     yield join(styled(gutter, "faint"), excerpt.text, wrap=False)
+    is_remark_beside = excerpt.indent + excerpt.carets + cell_len(remark) <= width
     yield join(
         styled("| ".rjust(len(gutter)), "faint"),
         " " * excerpt.indent,
         styled("^" * excerpt.carets, role),
-        remark,
+        remark if is_remark_beside else "",
         wrap=False,
     )
+    if remark and not is_remark_beside:
+        yield f"    {remark}"
 
 
 def _build_pod_table(report: Report, style: Style) -> Table:

@@ -166,11 +166,19 @@ def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Fi
     show_clusters = keep_clusters or _has_multiple_clusters(report)
     fingerprints = compute_fingerprints(findings, len(report.clusters) > 1)
     environments = {**report.environments, **report.overview.environments}
+    # A finding about a whole cluster has that cluster as its object.
+    made_up = set() if keep_clusters else {f"cluster {name}" for name in environments}
     prepared = []
     for finding, fingerprint in zip(findings, fingerprints, strict=True):
         clusters = finding.clusters if show_clusters else ()
         prepared.append(
-            replace(finding, fingerprint=fingerprint, clusters=clusters, environments=environments)
+            replace(
+                finding,
+                fingerprint=fingerprint,
+                objects=tuple(label for label in finding.objects if label not in made_up),
+                clusters=clusters,
+                environments=environments,
+            )
         )
     return tuple(prepared)
 

@@ -33,7 +33,7 @@ def _build_blocks(document: NodesDocument, verbosity: int) -> Iterator[Block]:
     cluster_names = {name for node in nodes for name in node["clusters"]}
     if len(cluster_names) > 1:
         rows = [(*_build_row(node), ",".join(node["clusters"])) for node in nodes]
-        yield Table((*_COLUMNS, Column("CLUSTERS", shrink=1)), rows)
+        yield Table((*_COLUMNS, Column("USED IN", shrink=1)), rows)
     else:
         yield Table(_COLUMNS, [_build_row(profile) for profile in profiles])
     if verbosity < 0:
@@ -48,7 +48,8 @@ def _build_blocks(document: NodesDocument, verbosity: int) -> Iterator[Block]:
         return
     for node in nodes:
         yield from _describe_profile(node)
-        yield f"  Clusters: {', '.join(node['clusters'])} (Kubernetes {node['skew']['cluster']})"
+        users = f"Used in {', '.join(node['clusters'])}" if len(cluster_names) > 1 else "Used"
+        yield f"  {users} with Kubernetes {node['skew']['cluster']}"
     for preset in document["presets"]:
         yield from _describe_profile(preset)
         if preset["product"]:

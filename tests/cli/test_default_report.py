@@ -334,7 +334,7 @@ def test_many_errors_of_one_target_are_one_list(qoslint, repository):
     resources = "".join(f"- ../{name}.yaml\n" for name in "abcde")
     repository.write({"shop/kustomization.yaml": f"resources:\n{resources}"})
     heading, entry = qoslint("check").stdout.splitlines()[:2]
-    assert heading == "error QOS901 These inputs cannot be parsed or rendered."
+    assert heading == "error QOS901 qoslint cannot parse or render these files."
     assert ":2:1  shop is not rendered: resource ../a.yaml does not exist" in entry
 
 

@@ -297,7 +297,10 @@ def test_overlay_with_a_broken_base_is_excluded_by_the_name_in_the_error(reposit
 def test_exclusion_is_not_offered_for_what_an_application_deploys(repository, qoslint):
     application = APPLICATION.replace("targetRevision", "ref")
     repository.write({"app.yaml": application, "ok/kustomization.yaml": "resources: [gone.yaml]"})
-    assert "help: Edit this line, or add what it refers to.\n" in qoslint("check").stdout
+    assert (
+        "help: Correct this line, or add the file or object that it refers to.\n"
+        in qoslint("check").stdout
+    )
 
 
 def test_unlisted_service_is_no_gap(repository, qoslint):

@@ -20,10 +20,10 @@ from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason
 
 # Excluding the directory would also drop the overlays below it.
 _OVERLAY_HELP = (
-    "Edit this line, or add what it refers to. "
-    "If the overlay is unused, `--exclude` its kustomization file."
+    "Correct this line, or add the file or object that it refers to. "
+    "If you do not use the overlay, skip its kustomization file with `--exclude`."
 )
-_HEADING = "These inputs cannot be parsed or rendered."
+_HEADING = "qoslint cannot parse or render these files."
 _SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
@@ -71,7 +71,7 @@ def _get_help(failure: InvalidDocument) -> str:
             return "Fix the template, or add the values that it needs to the release."
         return "Fix the template, or supply the values that it needs with -f, --set or `charts`."
     if failure.span == FILE_START:
-        return "Fix the cause in this file or its inputs; the line is not known."
+        return "The error names no line. Look for the cause in this file and the files it reads."
     is_deployed = failure.source.rendered and failure.source.rendered.declared_by
     if posixpath.basename(failure.source.path) in KUSTOMIZATION_FILE_NAMES and not is_deployed:
         return _OVERLAY_HELP

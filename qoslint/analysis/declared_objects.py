@@ -116,8 +116,8 @@ class DeclaredObject:
             limit_ref = self.ref(*limit.path, part=FieldPart.VALUE)
             yield Problem(
                 self.ref(*request.path, part=FieldPart.VALUE),
-                f"The values of {OBJECT} set a {format_resource_name(request.resource)} request "
-                f"of {request.value} above the limit of {limit.value}{block}.",
+                f"The {format_resource_name(request.resource)} request of {request.value} is above "
+                f"the limit of {limit.value}{block}, in the Helm values of {OBJECT}.",
                 help="Lower the request or raise the limit.",
                 related=(RelatedField(limit_ref, "limit set here"),),
             )

@@ -137,11 +137,13 @@ def report_low_priority(evaluated: EvaluatedWorkload, consequence: str) -> Itera
     if priority is not None and priority <= default:
         name = effective.authored.priority_class_name
         source = f"PriorityClass {name}" if name else "no PriorityClass"
-        comparison = "the default" if priority == default else f"below the default {default}"
+        level = f"the default priority of {default}"
+        if priority < default:
+            level = f"priority {priority}, below the default of {default}"
         yield BuiltinProblem(
             evaluated.workload.field_ref(PRIORITY_CLASS_PATH, FieldPart.KEY),
-            f"{OBJECT} has {source} (priority {priority}, {comparison}), {consequence}.",
-            heading=f"Each of these workloads has at most the default priority, {consequence}.",
+            f"{OBJECT} has {source} and runs at {level}, {consequence}.",
+            heading=f"Each of these workloads runs at the default priority or lower, {consequence}.",
             entry_text=f"{OBJECT}, with {source} (priority {priority})",
         )
 

@@ -245,7 +245,8 @@ def _diff_field(
             relative_path[1:] if prefix and relative_path[0] == "resources" else relative_path
         )
         field = f"{prefix}{format_field_path((*display_path, *edit.path))}"
-        yield _build_field_change(before, after, edit, (old_path, new_path), field)
+        change = _build_field_change(before, after, edit, (old_path, new_path), field)
+        yield change._replace(owner=prefix.strip())
 
 
 def _build_field_change(

@@ -1,4 +1,4 @@
-"""Message fragments that describe changes and their causes."""
+"""Clauses that describe changes and their causes."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from qoslint.core.findings import Location
 from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and
-from qoslint.diff.properties import CONTAINER, find_changed_container
+from qoslint.diff.properties import CONTAINER, SCORE, find_changed_container
 from qoslint.diff.records import (
     CauseKind,
     ChangeCause,
     ExposureChange,
     FieldChange,
     InputChangeType,
-    PropertyKey,
+    PropertyChange,
     RevisionRef,
     RevisionSide,
     WorkloadChange,
@@ -30,6 +30,7 @@ from qoslint.k8s.api.pod import Container
 
 _MAX_LISTED = 3
 _PRESENT = "present"
+_UNKNOWN_CAUSE = "something changed that qoslint cannot identify"
 ADMISSION_LABELS: Mapping[object, str] = {True: "admitted", False: "rejected", None: "unknown"}
 EXPOSURE_CLAUSES: Mapping[str, str] = {
     ExposureChange.EXPOSED: "can now exceed its memory request, and is then evicted first",
@@ -124,25 +125,33 @@ def describe_change_cause(
             edit = cause.edits[0]
             return f"it moved from namespace {edit.before} to {edit.after} ({location})"
         case CauseKind.UNKNOWN, _:
-            return f"an unidentified input changed ({location})"
+            return f"{_UNKNOWN_CAUSE} ({location})"
         case _, InputChangeType.CHANGED:
-            details = f": {edits}" if cause.edits[0].field else ""
-            return f"{cause.name} changed{details} ({location})"
+            if not cause.edits[0].field:
+                return f"{cause.name} changed ({location})"
+            return f"in {cause.name}, {edits} ({location})"
     return f"{cause.name} was {cause.change_type} ({location})"
 
 
 def describe_field_change(edit: FieldChange) -> str:
-    """Describe a field change: `limits.cpu 1 was removed`, `value 5 → 7`."""
+    """Describe an edit: `container 'app' lost its CPU limit of 1`, `value changed from 5 to 7`."""
+    if edit.owner and edit.setting:
+        name = name_setting(edit.setting)
+        if edit.before is None:
+            return f"{edit.owner} got a {name} of {edit.after}"
+        if edit.after is None:
+            return f"{edit.owner} lost its {name} of {edit.before}"
+        return f"the {name} of {edit.owner} changed from {edit.before} to {edit.after}"
     if edit.before is None:
         return f"{edit.field} was added" if edit.after == _PRESENT else _describe_addition(edit)
     if edit.after is None:
         subject = edit.field if edit.before == _PRESENT else f"{edit.field} {edit.before}"
         return f"{subject} was removed"
-    return f"{edit.field} {format_transition(edit.before, edit.after)}"
+    return f"{edit.field} changed from {edit.before} to {edit.after}"
 
 
 def _describe_addition(edit: FieldChange) -> str:
-    return f"{edit.field} {edit.after} was added" if edit.after else f"{edit.field} differs"
+    return f"{edit.field} was set to {edit.after}" if edit.after else f"{edit.field} differs"
 
 
 def format_revision_ref(
@@ -155,41 +164,48 @@ def format_revision_ref(
 
 
 def describe_change_causes(change: WorkloadChange) -> str:
-    """Describe all causes of a workload change in one clause."""
+    """Describe all causes of a workload change in a clause that can follow "because"."""
     clauses = [
         describe_change_cause(cause, change.locations, change.base) for cause in change.causes
     ]
-    return join_with_and(clauses) if clauses else "the cause is unknown"
+    return join_with_and(clauses) if clauses else _UNKNOWN_CAUSE
 
 
-def describe_changed_workloads(changes: Sequence[WorkloadChange]) -> str:
-    """Describe the first workload's change and count the other workloads."""
-    first = f"{changes[0].subject.label} ({summarize_change(changes[0])})"
-    return join_truncated([first], len(changes))
-
-
-def summarize_change(change: WorkloadChange) -> str:
-    """Summarize the most significant difference of a workload in a few words."""
-    admission = change.find_difference("admitted")
-    if admission:
-        return ADMISSION_LABELS[admission.after]
-    for field, name in (("qosClass", ""), ("priority", "priority ")):
+def describe_effect(change: WorkloadChange, label: str) -> str:
+    """Say in a clause what matters most about the change to a workload, which `label` names."""
+    if admission := change.find_difference("admitted"):
+        if admission.after is None:
+            return f"qoslint can no longer tell whether the pods of {label} are admitted"
+        return f"the pods of {label} are now {ADMISSION_LABELS[admission.after]}"
+    for field, name in (("qosClass", "QoS class"), ("priority", "priority")):
         if difference := change.find_difference(field):
-            return f"{name}{format_transition(difference.before, difference.after)}"
+            return f"the {name} of {label} changes {_format_from_to(difference, 'unknown')}"
     difference = change.differences[0]
+    key = difference.key
+    container = find_changed_container(change, key.container)
+    owner = f"{describe_container(container)} of {label}" if container else label
+    if key.field == CONTAINER:
+        if difference.before and difference.after:
+            return f"{owner} changes its type {_format_from_to(difference, 'none')}"
+        verb = "gains" if difference.after else "loses"
+        return f"{label} {verb} {describe_container(container)}"
     return (
-        f"{_describe_property(change, difference.key)} "
-        f"{format_transition(difference.before, difference.after)}"
+        f"the {_name_property(key.field)} of {owner} changes {_format_from_to(difference, 'none')}"
     )
 
 
-def _describe_property(change: WorkloadChange, key: PropertyKey) -> str:
-    """Describe a property: `init container 'setup' requests.memory`."""
-    if key.field == CONTAINER:
-        return f"container {key.container!r}"
-    if container := find_changed_container(change, key.container):
-        return f"{describe_container(container)} {key.field}"
-    return key.field
+def _name_property(field: str) -> str:
+    """Return `memory limit` for `limits.memory`. Other properties keep their field's name."""
+    section, _, resource = field.partition(".")
+    if section in ("requests", "limits"):
+        return name_setting((section, resource))
+    return "oom_score_adj" if field == SCORE else field
+
+
+def _format_from_to(difference: PropertyChange, missing: str) -> str:
+    before = missing if difference.before is None else difference.before
+    after = missing if difference.after is None else difference.after
+    return f"from {before} to {after}"
 
 
 def format_transition(before: object, after: object) -> str:

@@ -77,6 +77,8 @@ class FieldChange(NamedTuple):
     """For a CPU or memory amount or the PriorityClass, such as `("limits", "memory")`."""
     container: str = ""
     """The name that the field's container has in the head revision, if the field is in one."""
+    owner: str = ""
+    """That container as a phrase for messages, such as `init container 'setup'`."""
 
     @property
     def head_ref(self) -> FieldRef | None:

@@ -221,7 +221,7 @@ def _describe_lowered_limit(pair: _Pair) -> str:
         return ""
     if before is None or not before.nanos:
         return f"new memory limit {after}"
-    return f"lower memory limit {before} → {after}" if after.nanos < before.nanos else ""
+    return f"memory limit lowered from {before} to {after}" if after.nanos < before.nanos else ""
 
 
 def _describe_container_change(

@@ -15,11 +15,12 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         effect = _describe_effect(workload.pod, alternative)
         yield Problem(
             workload.ref("metadata", "name"),
-            f"{OBJECT} {effect} if {name} in {obj.file} applies to it.",
+            f"qoslint cannot tell whether {name} in {obj.file} is deployed together with "
+            f"{OBJECT}. If it is, the workload {effect}.",
             (RelatedField(obj.field_ref(("metadata", "name")), name),),
             group_key=f"{name} in {obj.file}: {effect}",
-            help=f"If it does, configure `context: [{obj.file}]`. To state what is deployed "
-            "together, set `clusters`.",
+            help=f"If they are deployed together, add `context: [{obj.file}]` to .qoslint.yaml. "
+            "Otherwise, list the directories of each cluster under `clusters` there.",
         )
 
 
@@ -32,4 +33,4 @@ def _describe_effect(current: PodView | None, alternative: EffectivePod) -> str:
         return f"is {alternative.qos}"
     if alternative.pod.priority != current.priority:
         return f"has priority {alternative.pod.priority}"
-    return "has another QoS class" if current.effective.admitted else "is admitted"
+    return "may have a different QoS class" if current.effective.admitted else "is admitted"

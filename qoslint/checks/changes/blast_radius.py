@@ -12,10 +12,9 @@ from qoslint.diff.impact import CauseImpact, ChangeSet
 from qoslint.diff.messages import (
     NO_MEMORY_EVICTION,
     describe_change_cause,
-    describe_changed_workloads,
+    describe_effect,
     describe_field_change,
     format_revision_ref,
-    summarize_change,
 )
 from qoslint.diff.records import (
     MEMORY_THRESHOLD,
@@ -65,11 +64,11 @@ def _report_cause(impact: CauseImpact, changes: ChangeSet) -> Problem:
     cause, affected = impact.cause, impact.changes
     ref = next(changes.iter_head_refs(cause.edits), None)
     clause = capitalize_first(describe_change_cause(cause, changes.locations, changes.base))
-    message = f"{clause}, affecting {describe_changed_workloads(affected)}."
+    message = f"{clause}. {_describe_impact(impact)}"
     if exposed := sum(change.exposure is ExposureChange.EXPOSED for change in affected):
-        message += f" {format_count(exposed, 'workload')} can now exceed the memory request."
+        message += f" {format_count(exposed, 'workload')} can now use more memory than requested."
     related = tuple(
-        RelatedField(change.primary_ref, f"{change.subject.label}: {summarize_change(change)}")
+        RelatedField(change.primary_ref, describe_effect(change, change.subject.label))
         for change in affected[1:_MAX_LISTED]
     )
     return Problem(
@@ -81,6 +80,18 @@ def _report_cause(impact: CauseImpact, changes: ChangeSet) -> Problem:
         contributors=tuple(change.subject.workload.object.id for change in affected),
         severity=Severity.NOTE if all(map(_is_improvement, affected)) else None,
     )
+
+
+def _describe_impact(impact: CauseImpact) -> str:
+    """Name the workloads, and say what happens to the first unless that only repeats the edit."""
+    first = impact.changes[0]
+    labels = list(dict.fromkeys(change.subject.label for change in impact.changes))
+    if impact.cause.kind is CauseKind.TEMPLATE and first.differences[0].key.container:
+        return f"This affects {join_truncated(labels)}."
+    result = f"As a result, {describe_effect(first, labels[0])}."
+    if others := labels[1:]:
+        return f"{result} The edit also affects {join_truncated(others, limit=_MAX_LISTED - 1)}."
+    return result
 
 
 def _is_improvement(change: WorkloadChange) -> bool:
@@ -124,7 +135,7 @@ def _report_node_change(node: NodeChange, changes: ChangeSet) -> Problem:
     effect = f" {NO_MEMORY_EVICTION}" if lost_threshold else ""
     return Problem(
         next(changes.iter_head_refs(node.edits), None) or first.workload.field_ref(),
-        f"Node profile {node.name} changed: {edits} ({location}), affecting "
+        f"In node profile {node.name}, {edits} ({location}). This affects "
         f"{format_count(len(node.pods), 'workload')}.{effect}",
         object_label=f"node profile {node.name}",
     )

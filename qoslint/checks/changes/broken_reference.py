@@ -9,7 +9,9 @@ from qoslint.diff.references import PATH, VARIABLE, BrokenReference, UndefinedVa
 from qoslint.discovery.result import PatchUse
 from qoslint.source.remote import strip_mounts
 
-_MOVED_OBJECT = "If it is in another repository, add that repository's URL to `context`."
+_MOVED_OBJECT = (
+    "If it is in another repository, add that repository's URL to `context` in .qoslint.yaml."
+)
 _MOVED_PATH = "If it is in another repository, refer to it there."
 
 
@@ -40,14 +42,16 @@ def check_broken_reference(
         return
     if after.name != before.name:
         message = f"{OBJECT} now needs {after.name}, which is not in the repository."
-        remedy = f"It used {before.name}. Correct the name, or add what it names."
+        remedy = (
+            f"Before this change, it used {before.name}. Correct the name, or add what is missing."
+        )
     elif is_path:
         message = f"{OBJECT} still needs {after.name}, which the change removes."
         remedy = "Restore it, or update the reference."
     else:
         origin = before.provider.file if before.provider else ""
         message = f"{OBJECT} still needs {after.name}, which {origin} no longer provides."
-        remedy = "Restore or deploy it, or update its users."
+        remedy = "Restore or deploy it, or update the objects that refer to it."
     if_moved = _MOVED_PATH if is_path else _MOVED_OBJECT
     yield Problem(
         after.ref,

@@ -1,4 +1,4 @@
-"""QOS005: a new version of a chart or remote base changes workloads, containers or amounts."""
+"""QOS005: a new version of a chart or remote base changes workloads or their resources."""
 
 from __future__ import annotations
 

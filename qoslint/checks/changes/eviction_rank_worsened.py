@@ -40,7 +40,7 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
         yield Problem(
             change.after.workload.field_ref(PRIORITY_CLASS_PATH),
             f"The priority of {OBJECT} falls from {before} to {after}, so it can be evicted "
-            f"earlier: {causes}.",
+            f"earlier. This is because {causes}.",
             help=f"Use a PriorityClass with a value of at least {before}.",
         )
 
@@ -58,15 +58,15 @@ def _describe_exposure(change: WorkloadChange) -> Problem:
         if scaled.old_limit.nanos and scaled.container in names:
             return Problem(
                 ref if MEMORY in ref.path else scaled.ref,
-                f"{claim}: its autoscaler may request only {scaled.request} of the limit "
-                f"{scaled.old_limit}.",
+                f"{claim}. This is because its autoscaler may request only {scaled.request} of "
+                f"the limit {scaled.old_limit}.",
                 help=f"Set {describe_needed_minimum(scaled)}.",
             )
     cause = describe_change_causes(change) if change.causes else "its autoscaler changed"
     assert change.subject.effective is not None
     limits = [(item.container, item.limit) for item in bounds]
     advice = describe_equal_amounts(MEMORY, limits, change.subject.effective, change.kubelets)
-    return Problem(ref, f"{claim}: {cause}.", help=advice)
+    return Problem(ref, f"{claim}. This is because {cause}.", help=advice)
 
 
 def _list_causes(change: WorkloadChange) -> list[MemoryBounds]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.findings import OBJECT, Problem, Severity
-from qoslint.diff.messages import summarize_change
+from qoslint.diff.messages import describe_effect
 from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 
 
@@ -17,10 +17,13 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     assert change.after is not None
     rejected = change.after.admitted is False and change.before.admitted is not False
     messages = "; ".join(rejection.message for rejection in change.after.rejections)
-    result = f"rejected ({messages})" if rejected and messages else summarize_change(change)
+    if rejected and messages:
+        result = f"its pods are rejected: {messages}"
+    else:
+        result = describe_effect(change, "the workload")
     yield Problem(
         change.after.workload.object.field_ref(("metadata", "namespace")),
-        f"Moving {OBJECT} from namespace {change.before.namespace} to {change.after.namespace} "
-        f"changes its pods: {result}.",
+        f"{OBJECT} moves from namespace {change.before.namespace} to {change.after.namespace}. "
+        f"As a result, {result}.",
         severity=Severity.ERROR if rejected else None,
     )

@@ -27,8 +27,8 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
         yield BuiltinProblem(
             loss.before.field_ref(("kind",)),
             f"{OBJECT} is still in this file, but is no longer checked.",
-            help="Deploy it as a manifest again, or delete it. A file that is excluded, or is the "
-            "values or data of another target, is not a manifest.",
+            help="Deploy it as a manifest again, or delete it. qoslint does not check a file that "
+            "is excluded, or that a chart or kustomization uses as values or data.",
             gap=(GapCause.LOST, loss.label),
         )
     elif loss.entry_point:
@@ -62,7 +62,7 @@ def _has_lost_required_fields(before: KubeObject, after: Workload) -> bool:
 
 def _report_unknown_pod(after: EvaluatedWorkload) -> Problem:
     cause = join_truncated(after.unknowns) or explain_status(after)
-    message = f"{OBJECT} was checked, but is now unknown: {cause}."
+    message = f"After this change, qoslint can no longer check {OBJECT}: {cause}."
     if after.effective and after.effective.injection.unknown:
         mutation = after.effective.injection.unknown[0]
         return Problem(after.trigger_ref(mutation.trigger), message, help=mutation.remedy)

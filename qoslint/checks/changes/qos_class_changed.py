@@ -29,8 +29,8 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     expectation_clause = ", violating its expected QoS class" if is_violated else ""
     yield BuiltinProblem(
         change.primary_ref,
-        f"{OBJECT} changes from {difference.before} to {difference.after}{expectation_clause}: "
-        f"{describe_change_causes(change)}.",
+        f"{OBJECT} changes from {difference.before} to {difference.after}{expectation_clause}. "
+        f"This is because {describe_change_causes(change)}.",
         severity=severity,
         help=advice,
         consequence=f"As a result, {OBJECT} changes from {difference.before} to {difference.after}",

@@ -26,8 +26,8 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         if unknown.kind == "LimitRange":
             yield Problem(
                 workload.spec_ref(*unknown.path),
-                f"Admission of {OBJECT} is only partly checked: its conflicting LimitRanges have "
-                "too many possible orders.",
+                f"{OBJECT} is only partly checked: its LimitRanges have conflicting defaults, and "
+                "can apply in too many possible orders.",
             )
 
 

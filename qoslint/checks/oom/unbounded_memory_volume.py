@@ -38,7 +38,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             yield BuiltinProblem(
                 pod.ref("volumes", index, "emptyDir", "sizeLimit"),
                 f"{subject} has sizeLimit {size}, but container {largest.name!r} is OOM-killed at "
-                f"its limit {largest.limit(MEMORY)}.",
+                f"its memory limit of {largest.limit(MEMORY)} before the volume is full.",
                 heading="The containers that write to these memory-backed volumes are OOM-killed "
                 "before the volume is full.",
                 entry_text=f"{entry}: sizeLimit {size}, memory limit {largest.limit(MEMORY)}",
@@ -50,17 +50,17 @@ def _report_unbounded(ref: FieldRef, subject: str, writers: list[ContainerView])
     if _get_limit_nanos(smallest) == 0:
         return BuiltinProblem(
             ref,
-            f"{subject} has no sizeLimit, and container {smallest.name!r} writes to it without a "
-            "memory limit.",
+            f"{subject} can use up the node's memory: it has no sizeLimit, and container "
+            f"{smallest.name!r}, which writes to it, has no memory limit.",
             heading="These memory-backed volumes can use up the node's memory: they have no "
             "sizeLimit, and a container without a memory limit writes to them.",
         )
     return BuiltinProblem(
         ref,
-        f"{subject} has no sizeLimit and counts toward the {smallest.limit(MEMORY)} memory limit "
-        f"of container {smallest.name!r}.",
-        heading="These memory-backed volumes have no sizeLimit, and count toward the memory limit "
-        "of the containers that write to them.",
+        f"{subject} has no sizeLimit. Its files count toward the {smallest.limit(MEMORY)} memory "
+        f"limit of container {smallest.name!r}, so filling it gets the container OOM-killed.",
+        heading="These memory-backed volumes have no sizeLimit. Their files count toward the "
+        "memory limit of the container that writes them, and can get it OOM-killed.",
         severity=Severity.NOTE,
     )
 

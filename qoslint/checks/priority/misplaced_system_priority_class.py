@@ -24,7 +24,7 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
     yield Problem(
         pod.ref("priorityClassName"),
         f"{OBJECT} uses {pod.priority_class_name} (priority {pod.system_priority}) outside "
-        "the system namespaces; GKE rejects that without a quota.",
+        "the system namespaces. GKE rejects such pods unless a ResourceQuota allows the class.",
         help=(
             "Use a custom PriorityClass, or permit this one with a ResourceQuota in the namespace: "
             "`spec: {hard: {pods: 1000}, scopeSelector: {matchExpressions: [{scopeName: "

@@ -25,7 +25,8 @@ def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Pro
                 problem,
                 severity=Severity.NOTE,
                 group_key=workload.evaluated.shared_label,
-                help="Give node agents a PriorityClass of their own, above your applications.",
+                help="Create a PriorityClass with a higher value than your applications have, and "
+                "name it in `priorityClassName`.",
             )
 
 

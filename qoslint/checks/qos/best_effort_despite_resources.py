@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
-from qoslint.cluster.admission.wording import describe_best_effort
+from qoslint.cluster.admission.wording import describe_best_effort_risk
 from qoslint.plugin import OBJECT, FieldPart, Problem, QOSClass, Severity, join_with_and
 from qoslint.plugin.workloads import AdmittedWorkload
 
@@ -26,8 +26,9 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
     others = [item for item in unsized if item.path != first.path[:2]]
     yield Problem(
         pod.ref(*first.path),
-        f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {first.owner} "
-        f"requests {join_with_and(descriptions)} but no CPU or memory.",
+        f"{OBJECT} is BestEffort, because {first.owner} "
+        f"requests {join_with_and(descriptions)} but no CPU or memory. "
+        f"{describe_best_effort_risk(pod.effective.pod)}",
         related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),
         severity=Severity.NOTE if pod.is_node_critical else None,
     )

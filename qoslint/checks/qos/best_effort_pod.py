@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
-from qoslint.cluster.admission.wording import describe_best_effort
+from qoslint.cluster.admission.wording import describe_best_effort_risk
 from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import OBJECT, ContainerView, FieldPart, Problem, QOSClass, Severity
 from qoslint.plugin.workloads import AdmittedWorkload
@@ -37,7 +37,7 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
         consequence = "They are among the first to be evicted."
     yield BuiltinProblem(
         ref,
-        f"{OBJECT} is {describe_best_effort(pod.effective.pod)}: {reason}.",
+        f"{OBJECT} is BestEffort, because {reason}. {describe_best_effort_risk(pod.effective.pod)}",
         related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),
         severity=Severity.NOTE if pod.is_node_critical else None,
         heading=f"These workloads are BestEffort, because {reason}. {consequence}",

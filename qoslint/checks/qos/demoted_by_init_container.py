@@ -41,7 +41,7 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
         others = [other for other in fields.values() if other is not field]
         yield Problem(
             field.ref,
-            f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: {causes}.",
+            f"{OBJECT} is Burstable, not Guaranteed: {causes}.{evaluation.worst_score_sentence}",
             related=(*others, *pod.find_defaults(*path)),
             group_key=f"{workload.evaluated.shared_label}: {causes}" if others else "",
         )

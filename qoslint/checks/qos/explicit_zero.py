@@ -16,7 +16,7 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
     first, *others = zeros
     settings = [zero.description for zero in zeros if zero.container is first.container]
     fix = (
-        "Remove the zeros."
+        "Remove the requests and limits that are 0."
         if qos_without_zeros
         else "Set each limit well above the measured peak usage; 0 means no limit."
     )

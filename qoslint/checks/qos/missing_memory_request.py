@@ -86,11 +86,11 @@ def _report_unsized(pod: PodView, unsized: list[ContainerView]) -> Iterator[Prob
         return
     first, *others = unsized or [pod.main_container]
     if evaluation.requests_no_memory:
-        score = "" if pod.is_windows else " and has oom_score_adj 999"
-        message = f"{OBJECT} requests CPU but no memory, {_LIKE_BEST_EFFORT}{score}."
+        risk = "" if pod.is_windows else " and is among the first to be OOM-killed"
+        message = f"{OBJECT} requests CPU but no memory, {_LIKE_BEST_EFFORT}{risk}."
     elif is_main_unsized:
-        score = "" if pod.is_windows else " (oom_score_adj 999)"
-        message = f"{OBJECT} has no memory request for its main {first.label}{score}."
+        risk = "" if pod.is_windows else ", so it is among the first to be OOM-killed"
+        message = f"{OBJECT} has no memory request for its main {first.label}{risk}."
     elif evaluation.is_demoted_by_init:
         return  # QOS102 asks for the same requests.
     else:

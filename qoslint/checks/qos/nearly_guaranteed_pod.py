@@ -32,8 +32,8 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
     has_limit = obstacle.limit is not None and obstacle.limit.nanos != 0
     yield Problem(
         pod.ref(*obstacle.path, "requests" if has_limit else "limits", obstacle.resource),
-        f"{OBJECT} is Burstable{evaluation.worst_score_clause}, not Guaranteed: "
-        f"{describe_block([obstacle])}.",
+        f"{OBJECT} is Burstable, not Guaranteed: "
+        f"{describe_block([obstacle])}.{evaluation.worst_score_sentence}",
         related=pod.find_defaults(*obstacle.path),
         help=describe_equal_amounts(
             obstacle.resource, [(obstacle.container, obstacle.limit)], pod.effective, pod.kubelets

@@ -15,10 +15,12 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         return
     for mutation in workload.pod.effective.injection.unknown:
         effect = "may change" if mutation.unrestricted else "may add containers to"
-        unknown = "total resources" if workload.pod.effective.admitted else "admission"
+        classes = " or ".join(workload.possible_classes)
+        is_admitted = workload.pod.effective.admitted
+        unknown = "how much they request in total" if is_admitted else "whether they are admitted"
         yield Problem(
             workload.evaluated.trigger_ref(mutation.trigger),
-            f"{mutation.mutator} {effect} {OBJECT} ({' or '.join(workload.possible_classes)}, "
-            f"{unknown} unknown): {mutation.reason}.",
+            f"{mutation.mutator} {effect} {OBJECT}, but qoslint cannot predict the result: "
+            f"{mutation.reason}. The pods are {classes}, and it is not known {unknown}.",
             help=mutation.remedy or _POLICY_HELP,
         )

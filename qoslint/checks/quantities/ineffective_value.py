@@ -15,7 +15,7 @@ from qoslint.renderers.records import UnreadKey
 _MAX_KEYS = 3
 _UNREAD_HEADING = "These Helm values have no effect, because the chart does not use them."
 _NULL_HELP = (
-    "Set an amount, or move the null to values that are passed to the release, such as a file "
+    "Set a value, or move the null to values that are passed to the release, such as a file "
     "for `-f`. Not every version of Helm applies a null from a parent chart's values.yaml."
 )
 _DROPPED_HELP = (
@@ -81,8 +81,8 @@ def _suggest_fix(unread: UnreadKey) -> str:
     elif unread.is_in_other_branch:
         sentences.append("The templates read it under a condition that this release does not meet.")
     elif unread.has_own_templates:
-        place = unread.template or f"the template of the {owner} that needs it"
-        sentences.append(f"Use the value in {place}.")
+        template = f"the template {unread.template}" if unread.template else "a template"
+        sentences.append(f"To apply it, edit {template} so that the {owner} gets this value.")
     if unread.open_keys:
         keys = _join_keys(unread.open_keys)
         sentences.append(f"If {keys} is for the same {owner}, move it there.")

@@ -42,7 +42,8 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
     for parent, fields in by_parent.items():
         names = join_with_and(f"`{field.path[-1]}`" for field in fields)
         verb = "has" if len(fields) == 1 else "have"
-        message = f"{names} {verb} no effect in {_describe_mapping(parent)} of {OBJECT}."
+        place = _describe_place(parent)
+        message = f"In {OBJECT}, {names} {verb} no effect {place}."
         yield BuiltinProblem(
             obj.field_ref(fields[0].path, FieldPart.PLACEMENT),
             message,
@@ -62,7 +63,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
 
 def _report_repeated_key(obj: KubeObject, path: FieldPath, lost: LostValues) -> BuiltinProblem:
     settings = sorted(f"{format_field_path(key[-2:])} {value}" for key, value in lost.values)
-    place = f" in {_describe_mapping(path[:-1])}" if len(path) > 1 else ""
+    place = f" {_describe_place(path[:-1])}" if len(path) > 1 else ""
     return BuiltinProblem(
         obj.field_ref(path),
         f"`{path[-1]}` is set twice{place}, so {OBJECT} does not get {join_truncated(settings)}.",
@@ -87,8 +88,9 @@ def _collect_lost_values(declared: DeclaredObject, fields: list[MisplacedField])
     return LostValues(kind, frozenset(values))
 
 
-def _describe_mapping(path: FieldPath) -> str:
-    return format_field_path(path).split("template.spec.")[-1] or "the top level"
+def _describe_place(path: FieldPath) -> str:
+    mapping = format_field_path(path).split("template.spec.")[-1]
+    return f"under `{mapping}`" if mapping else "at the top level"
 
 
 def _build_edits(obj: KubeObject, fields: list[MisplacedField]) -> tuple[Edit, ...]:

@@ -61,7 +61,7 @@ def _build_problem(workload: WorkloadView, pod: PodView, missing: list[_MissingR
     return Problem(
         first.ref,
         f"The {missing[0].scaler.object.kind} of {OBJECT} cannot scale on {' or '.join(owners)} "
-        f"utilization: {causes}.",
+        f"utilization, because there is {causes}.",
         related=(*dict.fromkeys(targets), *others),
         severity=Severity.NOTE if is_fixed else None,
         group_key=f"{workload.evaluated.shared_label}: {causes}",

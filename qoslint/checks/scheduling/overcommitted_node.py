@@ -26,7 +26,8 @@ def check_cluster(cluster: EvaluatedCluster, options: RuleOptions) -> Iterator[P
                 member.evaluated.field_ref((*bound.path, "limits", MEMORY)),
                 _describe_overcommit(overcommit, max_ratio),
                 help=(
-                    f"Narrow the largest gap first: {bound.owner} of {member.evaluated.label} has "
+                    f"Start with the limit that is furthest above its request: "
+                    f"{bound.owner} of {member.evaluated.label} has "
                     f"request {bound.request or 0} and limit {bound.limit}."
                 ),
                 object_label=f"node profile {overcommit.kubelet.node.name}",

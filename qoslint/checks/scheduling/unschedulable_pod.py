@@ -65,7 +65,8 @@ def _build_message(unschedulable: UnschedulableWorkload) -> str:
 def _build_help(unschedulable: UnschedulableWorkload) -> str:
     if not unschedulable.shortages:
         return (
-            "Correct the selector or tolerations, or add the missing labels or profile to `nodes`."
+            "Correct the selector or tolerations, or add the missing labels or profile to `nodes` "
+            "in .qoslint.yaml."
         )
     first = unschedulable.shortages[0]
     node, resource = first.kubelet.node, first.excess.resource

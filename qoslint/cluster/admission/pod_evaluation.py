@@ -82,8 +82,8 @@ class PodEvaluation:
         return resources is not None and uses_pod_level_qos(resources, self.features)
 
     @property
-    def worst_score_clause(self) -> str:
-        """A clause that compares the highest oom_score_adj with a Guaranteed pod's, or empty."""
+    def worst_score_sentence(self) -> str:
+        """A sentence about the highest oom_score_adj, with a leading space, or empty."""
         pod = self.effective.pod
         names = [container.name for _, container in pod.containers_with_paths()]
         scored = [
@@ -94,7 +94,10 @@ class PodEvaluation:
         if not scored or is_node_critical_pod(pod):
             return ""
         score, name, node = max(scored, key=itemgetter(0))
-        return f" (oom_score_adj {score} for {name!r} on node {node})"
+        return (
+            f" On node {node}, this raises the oom_score_adj of {name!r} to {score}, so it is "
+            "OOM-killed sooner."
+        )
 
     def iter_running_scores(self) -> Iterator[ContainerOomScore]:
         """Yield the scores of regular containers and sidecars, grouped by node."""

@@ -101,12 +101,13 @@ def describe_obstacles(obstacles: Iterable[GuaranteedObstacle]) -> str:
     return join_with_and(map(describe_obstacle, obstacles))
 
 
-def describe_best_effort(pod: Pod) -> str:
-    """Return `BestEffort` with its consequences for this pod in parentheses."""
+def describe_best_effort_risk(pod: Pod) -> str:
+    """Say in a sentence what it means for this pod to be BestEffort."""
     if is_node_critical_pod(pod):
-        return "BestEffort (never evicted, oom_score_adj -997)"
-    eviction = "never evicted" if is_critical_pod(pod) else "among the first evicted"
-    return f"BestEffort ({eviction}, oom_score_adj 1000)"
+        return "Its priority protects its pods, but the scheduler reserves nothing for them."
+    if is_critical_pod(pod):
+        return "Its pods are never evicted, but are among the first to be OOM-killed."
+    return "Its pods are among the first to be evicted."
 
 
 def describe_defaults(steps: Sequence[AdmissionStep]) -> str:

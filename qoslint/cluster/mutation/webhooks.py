@@ -529,8 +529,8 @@ def _find_undeclared_injectors(
         rule = target.find_rule(injector)
         if rule is not None and rule.inject:
             products.add(injector.product)
-            reason = "no configured injector describes the added containers"
-            remedy = f"Add `injectors: [{injector.name}]` to the configuration."
+            reason = "it has not been told which containers are added"
+            remedy = f"Add `injectors: [{injector.name}]` to .qoslint.yaml."
             trigger = target.find_trigger(rule.condition)
             yield UnknownMutation(injector.product, reason, trigger, remedy=remedy)
 

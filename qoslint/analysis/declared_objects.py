@@ -112,12 +112,12 @@ class DeclaredObject:
         """Yield a problem for each request in Helm values that exceeds the limit beside it."""
         quantities = (*self.bytes, *self.cores, *self.unused_defaults)
         for request, limit in find_requests_above_limits(quantities):
-            block = f" in {format_field_path(limit.path[:-2])}" if limit.path[:-2] else ""
+            block = f" under `{format_field_path(limit.path[:-2])}`" if limit.path[:-2] else ""
             limit_ref = self.ref(*limit.path, part=FieldPart.VALUE)
             yield Problem(
                 self.ref(*request.path, part=FieldPart.VALUE),
-                f"The {format_resource_name(request.resource)} request of {request.value} is above "
-                f"the limit of {limit.value}{block}, in the Helm values of {OBJECT}.",
+                f"In {OBJECT}, the {format_resource_name(request.resource)} request of "
+                f"{request.value} is above the limit of {limit.value}{block}.",
                 help="Lower the request or raise the limit.",
                 related=(RelatedField(limit_ref, "limit set here"),),
             )

@@ -143,7 +143,7 @@ def report_low_priority(evaluated: EvaluatedWorkload, consequence: str) -> Itera
         yield BuiltinProblem(
             evaluated.workload.field_ref(PRIORITY_CLASS_PATH, FieldPart.KEY),
             f"{OBJECT} has {source} and runs at {level}, {consequence}.",
-            heading=f"Each of these workloads runs at the default priority or lower, {consequence}.",
+            heading=f"These workloads run at the default priority or lower, {consequence}.",
             entry_text=f"{OBJECT}, with {source} (priority {priority})",
         )
 

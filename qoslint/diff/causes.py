@@ -253,7 +253,8 @@ def _build_cluster_cause(pair: MatchedWorkload) -> ChangeCause:
     edits = tuple(
         FieldChange(name, before, after, ref) for name, before, after in facts if before != after
     )
-    return ChangeCause(CauseKind.CLUSTER, f"cluster {new.name}", InputChangeType.CHANGED, edits)
+    label = f"cluster {new.name}" if new.variant is None else "the configuration"
+    return ChangeCause(CauseKind.CLUSTER, label, InputChangeType.CHANGED, edits)
 
 
 def _format_extra_gates(cluster: EvaluatedCluster, other: EvaluatedCluster) -> str:

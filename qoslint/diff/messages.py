@@ -129,6 +129,8 @@ def describe_change_cause(
         case _, InputChangeType.CHANGED:
             if not cause.edits[0].field:
                 return f"{cause.name} changed ({location})"
+            if cause.kind is CauseKind.INJECTION:
+                return f"{cause.name} changed: {edits} ({location})"
             return f"in {cause.name}, {edits} ({location})"
     return f"{cause.name} was {cause.change_type} ({location})"
 

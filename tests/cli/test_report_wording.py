@@ -197,8 +197,8 @@ def test_values_file_that_fails_alone_gets_a_charts_entry(qoslint, repository, n
     ("values", "place"),
     [
         ("scanner_resources: {limits: {memory: 1Gi}}", "web/templates/scanner.yaml"),
-        ("redis: {port: 1, resources: {limits: {cpu: 1}}}", "the template of the container"),
-        ("db: {persistence: {size: 1Gi}}", "the template of the volume"),
+        ("redis: {port: 1, resources: {limits: {cpu: 1}}}", "a template so that the container"),
+        ("db: {persistence: {size: 1Gi}}", "a template so that the volume"),
         ("limits: {memory_request: 1Gi, memory_limit: 6Gi}", "web/templates/scanner.yaml"),
     ],
 )
@@ -207,7 +207,8 @@ def test_advice_for_an_unread_value_names_only_its_own_template(qoslint, reposit
     files = {"web/templates/scanner.yaml": scanner + "# {{ (.Values.redis).port }}"}
     repository.write(chart_files() | files | {"web/values.yaml": values})
     [finding] = find(qoslint, "QOS711")
-    assert finding["help"].startswith(f"Use the value in {place}")
+    assert finding["help"].startswith("To apply it, edit ")
+    assert place in finding["help"]
 
 
 def test_shortened_text_keeps_whole_words():

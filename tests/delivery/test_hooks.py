@@ -171,10 +171,8 @@ def test_reports_effect_of_deleted_limit_range(hooked_repo):
     hooked_repo.clone.git("rm", "--quiet", "limits.yaml")
     committed, output = hooked_repo.commit()
     assert committed
-    assert (
-        "QOS001 Pod shop/web changes from Guaranteed to BestEffort: LimitRange shop/limits"
-        in output
-    )
+    assert "QOS001 Pod shop/web changes from Guaranteed to BestEffort" in output
+    assert "This is because LimitRange shop/limits" in output
 
 
 def test_fail_on_argument_blocks_commit(clone, hook_tool, source_copy):

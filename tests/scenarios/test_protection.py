@@ -112,7 +112,7 @@ def test_an_exposing_limit_range_is_reported_once(history):
     before, after = (json.dumps(limit_range(default={"memory": size})) for size in ("1Gi", "2Gi"))
     base = {"range.yaml": before, "db.yaml": deployment("db", memory(1024))}
     (finding,) = check_change(history, base, {"range.yaml": after})
-    assert "1 workload can now exceed the memory request" in finding["message"]
+    assert "1 workload can now use more memory than requested" in finding["message"]
 
 
 def test_an_autoscaler_that_breaks_an_expectation_is_reported_once(history):
@@ -127,7 +127,7 @@ def test_only_the_exposing_edit_is_named(history):
     after = deployment("db", memory(200, 200)) + sidecar % memory(20, 50)
     (finding,) = check_change(history, {"db.yaml": before}, {"db.yaml": after})
     assert finding["message"].endswith(
-        ": container 'log' requests.memory 50Mi → 20Mi (db.yaml:17)."
+        "because the memory request of container 'log' changed from 50Mi to 20Mi (db.yaml:17)."
     )
 
 

@@ -15,6 +15,6 @@ def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:
         if obj in cluster.undeployed:
             yield Problem(
                 obj.field_ref(("metadata", "name")),
-                f"{OBJECT} is in a directory of this cluster, but neither Argo CD nor Flux deploys it",
+                f"{OBJECT} is in a cluster's directory, but neither Argo CD nor Flux deploys it",
                 object_label=f"{obj.kind} {cluster.qualified_name(obj)}",
             )

@@ -10,7 +10,7 @@ from qoslint.core.fields import iter_mappings
 from qoslint.plugin import Problem, RuleOptions, Severity, WorkloadView
 
 _HOST_NAMESPACES = ("hostNetwork", "hostPID", "hostIPC")
-_CONSEQUENCE = "so its pods can stay Pending on full nodes"
+_CONSEQUENCE = "so a pod can stay Pending if its node is full"
 
 
 def check_workload(workload: WorkloadView, options: RuleOptions) -> Iterator[Problem]:

@@ -104,10 +104,10 @@ def describe_obstacles(obstacles: Iterable[GuaranteedObstacle]) -> str:
 def describe_best_effort_risk(pod: Pod) -> str:
     """Say in a sentence what it means for this pod to be BestEffort."""
     if is_node_critical_pod(pod):
-        return "Its priority protects its pods, but the scheduler reserves nothing for them."
+        return "Its priority protects it, but the scheduler reserves nothing for it."
     if is_critical_pod(pod):
-        return "Its pods are never evicted, but are among the first to be OOM-killed."
-    return "Its pods are among the first to be evicted."
+        return "It is never evicted, but is among the first to be OOM-killed."
+    return "It is among the first to be evicted."
 
 
 def describe_defaults(steps: Sequence[AdmissionStep]) -> str:

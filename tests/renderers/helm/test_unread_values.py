@@ -404,7 +404,7 @@ def test_sections_that_belong_beside_the_key_are_not_named_by_their_parent(repos
 SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
 SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
 LAST_RESORT = "Remove it only if you do not need it."
-READ_IT = f"Use the value in the template of the container that needs it. {LAST_RESORT}"
+READ_IT = f"To apply it, edit a template so that the container gets this value. {LAST_RESORT}"
 
 
 @pytest.mark.parametrize(
@@ -444,7 +444,8 @@ READ_IT = f"Use the value in the template of the container that needs it. {LAST_
                 values="{server: {}, metrics: {}}",
             )
             | {"web/values-prod.yaml": SET.replace("server", "metrics") + MISPLACED},
-            f"Use the value in web/templates/pod.yaml. {LAST_RESORT}",
+            f"To apply it, edit the template web/templates/pod.yaml so that the container gets "
+            f"this value. {LAST_RESORT}",
         ),
         (
             wrapper(nest("db:", SET + MISPLACED)),

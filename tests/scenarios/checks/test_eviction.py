@@ -131,11 +131,11 @@ def test_burst_ratio_can_be_fractional(check_rule):
 
 def test_reports_important_pod_without_priority(check_rule):
     ((_, message),) = check_rule("QOS304", shop_workload("db", "StatefulSet"))
-    assert message.startswith("StatefulSet shop/db has no PriorityClass (priority 0, the default)")
+    assert message.startswith("StatefulSet shop/db has no PriorityClass and runs at the default")
     ((_, message),) = check_rule(
         "QOS304", shop_workload("db", "StatefulSet", priorityClassName="low")
     )
-    assert "has PriorityClass low (priority -10, below the default 0)" in message
+    assert "has PriorityClass low and runs at priority -10, below the default of 0" in message
 
 
 @pytest.mark.parametrize(

@@ -140,7 +140,7 @@ CASES = [
     Case(
         "QOS106",
         app("{requests: {cpu: 0}, limits: {cpu: 1, memory: 1Gi}}"),
-        "Remove the zeros",
+        "Remove the requests and limits that are 0",
         ("cpu: 0", ""),
         GUARANTEED,
     ),
@@ -281,7 +281,7 @@ CASES = [
     Case(
         "QOS214",
         app("{}") + limit_range("default: {memory: 2Gi}, max: {memory: 1Gi}"),
-        "a value that the message allows",
+        "Correct the field that the error names",
         ("2Gi", "1Gi"),
         "Burstable app 0/0 1Gi/1Gi",
     ),
@@ -359,7 +359,7 @@ CASES = [
             "volumeMounts: [{name: cache, mountPath: /cache}],",
             spec="volumes: [{name: cache, emptyDir: {medium: Memory}}]",
         ),
-        "Give the writing containers a memory limit .*, and set `sizeLimit` well below it",
+        "that writes to the volume a memory limit .*, and set the volume's `sizeLimit` well below",
         ("requests(.*)Memory", r"limits\\1Memory, sizeLimit: 64Mi"),
         "Burstable app 0/0 1Gi/1Gi",
     ),

@@ -126,8 +126,9 @@ def test_reports_mutating_policy_at_its_definition(repository):
     (finding,) = [finding for finding in repository.check().findings if finding.rule == "QOS152"]
     assert (finding.location.file, finding.location.span.start.line) == ("p.yaml", 8)
     assert finding.message == (
-        "ClusterPolicy add may change Pod default/app (BestEffort or Burstable or Guaranteed, "
-        "admission unknown): its rule 'r' mutates pod resources, containers or priority."
+        "ClusterPolicy add may change Pod default/app, but qoslint cannot predict the result: "
+        "its rule 'r' mutates pod resources, containers or priority. The pod is BestEffort, "
+        "Burstable or Guaranteed, and it is not known whether it is admitted."
     )
 
 

@@ -55,7 +55,7 @@ def test_node_agent_is_one_finding_for_all_environments(repository):
 def test_advice_gives_a_node_agent_its_priority(repository, namespace):
     manifest = agent(namespace=namespace)
     (finding,) = list_findings(repository, {"app.yaml": manifest}, "QOS305")
-    assert "a PriorityClass of their own" in finding.help
+    assert "Create a PriorityClass" in finding.help
     own = build_object("PriorityClass", "agents", None, "scheduling.k8s.io/v1", value=1000)
     repository.write(
         {"app.yaml": manifest + "      priorityClassName: agents\n", "class.yaml": json.dumps(own)}

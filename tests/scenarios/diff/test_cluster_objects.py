@@ -236,8 +236,10 @@ def test_diff_and_finding_identify_init_container(history):
     line = "    init container 'setup' requests.memory: 256Mi → 128Mi\n"
     assert history.diff("HEAD~1").count(line) == 2
     result = history.run("check", "--since", "HEAD~1", "--select", "QOS003", "--format", "concise")
-    clause = "(init container 'setup' requests.memory 256Mi → 128Mi)"
-    assert f"Deployment shop/api {clause} and 1 more" in result.stdout
+    assert (
+        "As a result, the memory request of init container 'setup' of Deployment shop/api changes "
+        "from 256Mi to 128Mi. The edit also affects Deployment shop/web."
+    ) in result.stdout
 
 
 def test_one_workload_in_two_clusters_has_no_blast_radius(history):

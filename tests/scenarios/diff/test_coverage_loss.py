@@ -35,7 +35,7 @@ def list_losses(history):
 def test_new_policy_is_one_warning_for_the_unchanged_pods(history, list_losses):
     history.commit(WEB).commit({"platform/policy.yaml": admission_policy("pods")})
     (message,) = list_losses()
-    assert message.endswith("is now unknown: mutation by MutatingAdmissionPolicy p.")
+    assert message.endswith("check Pod default/a: mutation by MutatingAdmissionPolicy p.")
     assert list_losses("web") == [message]
     history.commit({"web/c.yaml": pod("c")})
     assert list_losses() == []

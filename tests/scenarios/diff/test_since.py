@@ -109,8 +109,8 @@ def test_demotion_that_violates_expectation_is_an_error(history):
     (finding,) = json.loads(result.stdout)["findings"]
     assert finding["severity"] == "error"
     assert finding["message"] == (
-        "Pod shop/api changes from Guaranteed to Burstable, violating its expected QoS class: "
-        "container 'app' limits.cpu 1 was removed (api.yaml:13 in HEAD~1)."
+        "Pod shop/api changes from Guaranteed to Burstable, violating its expected QoS class. "
+        "This is because container 'app' lost its CPU limit of 1 (api.yaml:13 in HEAD~1)."
     )
 
 

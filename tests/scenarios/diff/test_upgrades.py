@@ -79,7 +79,7 @@ def test_summary_has_memory_limits_first_and_the_total_last(history, upgrade):
         release_workload("proxy", {"proxy": small}, replicas=3),
     )
     expected = [
-        "lower memory limit 1Gi → 512Mi for container 'db' of Deployment shop/a-primary",
+        "memory limit lowered from 1Gi to 512Mi for container 'db' of Deployment shop/a-primary",
         "added StatefulSet shop/a-cache (2 replicas, Burstable): container 'cache' with requests "
         "cpu=1 memory=9Gi",
         "added DaemonSet shop/a-agent (Burstable): container 'agent' with requests memory=10Mi",
@@ -94,7 +94,7 @@ def test_summary_has_memory_limits_first_and_the_total_last(history, upgrade):
     [finding] = upgrade(before, after, "--select=QOS00")
 
     assert (finding["rule"], finding["at"]["line"]) == ("QOS005", 3)
-    assert "Lower memory limit 1Gi → 512Mi" in finding["message"]
+    assert "Memory limit lowered from 1Gi to 512Mi" in finding["message"]
     assert history.changes("HEAD~1")["upgrades"][0]["summary"] == expected
     for output in (history.run("check", "--since=HEAD~1").stdout, history.diff("HEAD~1")):
         assert [line.split("- ", 1)[1] for line in output.split("\n") if "  - " in line] == expected
@@ -334,6 +334,6 @@ def test_equal_containers_share_an_entry(upgrade):
         "2.0.0", release_workload("server", {"a": lower, "b": lower, "c": SIZED, "d": SIZED})
     )
     [message] = [item["message"] for item in upgrade(before, after) if item["rule"] == "QOS005"]
-    assert "1Gi → 512Mi for container 'a' and container 'b' of" in message
+    assert "from 1Gi to 512Mi for container 'a' and container 'b' of" in message
     assert "container 'a' and container 'b': limits.memory 1Gi → 512Mi" in message
     assert "container 'c' and container 'd', each with requests" in message

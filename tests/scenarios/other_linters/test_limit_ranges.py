@@ -182,7 +182,7 @@ def test_message_names_init_container_and_oom_score(run_check):
     (message,) = get_messages(report, "QOS102")
     assert "init container 'init'" in message
     assert "no memory limit" in message
-    assert "oom_score_adj 999 for 'init' on node n16" in message
+    assert "On node n16, this raises the oom_score_adj of 'init' to 999" in message
 
 
 def test_report_lists_qos_class_of_every_pod(run_check):

@@ -146,8 +146,8 @@ def test_possible_rejection_is_not_merged_with_a_milder_effect(qoslint, reposito
         }
     )
     output = qoslint("check").stdout
-    assert "Pod default/a is Burstable if" in output
-    assert "Pod default/b is rejected if" in output
+    assert "Pod default/a. If it is, the workload is Burstable" in output
+    assert "Pod default/b. If it is, the workload is rejected" in output
 
 
 @pytest.mark.parametrize("section", ["requests", "limits"])

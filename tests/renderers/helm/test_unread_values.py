@@ -545,7 +545,7 @@ def test_advice_names_the_template_by_its_path(repository, check):
     files = chart("deploy/api", values=SET + MISPLACED.replace("resources", "appResources"))
     files["deploy/api/Chart.yaml"] = chart()["web/Chart.yaml"]
     repository.write(files)
-    assert "in deploy/api/templates/pod.yaml." in check()["findings"][0]["help"]
+    assert "the template deploy/api/templates/pod.yaml so" in check()["findings"][0]["help"]
 
 
 def test_advice_names_no_template_in_an_archive(repository, check):

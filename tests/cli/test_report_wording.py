@@ -145,7 +145,7 @@ def test_possible_rejection_is_not_merged_with_a_milder_effect(qoslint, reposito
             "apps/b.yaml": pod("b", "{requests: {memory: 2Gi}}"),
         }
     )
-    output = qoslint("check").stdout
+    output = " ".join(qoslint("check").stdout.split())
     assert "Pod default/a. If it is, the workload is Burstable" in output
     assert "Pod default/b. If it is, the workload is rejected" in output
 

@@ -12,5 +12,5 @@ clusters:
     paths:
       - clusters/us
     complete: false
-  - name: standalone # checks what is outside all paths
+  - name: standalone # not a cluster: it checks all other paths
     complete: false

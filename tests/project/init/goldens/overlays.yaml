@@ -16,5 +16,5 @@ clusters:
     paths:
       - web/overlays/staging
     complete: false
-  - name: standalone # checks what is outside all paths
+  - name: standalone # not a cluster: it checks all other paths
     complete: false

@@ -2,7 +2,7 @@
 <testsuites name="qoslint" tests="7" failures="6" errors="1">
   <testsuite name="deploy/api.yaml" tests="3" failures="3" errors="0">
     <testcase name="QOS103" classname="deploy/api.yaml">
-      <failure message="The pod has no limits. Objects: shop/Deployment/api, shop/Deployment/web." type="warning">deploy/api.yaml:8:11: warning: QOS103 The pod has no limits. Objects: shop/Deployment/api, shop/Deployment/web.
+      <failure message="The pod has no limits. This affects shop/Deployment/api and shop/Deployment/web." type="warning">deploy/api.yaml:8:11: warning: QOS103 The pod has no limits. This affects shop/Deployment/api and shop/Deployment/web.
 Do what best-effort asks for.</failure>
     </testcase>
     <testcase name="QOS103" classname="deploy/api.yaml">
@@ -10,7 +10,7 @@ Do what best-effort asks for.</failure>
 Do what best-effort asks for.</failure>
     </testcase>
     <testcase name="QOS203" classname="deploy/api.yaml">
-      <failure message="Kubernetes refuses shop/Deployment/api: container &quot;api&quot; requests 2Gi of memory. In clusters prod, staging." type="error">deploy/api.yaml:11:15: error: QOS203 Kubernetes refuses shop/Deployment/api: container "api" requests 2Gi of memory. In clusters prod, staging.
+      <failure message="Kubernetes refuses shop/Deployment/api: container &quot;api&quot; requests 2Gi of memory. Found in clusters prod and staging." type="error">deploy/api.yaml:11:15: error: QOS203 Kubernetes refuses shop/Deployment/api: container "api" requests 2Gi of memory. Found in clusters prod and staging.
 Do what above-maximum asks for.</failure>
     </testcase>
   </testsuite>

@@ -18,7 +18,6 @@ Variants: TypeAlias = Mapping[str, str | None]
 
 _MIB = 2**20
 _MAX_NAMES = 10
-_UNNAMED = ("default", STANDALONE)
 
 
 def format_amount(field: str, text: str) -> str:
@@ -168,8 +167,6 @@ def describe_uncompared(at_head: Sequence[str], only_at_base: Sequence[str]) -> 
 
 def format_clusters(names: Iterable[str], is_variant: bool) -> str:
     """Return a phrase such as ` in cluster prod`, or "" if the repository names no cluster."""
-    named = [name.removeprefix(f"{STANDALONE}/") for name in names if name not in _UNNAMED]
-    if not named:
-        return ""
-    noun = "environment" if is_variant else "cluster"
-    return f" in {noun}s {join_with_and(named)}" if named[1:] else f" in {noun} {named[0]}"
+    variants = {name: infer_variant(name, is_standalone=is_variant) for name in names}
+    places = describe_places(variants, list_environments(variants), limit=len(variants))
+    return f" {places}" if places else ""

@@ -35,7 +35,7 @@ from qoslint.reports.check.gaps import (
 from qoslint.reports.check.summary import format_settings
 
 _Document = TypeVar("_Document")
-_MAX_CAVEAT_LINES = 2
+_MAX_CAVEAT_LINES = 3
 _CAVEAT_WIDTH = 78
 """Leaves room in 80 columns for the indent of a second line."""
 
@@ -72,7 +72,7 @@ class Output(NamedTuple):
     def print_caveats(self, notices: Sequence[Notice], coverage: Coverage | None = None) -> None:
         """Print the unchecked input to stderr, even with --quiet, and then the notices.
 
-        Without -v, what does not fit in two lines is only counted.
+        Without -v, what does not fit in three lines is only counted.
         """
         verbosity = self.style.verbosity
         groups = coverage.unchecked if coverage else ()

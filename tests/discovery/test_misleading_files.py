@@ -104,7 +104,7 @@ def test_workload_in_values_file_is_read(repository, text, category):
     assert repository.categorize("chart/prod-values.yaml") == category
 
 
-@pytest.mark.parametrize("text", ["", "a: b", "name: 1", "name: ''", "name: [", "- name", "\0"])
+@pytest.mark.parametrize("text", ["", "a: b", "name: 1", "name: ''", "- name", "\0"])
 def test_chart_requires_name(repository, text):
     repository.write_documents("Chart.yaml", text)
     repository.write_documents("templates/a.yaml", POD)

@@ -183,6 +183,8 @@ def test_edit_of_a_patch_keeps_the_order_of_init_containers(repository, resize, 
     }
     changed, _ = resize(files, {"shop/web": PEAK})
     assert list(changed) == ["prod/web.yaml" if is_edited else "prod/kustomization.yaml"]
+    if not is_edited:  # A merge patch would reorder an init container that the base adds later.
+        assert "op: test" in (repository.root / "prod/kustomization.yaml").read_text()
     [built] = Project(repository.build_run_spec()).state.discovery.documents
     containers = get_at_path(built.data, ("spec", "template", "spec", "initContainers"))
     assert [item["name"] for item in containers] == order

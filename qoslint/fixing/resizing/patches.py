@@ -10,8 +10,9 @@ A patch has only the amounts that change, so that later edits of the base still 
                   - name: app
                     resources: {requests: {memory: 352Mi}}
 
-Kustomize knows no merge keys for the lists of a custom resource. An item of such a list gets a
-JSON patch instead, whose `test` operations fail the build if the base no longer fits.
+Kustomize knows no merge keys for the lists of a custom resource. An item of such a list, or an init
+container, gets a JSON patch instead, whose `test` operations fail the build if the base no longer
+fits.
 """
 
 from __future__ import annotations
@@ -101,7 +102,9 @@ class PatchWriter:
         Raises:
             UnsafeEditError: The list of patches cannot be edited.
         """
-        files = SourceFiles(lambda file: _end_patch(texts.get(file) or self._files.read_text(file)))
+        files = SourceFiles(
+            lambda file: _add_final_newline(texts.get(file) or self._files.read_text(file))
+        )
         entries = {}
         by_object = group_by(values, lambda field: (field.file, field.document))
         for number, ((file, document), fields) in enumerate(by_object.items()):
@@ -142,12 +145,13 @@ class PatchWriter:
             return True
         container = dict(step.entries)["path"].rpartition("/resources/")[0]
         operations = self._files.get_value(SourceField(source.file, source.start, source.end, ()))
-        is_used = any(get_str(item, "path").startswith(container) for item in as_list(operations))
+        paths = (get_str(item, "path") for item in as_list(operations))
+        is_used = any(f"{path}/".startswith(f"{container}/") for path in paths)
         return not is_used and any(map(str.isdecimal, container.split("/")))
 
 
-def _end_patch(kustomization: str) -> str:
-    """End a patch on the last line. Appending to it would add a line break to its text."""
+def _add_final_newline(kustomization: str) -> str:
+    """Add a line break after a patch that ends the file, so that another patch can follow."""
     keys = list(as_mapping(try_load_yaml(kustomization)))
     is_open = keys and spell_field(keys[-1]) in PATCH_FIELDS and not kustomization.endswith("\n")
     newline = "\r\n" if "\r\n" in kustomization else "\n"
@@ -208,7 +212,9 @@ def format_patch(
         UnsafeEditError: A name has characters that cannot be printed.
     """
     has_index = any(isinstance(step, int) for path in values for step in path)
-    if has_index and not has_merge_keys(document.data):
+    # A merge patch moves its items to the front, but init containers run in order.
+    is_ordered = any("initContainers" in path for path in values)
+    if is_ordered or (has_index and not has_merge_keys(document.data)):
         return list(format_items(list(_iter_operations(document.data, values)), 0, 2))
     header: Json = {
         "apiVersion": get_str(document.data, "apiVersion"),

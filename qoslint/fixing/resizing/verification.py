@@ -91,7 +91,8 @@ class ResizeTrials:
         written = chain.from_iterable(item.values for item in (*self._accepted, *batch))
         patched = [field for field in written if isinstance(field, PatchField)]
         if reason := explain_other_change(patched, after):
-            return self._halve(batch, reason)
+            # A printed patch would do the same harm.
+            return self._halve(batch, reason, [field.document for field in patched])
         self._accepted += batch
         self._texts = texts
         return []

@@ -71,6 +71,8 @@ class EditSetJson(TypedDict):
 
     changes: list[EditJson]
     unchanged: list[EditJson]
+    defaults: list[EditJson]
+    """The operator's other defaults for those containers, which the edits may switch off."""
 
 
 def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
@@ -111,8 +113,14 @@ def serialize_edit_set(
         change = serialize_edit(edit, workload)
         change["after"] = None if edit.path in placeholders else _restore_spelling(edit, workload)
         changes.append(change)
-    unchanged = [serialize_edit(edit, workload) for edit in _iter_unchanged(edits, workload)]
-    return {"changes": changes, "unchanged": unchanged}
+    unchanged, defaults = [], []
+    for edit in _iter_unchanged(edits, workload):
+        if workload.is_declared((*workload.spec_path, *edit.path)):
+            if workload.object.document.source.rendered:
+                unchanged.append(serialize_edit(edit, workload))
+        elif workload.built and workload.is_settable(edit.path):
+            defaults.append(serialize_edit(edit, workload))
+    return {"changes": changes, "unchanged": unchanged, "defaults": defaults}
 
 
 def _restore_spelling(edit: TemplateEdit, workload: Workload) -> str | None:
@@ -126,13 +134,11 @@ def _restore_spelling(edit: TemplateEdit, workload: Workload) -> str | None:
 
 
 def _iter_unchanged(edits: Sequence[TemplateEdit], workload: Workload) -> Iterator[TemplateEdit]:
-    """Yield the other requests and limits of each edited block of a rendered workload.
+    """Yield the other requests and limits of each edited block.
 
-    Many charts use a preset only while their `resources` value is empty. Setting one field would
-    then drop the others, so the advice must repeat them.
+    Many charts and operators use their defaults only while `resources` is empty. Setting one field
+    would then drop the others, so the advice must repeat them.
     """
-    if workload.object.document.source.rendered is None:
-        return
     edited = [edit.path for edit in edits]
     blocks = dict.fromkeys(path[:-2] for path in edited if path[-3:-2] == ("resources",))
     for block in blocks:
@@ -140,8 +146,7 @@ def _iter_unchanged(edits: Sequence[TemplateEdit], workload: Workload) -> Iterat
             amounts = as_mapping(get_at_path(workload.pod_spec, (*block, section)))
             for resource, value in amounts.items():
                 path = (*block, section, resource)
-                is_declared = workload.is_declared((*workload.spec_path, *path))
-                if path not in edited and is_declared:
+                if path not in edited:
                     yield TemplateEdit(path, _format_value(value))
 
 

@@ -3,7 +3,9 @@
 import json
 
 import pytest
+from click.testing import CliRunner
 
+from qoslint.cli.main import cli
 from tests.scenarios.operators.builders import evaluate, get_sizes, make, make_config_map
 
 SMALL = "{requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 64Mi}}"
@@ -215,3 +217,17 @@ def test_an_option_without_a_model_is_unknown(repository, manifests, reason):
 def test_an_invalid_field_is_reported_at_its_line(repository, kind, spec):
     report = repository.write({"a.yaml": make(kind, spec)}).check()
     assert {item.location.span.start.line for item in report.findings} == {5}
+
+
+def test_advice_repeats_the_defaults_that_it_would_switch_off(repository):
+    repository.write({"a.yaml": make("RabbitmqCluster", "{replicas: 1}")})
+    text = CliRunner().invoke(cli, ["explain", "shop/a", str(repository.root)]).stdout
+    for line in ("requests.cpu: 2000m", "requests.memory: 2Gi", "limits.memory: 2Gi"):
+        assert f"spec.resources.{line}" in text
+
+
+def test_advice_quotes_a_whole_number_for_an_operator(repository):
+    resources = "{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: '2', memory: 1Gi}}"
+    repository.write({"a.yaml": make("RabbitmqCluster", f"{{resources: {resources}}}")})
+    text = CliRunner().invoke(cli, ["explain", "shop/a", str(repository.root)]).stdout
+    assert 'spec.resources.requests.cpu: "2"' in text

@@ -73,7 +73,7 @@ def follow_advice(files, text):
             if file:
                 document = documents[file]
             else:
-                set_field(document, key, value.replace("<value>", "700Mi"))
+                set_field(document, key, value.strip('"').replace("<value>", "700Mi"))
     return {name: json.dumps(document) for name, document in documents.items()}
 
 

@@ -49,7 +49,9 @@ def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[Bloc
         is_preset = edit["helmValue"] and not edit["helmValue"]["isSet"]
         if is_preset and (edit["container"], _get_file(edit)) in changed:
             presets.append(edit)
-    yield from format_edits(pod, [*edits, *presets])
+    yield from format_edits(pod, [*edits, *presets, *edit_set["defaults"]])
+    if edit_set["defaults"]:
+        yield "This may replace the operator's defaults, so it also repeats the other defaults."
     if presets:
         yield "This replaces the chart's preset, so it also repeats the preset's other values."
 
@@ -114,8 +116,12 @@ def _format_assignment(edit: EditJson, placeholder: str) -> str:
         key = edit["helmValue"]["name"]
     elif edit["container"] and not edit["objectField"]:
         key = f"resources.{key}"
-    separator = "=" if key.startswith("--") else ": "
-    return f"{key}{separator}{edit['after'] or placeholder}"
+    value = edit["after"] or placeholder
+    if key.startswith("--"):
+        return f"{key}={value}"
+    # Some operators declare a quantity as a string, and reject a number.
+    is_number = value.replace(".", "", 1).isdecimal()
+    return f'{key}: "{value}"' if is_number and edit["objectField"] else f"{key}: {value}"
 
 
 def _get_file(edit: EditJson) -> str | None:

@@ -141,7 +141,7 @@ def _summarize_resize(resize: ResizeJson, protection: ProtectionJson) -> str:
     unlimited, raised = [], []
     by_container = group_by(resize["changes"], lambda change: change["container"] or "the pod")
     for name, changes in by_container.items():
-        if adds_limit({"changes": changes, "unchanged": []}):
+        if adds_limit({"changes": changes, "unchanged": [], "defaults": []}):
             unlimited.append(name)
         else:
             raised.append(name)

@@ -21,10 +21,11 @@ from qoslint.cluster.manifests.objects import CONTAINER_LISTS, RESOURCE_LISTS, K
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.stray_settings import StraySetting, find_stray_settings, is_setting
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND, Workload
+from qoslint.core.errors import correct_typo
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, iter_children
 from qoslint.core.findings import LossKind, LostValues
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
-from qoslint.core.text import join_truncated
+from qoslint.core.text import join_truncated, join_with_or
 from qoslint.gitops.known_fields import iter_misspelled_fields
 from qoslint.renderers.parsing import select_settings
 from qoslint.source.document import parse_if_text
@@ -35,6 +36,7 @@ _PRIORITY = "priorityClassName"
 _AMOUNTS = ("cpu", "memory", "ephemeral-storage")
 _FIELDS = {name.lower(): name for name in (_RESOURCES, *RESOURCE_LISTS, *_AMOUNTS, _PRIORITY)}
 _MAPPING_FIELDS = (_RESOURCES, *RESOURCE_LISTS)
+_LIMIT_RANGE_FIELDS = ("default", "defaultRequest", "min", "max", "maxLimitRequestRatio")
 _MIN_SIMILARITY = 0.82
 _MAX_KEY_LENGTH = 30
 
@@ -76,6 +78,8 @@ def find_misplaced_fields(declared: DeclaredObject) -> Iterator[MisplacedField]:
     for stray in find_stray_settings(obj, declared.kind, declared.workloads):
         if stray.destinations:
             found.append(_describe_stray(stray))
+    if (obj.group, obj.kind) == ("", "LimitRange"):
+        found += _check_limit_range(as_mapping(obj.data.get("spec")))
     if (obj.group, obj.kind) in _VALUES_FIELDS:
         found += _check_release(obj)
     for path, advice in iter_misspelled_fields(obj.group, obj.kind, obj.data):
@@ -186,6 +190,23 @@ def _check_block(
             yield _describe_move((*path, key), name, None)
         elif pod_spec is not None:
             yield MisplacedField((*path, key), "Only `requests`, `limits` and `claims` go here.")
+
+
+def _check_limit_range(spec: Fields) -> Iterator[MisplacedField]:
+    """Find the keys that a LimitRange does not have (core/v1 LimitRangeSpec, LimitRangeItem)."""
+    for key, value in spec.items():
+        if value and key != "limits":
+            yield MisplacedField(("spec", key), "Move it into an item of the list `spec.limits`.")
+    for index, item in enumerate(as_list(spec.get("limits"))):
+        for key, value in as_mapping(item).items():
+            if not value or key == "type" or key in _LIMIT_RANGE_FIELDS:
+                continue
+            path = ("spec", "limits", index, key)
+            if name := correct_typo(key, _LIMIT_RANGE_FIELDS):
+                yield _describe_move(path, name, (*path[:-1], name))
+            else:
+                fields = join_with_or(f"`{name}`" for name in _LIMIT_RANGE_FIELDS)
+                yield MisplacedField(path, f"Put the values under {fields}.")
 
 
 def _check_release(obj: KubeObject) -> Iterator[MisplacedField]:

@@ -71,8 +71,8 @@ def find_lost_settings(
             continue
         line = files.find_kept_line(old.file, old.span.start.line)
         if line is None:
-            is_deleted = item.edit.after is None or old.file != new.file
-            if is_deleted and _has_lower_default(item):
+            is_replaced = item.edit.after is None or old.file != new.file
+            if is_replaced and _has_lower_default(item) and _is_deleted(item, old, base, head):
                 yield RestoredLimit(item.after, item.edit, new, old.file)
         # The same line gives another value if it has a variable or an expression.
         elif (old.file, line) != (new.file, new.span.start.line):
@@ -181,6 +181,15 @@ def _find_receiver(item: ChangedSetting, kept: Location, head: ProjectState) -> 
         if (source.file, source.span) == (kept.file, kept.span):
             return holders[ref]
     return ""
+
+
+def _is_deleted(
+    item: ChangedSetting, old: Location, base: ProjectState, head: ProjectState
+) -> bool:
+    """Return whether a value is gone from its file, and not only on a line that is edited."""
+    value = item.edit.before or ""
+    before, after = (state.read_text(old.file) or "" for state in (base, head))
+    return after.count(value) < before.count(value)
 
 
 def _has_lower_default(item: ChangedSetting) -> bool:

@@ -22,9 +22,8 @@ from qoslint.core.findings import (
     select_notices,
 )
 from qoslint.core.gaps import Gap, GapCause
-from qoslint.discovery.plan.repeated_keys import iter_repeated_values
 from qoslint.discovery.plan.skipped_values import list_own_defaults
-from qoslint.discovery.result import UnreadValue
+from qoslint.discovery.result import RepeatedSetting, UnreadValue
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.consequences import drop_consequences
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
@@ -200,12 +199,19 @@ def _build_check_input(
         values=state.selected.values,
         chart_defaults=[item for item in defaults if selector.paths.contains(item.source.path)],
         invalid=invalid,
-        repeated_values=iter_repeated_values(state.selected.plan.targets, state.read_text),
+        repeated_values=_iter_repeated_values(state),
         patches=state.patches,
         unread_values=unread_values,
         measured=measured,
         change=change,
     )
+
+
+def _iter_repeated_values(state: ProjectState) -> Iterator[RepeatedSetting]:
+    if targets := state.selected.plan.targets:
+        from qoslint.discovery.plan.repeated_keys import iter_repeated_values
+
+        yield from iter_repeated_values(targets, state.read_text)
 
 
 def _iter_unread_values(

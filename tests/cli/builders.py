@@ -123,7 +123,7 @@ PROW_JOB = "presubmits:\n  org/repo:\n  - spec: {containers: [{resources: {limit
 OVERLAY = {"app/kustomization.yaml": "resources: [web.yaml]", "app/web.yaml": WEB}
 SIZED_CHART = {**CHART, "charts/web/values.yaml": VALUES % "1Gi"}
 EXCLUDABLE = {
-    "is unclear": {
+    "for an unknown chart": {
         **SIZED_CHART,
         **{name.replace("web", "api", 1): text for name, text in SIZED_CHART.items()},
         "charts/values-prod.yaml": VALUES % "1Gi",
@@ -148,7 +148,7 @@ EXCLUDABLE = {
     "in no cluster": {"web.yaml": WEB, ".qoslint.yaml": "clusters: [{name: a, paths: [ok]}]"},
     "installs pods that are not in Git": {"a.yaml": SUBSCRIPTION},
     "LimitRange, quota": {**OVERLAY, "app/limits.yaml": LIMIT_RANGE},
-    "on its own": {**OVERLAY, **CHART, "charts/web/templates/pod.yaml": '{{ fail "a" }}'},
+    "failed to render": {**OVERLAY, **CHART, "charts/web/templates/pod.yaml": '{{ fail "a" }}'},
     "JSON patch": {"p.yaml": "- {op: add, path: /a, value: {limits: {cpu: 1}}}"},
     "no kind": {"a.yaml": WEB + "---\nresources: {limits: {cpu: 1}}"},
     "without `---`": {"a.yaml": WEB + POD % ("api", "1Gi")},
@@ -176,11 +176,11 @@ CONFIGURABLE = {
         "metadata: {name: shop, labels: {istio-injection: enabled}}",
         "web.yaml": flow_workload("limits: {cpu: 1, memory: 1Gi}"),
     },
-    "reaches no known pod": {
+    "knows to reach a pod": {
         "a.yaml": "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: a}\n"
         "spec: {resources: &size {limits: {cpu: 1}}, exporter: {resources: *size}}"
     },
-    "text of a field": {
+    "inside a string": {
         "a.yaml": "apiVersion: argoproj.io/v1alpha1\nkind: Workflow\nmetadata: {name: a}\n"
         'spec: {templates: [{name: t, resource: {manifest: "limits:\\n  cpu: 1"}}]}'
     },

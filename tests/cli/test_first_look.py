@@ -153,7 +153,7 @@ def test_remedies_for_a_render_failure_can_be_followed(qoslint, repository, comm
     [arguments] = re.findall(r"`qoslint (check .*?)`", qoslint(*command.split(), "-v").stderr)
     output = qoslint(*arguments.split()).stdout
     assert "gone.yaml does not exist" in output
-    assert "`--exclude` its kustomization file" in output
+    assert "skip its kustomization file with `--exclude`" in output
     excluded = qoslint("check", "--require-complete", "--exclude", "old/kustomization.yaml")
     assert excluded.returncode == 0
 

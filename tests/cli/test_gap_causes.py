@@ -94,7 +94,7 @@ CASES = {
         }
     ),
     GapCause.UNNAMED_KEY: Case({**VALUES_FROM, "apps/size.yaml": CONFIG_MAP}),
-    GapCause.STRAY_SETTING: Case(CONFIGURABLE["reaches no known pod"]),
+    GapCause.STRAY_SETTING: Case(CONFIGURABLE["knows to reach a pod"]),
     GapCause.RENDER_FAILED: Case({BUILD: "resources: [gone.yaml]"}),
     GapCause.INVALID_OUTPUT: Case({**CHART, TEMPLATE: WEB + "- ["}),
     GapCause.EMPTY_CLUSTER: Case({"a.yaml": DEPLOYER, CONFIG: "clusters: [{name: east}]"}),
@@ -139,8 +139,8 @@ CASES = {
     GapCause.PATCH: Case(COMPONENT, change={"c/patch.yaml": WEB}),
     GapCause.NO_TARGET: Case(EXCLUDABLE["no chart or kustomization uses"]),
     GapCause.CHART_TEMPLATE: Case(EXCLUDABLE["template of a chart"]),
-    GapCause.UNPAIRED: Case(EXCLUDABLE["is unclear"]),
-    GapCause.STANDALONE: Case(EXCLUDABLE["on its own"]),
+    GapCause.UNPAIRED: Case(EXCLUDABLE["for an unknown chart"]),
+    GapCause.STANDALONE: Case(EXCLUDABLE["failed to render"]),
     GapCause.WITHHELD: Case(
         {
             **release(),
@@ -152,7 +152,7 @@ CASES = {
     GapCause.ENCRYPTED_OUTPUT: Case({**OVERLAY, "app/web.yaml": EXCLUDABLE["SOPS"]["web.yaml"]}),
     GapCause.NO_RENDERER: Case(OVERLAY),
     GapCause.FETCH_FAILED: Case(REMOTE_BASE, "--fetch"),
-    GapCause.TEXT_SETTING: Case(CONFIGURABLE["text of a field"]),
+    GapCause.TEXT_SETTING: Case(CONFIGURABLE["inside a string"]),
     GapCause.DATA_SETTING: Case(CONFIGURABLE["unknown program"]),
     GapCause.EXTERNAL_PODS: Case(EXCLUDABLE["installs pods that are not in Git"]),
     GapCause.NO_MODEL: Case(CONFIGURABLE["custom resource with unknown pods"]),

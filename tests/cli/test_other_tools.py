@@ -435,7 +435,7 @@ def test_oci_chart_of_a_templated_helmfile_is_a_remote_source(pods, check):
     )
     _, output = check({**CHART, "helmfile.yaml.gotmpl": text}, "--allow-exec")
     assert len(pods({}, "--allow-exec")) == 1
-    assert "Objects: helmfile release default/a, helmfile release default/b." in output
+    assert "affects helmfile release default/a and helmfile release default/b." in output
     assert "`qoslint fetch --allow-exec`" in output
     config = {".qoslint.yaml": "remotes: {'oci://registry.example/charts': charts}"}
     assert len(pods(config, "--allow-exec")) == 3

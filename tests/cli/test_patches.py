@@ -280,7 +280,7 @@ def test_dropped_settings_explain_the_new_class(repository, gate):
     repository.write({"prod/kustomization.yaml": "resources: [../base]"}).commit()
     patch = rollout("[{name: app, image: other}]")
     _, output = gate({"prod/kustomization.yaml": OVERLAY % "path: a.yaml", "prod/a.yaml": patch})
-    assert re.findall(r"warning: (\w+)", output) == ["QOS713"], output
+    assert re.findall(r"(?:warning|error): (\w+)", output) == ["QOS713"], output
 
 
 def test_change_is_not_blamed_for_an_old_unmatched_patch(repository, gate):

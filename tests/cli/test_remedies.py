@@ -218,7 +218,7 @@ def test_printed_command(read_remedy, repository, qoslint):
     ("cause", "files", "explanation", "repair"),
     [
         (
-            "on its own",
+            "failed to render",
             {**OVERLAY, **CHART, "charts/web/templates/pod.yaml": '{{ fail "unfinished" }}'},
             "unfinished",
             {"charts/web/templates/pod.yaml": WEB},
@@ -288,7 +288,7 @@ def test_overlay_with_a_broken_base_is_excluded_by_the_name_in_the_error(reposit
     repository.write({"app.yaml": APPLICATION, "ok/a.yaml": WEB, **base, **overlay})
     output = qoslint("check").stdout
     [name] = re.findall(r"warning QOS901 (\S+)", output)
-    assert "`--exclude` its kustomization file" in output
+    assert "skip its kustomization file with `--exclude`" in output
     assert (
         f"QOS901 {name}" not in qoslint("check", "--exclude", f"{name}/kustomization.yaml").stdout
     )
@@ -460,10 +460,6 @@ EDITS = {
         {**GENERATED_VALUES, "app/kustomization.yaml": GENERATOR % "false"},
         GENERATED_VALUES,
     ),
-    "under a repeated key": (
-        {**PRESET_CHART, "charts/web/values-prod.yaml": PRESET_VALUES + "\ndb: {a: b}"},
-        {"charts/web/values-prod.yaml": PRESET_VALUES},
-    ),
     "git submodule update --init": (
         {
             **CHART,
@@ -476,7 +472,7 @@ EDITS = {
         {"size.yaml": VALUES % "1Gi"},
     ),
     "git-crypt unlock": ({"web.yaml": "\0GITCRYPT\0abc"}, {"web.yaml": WEB}),
-    "Describe Cache under `kinds`": (
+    "an operator creates for Cache": (
         {"a.yaml": WEB.replace("v1", "example.com/v1").replace("Pod", "Cache")},
         {".qoslint.yaml": "kinds: [{groups: [example.com], kinds: [Cache], pods: [spec: spec]}]"},
     ),
@@ -529,5 +525,5 @@ def test_failure_without_a_line_does_not_ask_to_edit_one(repository, qoslint):
     kustomization = "resources: [web.yaml]\nreplicas: [{name: gone, count: 1}]"
     repository.write({"web/kustomization.yaml": kustomization, "web/web.yaml": WEB})
     output = qoslint("check", "web").stdout
-    assert "the line is not known" in output
+    assert "The error names no line." in output
     assert "resources: [web.yaml]" not in output

@@ -37,5 +37,6 @@ def test_the_hook_blocks_harmful_slips(
     answers = [run_hook(repository.root, slip, [sys.executable, "-m", "qoslint"]) for slip in slips]
 
     results = zip(slips, answers, strict=True)
-    assert [(slip, answer) for slip, answer in results if is_miss(slip, answer)] == []
+    misses = [(slip.effect, answer, slip.text) for slip, answer in results if is_miss(slip, answer)]
+    assert not misses, misses
     assert len({slip.effect for slip in slips}.intersection(MUST_FAIL)) >= 2

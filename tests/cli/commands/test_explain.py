@@ -275,4 +275,4 @@ def test_unknown_workload_may_be_in_an_unchecked_target(qoslint, repository):
     repository.write({"db/kustomization.yaml": "resources: [https://example.com/db.yaml]"})
     result = qoslint("explain", "postgres")
     assert result.returncode == 2
-    assert "not checked: db (remote source)" in result.stderr
+    assert "not checked: db (remote source, not downloaded)" in result.stderr

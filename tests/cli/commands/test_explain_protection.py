@@ -208,7 +208,7 @@ CHART_WITH_PRESET = {
 def test_advice_for_a_chart_survives_the_loss_of_its_preset(qoslint, repository, heading, result):
     repository.write(CHART_WITH_PRESET)
     text = qoslint("explain", "db", "db").stdout
-    (keys,) = re.findall(rf"{heading}.*:\n  values.yaml\S*\n((?:    .*\n)+)", text)
+    (keys,) = re.findall(rf"{heading}.*:\n  db/values.yaml\S*\n((?:    .*\n)+)", text)
     resources = {"requests": {}, "limits": {}}
     for section, name, value in re.findall(r"primary\.resources\.(\w+)\.(\w+): (\S+)", keys):
         resources[section][name] = value

@@ -131,7 +131,7 @@ def test_ambiguous_limit_range_is_excluded_with_notice(repository, write_chart, 
     ]
     assert [notice.message for notice in notices] == [
         "LimitRange default/limits is defined 2 times, in limits/a.yaml and limits/b.yaml; "
-        "none is shared with other targets."
+        "each applies only where it is defined."
     ]
 
 

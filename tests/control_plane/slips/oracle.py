@@ -20,7 +20,13 @@ import subprocess
 from collections import Counter
 from typing import NamedTuple
 
-from tests.control_plane.slips.mistakes import MISTAKES, Site, apply_mistake, delete_block
+from tests.control_plane.slips.mistakes import (
+    MISTAKES,
+    Site,
+    apply_mistake,
+    delete_block,
+    set_to_null,
+)
 from tests.control_plane.slips.programs import Admission, Checkout, list_settings
 
 MUST_FAIL = ("breaks-render", "rejected", "unknown-field", "setting-lost")
@@ -128,6 +134,8 @@ class Oracle:
         if is_added and self._find_failure(*self._real.render(site.file, base)):
             return None  # The repository does not work without the block.
         effect = self._find_effect(site.file, text, marked)
+        if effect == "setting-lost" and mistake is set_to_null:
+            effect = "amount-changed"  # A null says that it removes what another file sets.
         return Slip(mistake.__name__, site, base, text, is_added, effect)
 
     def _find_failure(self, objects, failures):

@@ -93,7 +93,10 @@ def test_stated_cluster_keeps_the_context_that_it_shared(repository, layout, con
 @pytest.mark.parametrize(
     ("layout", "line"),
     [
-        ("context without a namespace", "# paths: # this would change Deployment default/job"),
+        (
+            "context without a namespace",
+            "# paths: # listing this would change Deployment default/job",
+        ),
         ("values of another tool", "# - path: web # these values give a pod that is rejected"),
         ("leftover overlay", "#   - web/overlays/prod"),
         ("examples", "#   - examples # it seems to be an example"),

@@ -60,7 +60,7 @@ def test_a_values_file_without_a_chart_gets_a_remedy_that_works(project, server)
     values = "app:\n  resources:\n    limits: {cpu: 1, memory: 1Gi}\n"
     project.write({"deploy/values.yaml": values, "pod.yaml": pod("a", GUARANTEED)})
     output = " ".join(project.run("check").stdout.split())
-    command = output.partition("run `qoslint ")[2].partition("`")[0]
+    command = output.partition("with `qoslint ")[2].partition("`")[0]
     command = command.replace("REPOSITORY_URL/CHART:VERSION", f"{server.url}/web:1.0.0")
     assert project.run(*command.split(), "--require-complete").returncode == 0
 

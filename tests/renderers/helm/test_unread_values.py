@@ -273,7 +273,9 @@ def test_raising_an_unread_limit_is_reported_as_a_change(repository, check, sour
     repository.write({"web/values.yaml": DEFAULTS + "a: b"})
     assert list_messages(check("--since=HEAD")) == []
     repository.write({name: text.replace("2Gi", "4Gi") for name, text in files.items()})
-    assert list_messages(check("--since=HEAD")) == [MESSAGE]
+    [message] = list_messages(check("--since=HEAD"))
+    assert message.startswith(MESSAGE)
+    assert message.endswith("has no memory limit.")
 
 
 @pytest.mark.parametrize("source", ["values file", "patched HelmRelease", "generated ConfigMap"])

@@ -133,6 +133,11 @@ def list_errors(findings):
 ACCIDENTS = {
     "misspelled field": ({"a.yaml": POD}, {"a.yaml": MISSPELLED}, "QOS710"),
     "misspelled field in a new file": ({"a.txt": ""}, {"a.yaml": MISSPELLED}, "QOS710"),
+    "misspelled field of a LimitRange": (
+        {"a.yaml": POD, "b.yaml": builders.limit_range("1Gi")},
+        {"b.yaml": builders.limit_range("1Gi").replace('"max"', '"maximum"')},
+        "QOS710",
+    ),
     "edit of a misplaced amount": (
         {"a.yaml": MISSPELLED},
         {"a.yaml": MISSPELLED.replace("256Mi", "1Gi")},

@@ -215,7 +215,7 @@ HELPER = '{{ define "tag" }}{{ required "Pass a version" .Values.image.tag }}{{ 
 def test_deploy_time_value_gets_a_placeholder(repository, files):
     report = repository.write(files).check()
     assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
-    assert "unset values: image.tag." in join_notices(report)
+    assert "made them up: image.tag." in join_notices(report)
 
 
 REQUIRED = 'required "Pass a version"'
@@ -247,7 +247,7 @@ def test_placeholder_does_not_depend_on_the_spelling(repository, image):
     files = chart(image=image, values="image: {name: web}")
     report = repository.write({**files, "deploy/web/templates/_tag.tpl": helpers}).check()
     assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
-    assert "unset values: image.tag." in join_notices(report)
+    assert "made them up: image.tag." in join_notices(report)
 
 
 def test_value_that_the_notes_require_of_each_item_gets_a_placeholder(repository):
@@ -255,18 +255,18 @@ def test_value_that_the_notes_require_of_each_item_gets_a_placeholder(repository
     notes = '{{ range .Values.apps }}{{ required "no host" .host }}{{ end }}'
     report = repository.write({**files, "deploy/web/templates/NOTES.txt": notes}).check()
     assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
-    assert r"unset values: apps.b\.example.host." in join_notices(report)
+    assert r"made them up: apps.b\.example.host." in join_notices(report)
 
 
 def test_file_that_no_template_evaluates_adds_no_placeholder(repository):
     files = chart(image=TAGGED) | {"deploy/web/old/templates/pod.txt": "{{ .Values.image.name }}"}
-    assert "unset values: image.tag." in join_notices(repository.write(files).check())
+    assert "made them up: image.tag." in join_notices(repository.write(files).check())
 
 
 def test_placeholder_enables_no_optional_block(repository):
     image = "{{ .Values.db.url }}{{ with .Values.db.tls }}{{ fail .cert }}{{ end }}"
     report = repository.write(chart(image=image)).check()
-    assert "unset values: db.url." in join_notices(report)
+    assert "made them up: db.url." in join_notices(report)
 
 
 def chart_with_metadata(metadata):
@@ -285,12 +285,12 @@ def chart_with_metadata(metadata):
 def test_blank_in_a_name_or_label_gets_a_placeholder(repository, metadata):
     report = repository.write(chart_with_metadata(metadata)).check()
     assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
-    assert "unset values: env." in join_notices(report)
+    assert "made them up: env." in join_notices(report)
 
 
 def test_harmless_blank_gets_no_placeholder(repository):
     files = chart_with_metadata("{name: web, annotations: {env: 'k8s-{{ .Values.env }}'}}")
-    assert "unset values" not in join_notices(repository.write(files).check())
+    assert "made them up" not in join_notices(repository.write(files).check())
 
 
 def test_invalid_literal_name_is_rejected_despite_a_blank(repository):
@@ -399,7 +399,7 @@ def chart_with_secret(*expressions, values="db: {url: null, readUrl: null}"):
 def test_only_the_value_that_fails_gets_a_placeholder(repository, expressions):
     report = repository.write(chart_with_secret(*expressions)).check()
     assert (report.findings, report.coverage.pods) == ((), {"Guaranteed": 1})
-    assert "unset values: db.url." in join_notices(report)
+    assert "made them up: db.url." in join_notices(report)
 
 
 def test_fallback_without_a_parent_gets_a_placeholder(repository):

@@ -25,6 +25,7 @@ from tests.control_plane.slips.mistakes import (
     Site,
     apply_mistake,
     delete_block,
+    delete_line,
     set_to_null,
 )
 from tests.control_plane.slips.programs import Admission, Checkout, list_settings
@@ -133,9 +134,7 @@ class Oracle:
             return None
         if is_added and self._find_failure(*self._real.render(site.file, base)):
             return None  # The repository does not work without the block.
-        effect = self._find_effect(site.file, text, marked)
-        if effect == "setting-lost" and mistake is set_to_null:
-            effect = "amount-changed"  # A null says that it removes what another file sets.
+        effect = self._find_effect(site.file, text, marked, mistake)
         return Slip(mistake.__name__, site, base, text, is_added, effect)
 
     def _find_failure(self, objects, failures):
@@ -146,12 +145,14 @@ class Oracle:
                 return effect
         return None
 
-    def _find_effect(self, file, text, marked):
+    def _find_effect(self, file, text, marked, mistake):
         objects, failures = self._real.render(file, text)
         if failure := self._find_failure(objects, failures):
             return failure
+        # A null, or a key that is left empty, says that it removes what another file sets.
+        is_removal = mistake in (set_to_null, delete_line)
         for _, mark in self._reached - self._list_marks(file, marked):
-            if self._sites[mark].file != file or mark in marked:
+            if mark in marked or (self._sites[mark].file != file and not is_removal):
                 return "setting-lost"
         is_same = list_settings(objects) == list_settings(self._objects)
         return "no-effect" if is_same else "amount-changed"

@@ -542,7 +542,7 @@ class TestDiff:
     def test_shared_change_is_printed_once(self, history, format_name):
         history.commit(SIZED_CHART | self.ENVIRONMENTS).commit({"web/values.yaml": "size: 512Mi\n"})
         output = history.diff("HEAD~1", "--format", format_name)
-        assert output.count("Pod shop/api in clusters dev, prod and staging") == 1
+        assert output.count("Pod shop/api in environments dev, prod and staging") == 1
         assert output.count("Guaranteed → Burstable") == 1
         assert output.count("1Gi → 512Mi") == 1
 
@@ -553,8 +553,8 @@ class TestDiff:
         )
         output = " ".join(history.diff("HEAD~1").split())
         assert output.count("Guaranteed → Burstable") == 1
-        assert "1Gi → 512Mi (in clusters dev and staging)" in output
-        assert "1Gi → 768Mi (in cluster prod)" in output
+        assert "1Gi → 512Mi (in environments dev and staging)" in output
+        assert "1Gi → 768Mi (in environment prod)" in output
 
     @pytest.mark.parametrize(
         "edit",

@@ -215,7 +215,7 @@ class GapCause(StrEnum):
     NO_TARGET = (
         "pod settings that no chart or kustomization uses",
         "file",
-        "If a program makes pods from it, pipe them to `qoslint check -`" + OR_EXCLUDE,
+        "If a script of yours deploys this, pipe the manifests to `qoslint check -`" + OR_EXCLUDE,
     )
     CHART_TEMPLATE = (
         "template of a chart that is not rendered",
@@ -294,6 +294,7 @@ _DESCRIPTIONS: Mapping[str, str] = {
     GapCause.ASSUMED_EMPTY: "missing file of a ConfigMap or Secret generator, treated as empty",
     GapCause.RAW_INPUT: "used by a chart or kustomization that did not render",
     GapCause.NO_TARGET: "requests, limits or priorities that no chart or kustomization uses",
+    GapCause.RUN_TEMPLATE: "a workflow or task template that gets its resources when it runs",
     GapCause.UNPAIRED: "Helm values for an unknown chart",
     GapCause.UNKNOWN_ADMISSION: "unknown whether the API server accepts the pod",
     GapCause.STRAY_SETTING: "not a field that qoslint knows to reach a pod",

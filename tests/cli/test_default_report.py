@@ -225,13 +225,13 @@ def test_table_counts_rejected_and_unknown_pods(qoslint, environments):
     ("config", "advice"),
     [
         ({}, ["run `qoslint init --write` and edit .qoslint.yaml."]),
-        ({".qoslint.yaml": "{}"}, ["run `qoslint init`, which prints the entries to copy."]),
+        ({".qoslint.yaml": "{}"}, ["copy the entries that `qoslint init` prints."]),
         ({".qoslint.yaml": "clusters: [{name: all, paths: [envs]}]"}, []),
     ],
 )
 def test_only_a_guess_gets_advice(qoslint, environments, config, advice):
     environments.write(config)
-    assert re.findall("To correct a guess, (.*)", qoslint("check").stdout) == advice
+    assert re.findall("To group them differently, (.*)", qoslint("check").stdout) == advice
 
 
 def test_single_row_is_one_line(qoslint, environments):
@@ -263,7 +263,7 @@ def test_variants_that_no_cluster_deploys_share_a_row(qoslint, repository):
     files = {f"{path}/a.yaml": pod("a") for path in ("ok", "envs/dev", "tools")}
     repository.write(files | {"app.yaml": PINNED_APPLICATION.replace("in-cluster", "dev")})
     rows = re.findall(r"(?m)^(\S.*?) +0 +0 +(\d)$", qoslint("check").stdout)
-    assert rows == [("dev", "1"), ("(no cluster)", "2")]
+    assert rows == [("dev", "1"), ("(cluster unknown)", "2")]
 
 
 def test_entries_name_their_environment(qoslint, repository):

@@ -15,7 +15,8 @@ from qoslint.reports.check.grouping import ReportItem
 
 _USAGE_FILE = "top.txt"
 SAMPLE_CAVEAT = (
-    "That measures only one moment. To use the history in Prometheus, see `qoslint snapshot -h`."
+    "`kubectl top` measures only one moment. To use the history in Prometheus, "
+    "see `qoslint snapshot -h`."
 )
 
 

@@ -101,11 +101,11 @@ def format_checked(report: Report) -> Iterator[Cell | Table]:
         else:
             yield join(f"{total}: {counts}. ", styled("Run `qoslint pods` for the list.", "faint"))
     if guessed:
-        yield "The guesses are based on the names of files and directories."
+        yield '"Guessed" means that qoslint grouped the pods by file and directory names.'
         if report.has_config:
-            yield "To correct a guess, run `qoslint init`, which prints the entries to copy."
+            yield "To group them differently, copy the entries that `qoslint init` prints."
         else:
-            yield "To correct a guess, run `qoslint init --write` and edit .qoslint.yaml."
+            yield "To group them differently, run `qoslint init --write` and edit .qoslint.yaml."
 
 
 def _merge_standalone(rows: Sequence[ClusterSummary]) -> list[ClusterSummary]:

@@ -149,7 +149,7 @@ def label_places(variants: Variants) -> tuple[str, dict[str, str]]:
         elif variant:
             labels[name] = f"environment {variant}" if has_clusters else variant
         else:
-            labels[name] = "(no cluster)" if has_clusters else "(no environment)"
+            labels[name] = "(cluster unknown)" if has_clusters else "(no environment)"
     return "CLUSTER" if has_clusters else "ENVIRONMENT", labels
 
 

@@ -65,12 +65,12 @@ def _explain_group(protection: ProtectionJson) -> str:
     if protection["minimums"]:
         return f"Its autoscaler may lower its {request}, and {_EVICTED_FIRST}."
     if not protection["hasRequest"]:
-        return f"The pod has no {request}, so it is among the first pods evicted."
+        return f"The pod has no {request}, so it is evicted before pods that stay within theirs."
     if protection["measured"]:
         return f"The pod was measured over its {request}, and {_EVICTED_FIRST}."
     if not causes:
         return f"The pod can exceed its {request}, and {_EVICTED_FIRST}."
-    return f"The {causes}. Once the pod exceeds its request, it is among the first pods evicted."
+    return f"The {causes}. Once the pod exceeds its request, it is evicted before pods that do not."
 
 
 def _describe_causes(causes: Sequence[ExposureCauseJson]) -> str:

@@ -154,7 +154,7 @@ EXCLUDABLE = {
     "without `---`": {"a.yaml": WEB + POD % ("api", "1Gi")},
     "Talos": {"talos/a.yaml": "cluster:\n  apiServer:\n    resources: {requests: {cpu: 1}}"},
     "Terraform": {"a.tf": TERRAFORM, "infra/b.tf": TERRAFORM, "infra/c.tf": TERRAFORM},
-    "set per run": {"a.yaml": TASK},
+    "when it runs": {"a.yaml": TASK},
 }
 CONFIGURABLE = {
     "revision": {
@@ -170,7 +170,7 @@ CONFIGURABLE = {
         "a/kustomization.yaml": "resources: [a.yaml]",
         "a/a.yaml": SUBSCRIPTION,
     },
-    "set per run": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": TASK},
+    "when it runs": {"a/kustomization.yaml": "resources: [a.yaml]", "a/a.yaml": TASK},
     "QoS class unknown": {
         "ns.yaml": "apiVersion: v1\nkind: Namespace\n"
         "metadata: {name: shop, labels: {istio-injection: enabled}}",

@@ -122,7 +122,7 @@ CASES = {
     GapCause.UNKNOWN_ADMISSION: Case(
         {"a.yaml": ABOVE_LIMIT.replace("3Gi", "1Gi") + "  priorityClassName: a"}
     ),
-    GapCause.RUN_TEMPLATE: Case(EXCLUDABLE["set per run"]),
+    GapCause.RUN_TEMPLATE: Case(EXCLUDABLE["when it runs"]),
     GapCause.OTHER_TOOL: Case(EXCLUDABLE["Terraform"]),
     GapCause.ASSUMED_EMPTY: Case({**OVERLAY, BUILD: GENERATOR % "files: [a.txt]"}),
     GapCause.TEMPLATE: Case(EXCLUDABLE["a template"]),

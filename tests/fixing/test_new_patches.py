@@ -130,13 +130,13 @@ def test_json_patch_gets_no_operation_that_would_replace_later_limits(repository
 
 
 @pytest.mark.slow
-def test_patch_with_a_side_effect_is_only_printed(resize):
+def test_patch_with_a_side_effect_is_neither_written_nor_printed(resize):
     variables = [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}]
     files = overlays(None) | build_base(build_memory_container("app", "100Mi", env=variables))
     changed, output = resize(files, {"prod/web": PEAK})
     assert not changed
     assert "a patch would also change `spec.template.spec.containers[0].env" in output
-    assert "memory: 464Mi" in read_snippet(output, PROD)
+    assert "464Mi" not in output
 
 
 @pytest.mark.slow

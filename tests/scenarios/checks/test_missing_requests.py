@@ -161,7 +161,7 @@ def test_releases_of_one_name_keep_their_files(run_text):
     text = run_text("check", files)
     for cluster in ("prod", "staging"):
         assert re.search(
-            rf"charts/{cluster}/values.yaml:1:1 \w+ \S+ \(cluster {cluster}\): set", text
+            rf"charts/{cluster}/values.yaml:1:1 \w+ \S+ \(in cluster {cluster}\): set", text
         )
 
 

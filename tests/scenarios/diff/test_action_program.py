@@ -112,7 +112,7 @@ def test_summary_gives_the_result_the_findings_and_then_each_pod(create_job):
     findings, _, changes = summary.partition("#### 4 changed pods")
     assert "Pod shop/web changes from Guaranteed to Burstable" in findings
     assert "/rules/QOS001-qos-class-changed.md)" in findings
-    assert "LimitRange shop/defaults changed" in findings
+    assert "In LimitRange shop/defaults, default.memory changed" in findings
     assert changes.strip().splitlines()[2] == (
         "| Pod shop/web | Guaranteed<br>app: requests.cpu 1 "
         "| **Burstable**<br>app: requests.cpu 500m |"

@@ -203,8 +203,9 @@ def test_stray_line_of_a_dependency_is_not_to_be_edited(repository):
 def test_the_offered_quota_permits_a_system_class(repository):
     pod = template(f"resources: {SIZED}").replace("{name: web}", "{name: web, namespace: shop}")
     repository.write({"pod.yaml": f"{pod}  priorityClassName: system-cluster-critical\n"})
-    spec = find_problem(repository)[2].split("`")[1]
+    [finding] = [item for item in repository.check().findings if "GKE" in item.message]
     quota = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: a, namespace: shop}\n"
-    repository.write({"quota.yaml": quota + spec})
+    repository.write({"quota.yaml": quota + finding.help.split("`")[1]})
+    assert not [item for item in repository.check().findings if "GKE" in item.message]
     assert_repaired(repository)
     assert [pod.priority for pod in repository.check().pods] == [2_000_000_000]

@@ -17,6 +17,9 @@ from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.edits import CostJson, EditJson, EditSetJson
 
 _CHOSEN_BY_USER = "<value>"
+PLACEHOLDER_ADVICE = (
+    f"For {_CHOSEN_BY_USER}, measure the real peak with `qoslint snapshot`, and add headroom."
+)
 _MAX_LINE = 80
 
 

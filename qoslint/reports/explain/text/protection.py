@@ -20,6 +20,7 @@ from qoslint.reports.explain.protection import (
     ResizeJson,
 )
 from qoslint.reports.explain.text.edits import (
+    PLACEHOLDER_ADVICE,
     adds_limit,
     describe_cost,
     format_edit_set,
@@ -159,9 +160,7 @@ def _suggest_measuring(resize: ResizeJson, protection: ProtectionJson) -> str:
     """Say where a new limit comes from, and that the whole of an old limit may not be needed."""
     sentences = []
     if has_placeholder(resize):
-        sentences.append(
-            "For <value>, measure the real peak with `qoslint snapshot`, and add headroom."
-        )
+        sentences.append(PLACEHOLDER_ADVICE)
     elif adds_limit(resize):
         sentences.append("The new limit is the peak in its history, plus headroom.")
     has_copied_limit = any(change["after"] for change in resize["changes"])

@@ -94,7 +94,7 @@ class Output(NamedTuple):
 def _count_caveats(groups: Sequence[GapGroup], notices: Sequence[Notice]) -> Iterator[str]:
     if groups:
         first, *others = (gap for group in groups for gap in group.gaps)
-        named = f"not checked: {sanitize_text(first.subject)} ({groups[0].wording}). Add -v."
+        named = f"not checked: {sanitize_text(first.subject)} ({groups[0].description}). Add -v."
         if others or len(f"qoslint: {named}") > _CAVEAT_WIDTH:
             yield f"not checked: {count_gaps(groups)}. Add -v for details."
         else:

@@ -17,7 +17,7 @@ from qoslint.core.serialization import register_types
 ADD_TO_CONTEXT = "a file that you pass with --context"
 OR_EXCLUDE = ". To skip this instead, pass `{exclude}`."
 _IGNORE_FIELDS = "add `ignoreFields: {fields}` to .qoslint.yaml."
-_SKIP_KINDS = "add `kinds: {kinds}` to .qoslint.yaml."
+_SKIP_KINDS = "declare that the kind has no pods: add `kinds: {kinds}` to .qoslint.yaml."
 _CHECK_LIVE_PODS = (
     "To check the running pods instead, run `kubectl get pods -A -o yaml | qoslint check -`. "
     f"To skip this field after that, {_IGNORE_FIELDS}"
@@ -284,7 +284,7 @@ class GapCause(StrEnum):
     )
 
 
-_DESCRIPTIONS: Mapping[str, str] = {
+_DESCRIPTIONS: Mapping[GapCause, str] = {
     GapCause.REMOTE: "remote source, not downloaded",
     GapCause.STANDALONE: "failed to render, but may work in your deployment",
     GapCause.UNSUPPORTED: "a file, value or feature is not available to qoslint",
@@ -293,11 +293,11 @@ _DESCRIPTIONS: Mapping[str, str] = {
     GapCause.OTHER_REVISION: "deployed from another Git revision",
     GapCause.ASSUMED_EMPTY: "missing file of a ConfigMap or Secret generator, treated as empty",
     GapCause.RAW_INPUT: "used by a chart or kustomization that did not render",
-    GapCause.NO_TARGET: "requests, limits or priorities that no chart or kustomization uses",
+    GapCause.NO_TARGET: "has requests, limits or priorities, but is part of no chart or overlay",
     GapCause.RUN_TEMPLATE: "a workflow or task template that gets its resources when it runs",
     GapCause.UNPAIRED: "Helm values for an unknown chart",
     GapCause.UNKNOWN_ADMISSION: "unknown whether the API server accepts the pod",
-    GapCause.STRAY_SETTING: "not a field that qoslint knows to reach a pod",
+    GapCause.STRAY_SETTING: "qoslint does not know which pod uses the field",
     GapCause.TEXT_SETTING: "requests or limits inside a string",
     GapCause.DATA_SETTING: "requests or limits that an unknown program reads",
 }
@@ -382,7 +382,9 @@ class GapGroup:
     @property
     def description(self) -> str:
         """The wording for people."""
-        return _DESCRIPTIONS.get(self.wording, self.wording)
+        if self.gaps[0].wording:
+            return self.wording
+        return _DESCRIPTIONS.get(self.cause, self.wording)
 
     @property
     def kind(self) -> str:

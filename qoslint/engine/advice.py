@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import is_hook, is_stateful
-from qoslint.cluster.assembly.assignment import rank_environment
+from qoslint.cluster.assembly.names import rank_environment
 from qoslint.config.rule_pages import RulePage
 from qoslint.core.findings import Location, Severity
 from qoslint.source.path_roles import is_vendored

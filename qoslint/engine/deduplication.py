@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import TypeAlias
 
-from qoslint.cluster.assembly.assignment import rank_environment
+from qoslint.cluster.assembly.names import rank_environment
 from qoslint.core.findings import (
     OBJECT,
     Edit,
@@ -117,6 +117,7 @@ def _build_finding(
 ) -> Finding:
     first = pick_primary(items)
     affected_objects = [item.affected for item in items]
+    labels = (affected.label for affected in affected_objects if not affected.is_cluster)
     # A partial fix would leave the finding in place.
     edits: tuple[Edit, ...] = ()
     if all(item.edits for item in items):
@@ -126,7 +127,7 @@ def _build_finding(
         severity=first.severity,
         message=first.message,
         location=first.location,
-        objects=tuple(dict.fromkeys(affected.label for affected in affected_objects)),
+        objects=tuple(dict.fromkeys(labels)),
         clusters=tuple(
             dict.fromkeys(affected.cluster for affected in affected_objects if affected.cluster)
         ),

@@ -287,7 +287,7 @@ def build_violation(bound: BoundProblem, locations: Mapping[FieldRef, Location])
     rule, _, affected, origin = bound
     problem = BuiltinProblem.from_problem(bound.problem)
     if problem.object_label:
-        affected = affected._replace(label=problem.object_label)
+        affected = affected._replace(label=problem.object_label, is_cluster=False)
     location = locations[origin] if isinstance(origin, FieldRef) else origin
     keys = _list_values_keys(location, problem, locations)
     advice = problem.help
@@ -299,7 +299,7 @@ def build_violation(bound: BoundProblem, locations: Mapping[FieldRef, Location])
         keys = keys[1:]  # The first is the key of `location`, which is set already.
     elif location.remote_file and not keys and _is_sizing_problem(rule, problem):
         advice = advice or rule.describe().help
-        advice += " No setting for that was found, so patch the output."
+        advice += " No Helm value was found that sets this, so patch the rendered manifest."
     return Violation(
         rule=rule,
         severity=severity,

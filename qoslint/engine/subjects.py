@@ -60,6 +60,8 @@ class AffectedObject(NamedTuple):
     label: str
     cluster: str
     evaluated: EvaluatedWorkload | None = None
+    is_cluster: bool = False
+    """Whether it is the whole cluster, which a finding lists as its place and not as an object."""
 
 
 class CheckSubject(NamedTuple):
@@ -245,7 +247,9 @@ def collect_namespaces(run: CheckInput) -> Iterator[CheckSubject]:
 def collect_clusters(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each cluster."""
     for item in run.whole_clusters:
-        affected = AffectedObject(f"cluster {item.cluster.name}", item.cluster.name)
+        affected = AffectedObject(
+            f"cluster {item.cluster.name}", item.cluster.name, is_cluster=True
+        )
         yield CheckSubject(item, (affected,), is_selected=run.is_selected)
 
 

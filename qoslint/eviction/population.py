@@ -206,7 +206,9 @@ def is_absent_hook(evaluated: EvaluatedWorkload, kubelet: Kubelet) -> bool:
 
 def _exclude_unevaluated(evaluated: EvaluatedWorkload) -> ExcludedWorkload:
     if evaluated.admitted is False:
-        return ExcludedWorkload(evaluated, "its pods are rejected", ExclusionCause.REJECTED)
+        return ExcludedWorkload(
+            evaluated, "the API server rejects its pods", ExclusionCause.REJECTED
+        )
     return ExcludedWorkload(evaluated, "its pod spec is unknown", ExclusionCause.UNKNOWN)
 
 

@@ -32,8 +32,8 @@ from qoslint.gate.gaps import (
     find_uncompared_input,
     select_coverage_losses,
 )
-from qoslint.gate.history import add_failure_history
-from qoslint.gate.lost_settings import find_lost_settings
+from qoslint.gate.history import BaseEvidence, add_failure_history
+from qoslint.gate.lost_settings import find_lost_settings, is_same_setting
 from qoslint.gate.revisions import RevisionArguments, RevisionPair, check_out_revisions
 from qoslint.gate.submodules import report_changed_submodules
 from qoslint.gate.upgrades import (
@@ -69,6 +69,11 @@ class ComparedRevisions:
     upgraded: Mapping[TargetName, UpgradedTarget]
     upgrades: Sequence[Upgrade]
     """The upgraded targets whose pods change."""
+
+    @cached_property
+    def base_evidence(self) -> BaseEvidence:
+        """What worked at the base revision."""
+        return BaseEvidence(self.base, self.head, self.files)
 
     @cached_property
     def losses(self) -> list[CoverageLoss]:
@@ -169,6 +174,8 @@ class ComparedRevisions:
         for value in head.loader.scanner.find_overridden_values(
             head.discovery, changed.__contains__
         ):
+            if is_same_setting(value.value, value.winning_value):
+                continue
             file, line = value.location.file, value.location.span.start.line
             if head.selector.has_target(value.target) and files.has_written_line(file, line):
                 yield value

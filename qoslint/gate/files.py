@@ -126,9 +126,7 @@ class ChangedFiles:
         """Return the edits in the `resources` block that has a line of the head, if one does."""
         edits = [edit for edit in self.index_edits(file).edits if not edit.is_comment]
         lines = split_lines(self._read_head(file) or "") if edits else []
-        if not 0 < line <= len(lines):
-            return []
-        for first in _iter_enclosing_lines(lines, line):
+        for first in iter_enclosing_lines(lines, line):
             if "resources" in _get_key(lines[first - 1]).lower():  # Also `proxyResources`.
                 break
         else:
@@ -306,11 +304,13 @@ def _has_content(line: str) -> bool:
     return line.lstrip()[:1] not in ("", "#")
 
 
-def _iter_enclosing_lines(lines: Sequence[str], line: int) -> Iterator[int]:
+def iter_enclosing_lines(lines: Sequence[str], line: int) -> Iterator[int]:
     """Yield a 1-based line, and then those of the keys above it that contain it.
 
     This goes by indentation, because templates and patches in strings have no parsed nodes.
     """
+    if not 0 < line <= len(lines):
+        return
     yield line
     indent = _measure_indent(lines[line - 1])
     for number in range(line - 1, 0, -1):
@@ -327,7 +327,7 @@ def _is_version_bump(file: str, old_texts: Sequence[str], new: Sequence[str], li
     if len(old_texts) != 1 or not (field.match(old_texts[0]) and field.match(new[line - 1])):
         return False
     # The `tag` or `digest` under `ref` of a Flux source selects a chart, which can change anything.
-    parents = islice(_iter_enclosing_lines(new, line), 1, 2)
+    parents = islice(iter_enclosing_lines(new, line), 1, 2)
     return all(_get_key(new[number - 1]) != "ref" for number in parents)
 
 

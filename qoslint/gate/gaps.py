@@ -8,6 +8,7 @@ from dataclasses import replace
 from itertools import chain
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.core.findings import (
     FieldPart,
@@ -20,7 +21,7 @@ from qoslint.core.findings import (
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FILE_START
 from qoslint.diff.coverage import CoverageLoss, find_lost_objects, find_lost_workloads
-from qoslint.diff.records import WorkloadChange
+from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 from qoslint.discovery.inference.left_out import LeftOut, name_left_out, report_left_out
 from qoslint.gate.files import ChangedFiles
 from qoslint.project.gaps.inputs import build_file_gap
@@ -46,7 +47,7 @@ def select_change_gaps(
             gaps.append(gap)
     for loss in losses:
         if loss.entry_point or not loss.after:  # An unknown pod already has a gap.
-            wording = f"no longer in {loss.old_cluster}"
+            wording = f"no longer in {get_shown_name(loss.old_cluster) or 'the cluster'}"
             gaps.append(Gap(GapCause.LOST, loss.label, loss.before.file, wording=wording))
     for notice in _list_new_assumptions(base, head):
         if notice.may_hide_pods and notice in head.notices:
@@ -107,12 +108,24 @@ def drop_uncompared_workloads(
     for change in changes:
         if change.before in stand_ins or change.after in stand_ins:
             continue
-        if change.after is None and change.before in lost_at_head:
-            continue
-        if change.before is None and change.after in lost_at_base:
-            continue
-        kept.append(change)
+        before = None if change.before in lost_at_head else change.before
+        after = None if change.after in lost_at_base else change.after
+        if _is_same_workload(change) or (before, after) == (change.before, change.after):
+            kept.append(change)
+        # A workload that does not render looks removed, so a new one can look like its new name.
+        elif after:
+            kept.append(WorkloadChange(WorkloadChangeType.ADDED, None, after))
+        elif before:
+            kept.append(WorkloadChange(WorkloadChangeType.REMOVED, before, None))
     return tuple(kept)
+
+
+def _is_same_workload(change: WorkloadChange) -> bool:
+    """Return whether both revisions have the workload under one name, and in one cluster."""
+    if change.before is None or change.after is None:
+        return False
+    is_same_cluster = change.before.cluster == change.after.cluster
+    return is_same_cluster and change.change_type is WorkloadChangeType.RETAINED
 
 
 def _find_unread_workloads(
@@ -243,7 +256,8 @@ def _iter_reassigned_entries(base: ProjectState, head: ProjectState) -> Iterator
                 if route.file in (*item.files, *item.inputs)
             ]
         if routes and (lost := before.difference(*map(graph.find_clusters, routes))):
-            wording = f"no longer in cluster {min(lost)}"
+            name = get_shown_name(min(lost))
+            wording = f"no longer in cluster {name}" if name else ""
             yield Gap(GapCause.LEFT_CLUSTER, route.file, route.file, wording=wording)
 
 

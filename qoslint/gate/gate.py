@@ -36,7 +36,6 @@ from qoslint.gate.causing_edits import EditFinder
 from qoslint.gate.comparison import ComparedRevisions, compare_revisions
 from qoslint.gate.findings import RepairedInput, is_touched, list_new_groups
 from qoslint.gate.gaps import select_change_gaps, select_change_notices
-from qoslint.gate.history import BaseEvidence
 from qoslint.gate.loss_evidence import LossEvidence
 from qoslint.gate.revisions import RevisionPair, Revisions
 from qoslint.gate.suppression_audit import AuditedChange, report_new_suppressions
@@ -254,12 +253,11 @@ def _compare_findings(
     """Match the findings with those of the base, and decide again with what the base shows."""
     are_new = list_new_groups(groups, base_groups, compared)
     were_errors = _list_former_errors(groups, base_groups, compared)
-    evidence = BaseEvidence(compared.base, compared.head, compared.files)
     for group, is_new, was_error in zip(groups, are_new, were_errors, strict=True):
         is_edited = is_touched(group, compared)
         if is_new and _is_lowered(group):
             # If it worked at the base, a doubt may not be the cause.
-            group = [evidence.complete_violation(violation) for violation in group]
+            group = [compared.base_evidence.complete_violation(violation) for violation in group]
         if _is_lowered_by_change(group, was_error=was_error):
             group = [_add_lowered_gap(violation) for violation in group]
             is_edited = True  # The edit is the doubt, wherever it is written.

@@ -14,12 +14,12 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.assignment import rank_environment
+from qoslint.cluster.assembly.names import rank_environment
 from qoslint.core.findings import Location, LossKind, Severity
 from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, get_line_span, split_lines
@@ -27,9 +27,13 @@ from qoslint.core.verdicts import History, Loss
 from qoslint.diff.messages import describe_amounts, describe_replacements
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions
-from qoslint.gate.history import BaseEvidence
-from qoslint.gate.lost_settings import ChangedSetting, iter_changed_settings, locate_former_settings
-from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.gate.files import iter_enclosing_lines
+from qoslint.gate.lost_settings import (
+    ChangedSetting,
+    is_same_setting,
+    iter_changed_settings,
+    locate_former_settings,
+)
 from qoslint.project.error_evidence import ErrorEvidence, find_subject_document
 from qoslint.project.selection.types import name_target
 from qoslint.renderers.parsing import is_setting_path
@@ -48,7 +52,7 @@ class LossEvidence:
     ) -> None:
         """Match the violations of both revisions by their settings, wherever those are written."""
         self._compared, self._files = compared, compared.files
-        self._history = BaseEvidence(compared.base, compared.head, compared.files)
+        self._history = compared.base_evidence
         self._errors = ErrorEvidence(compared.head)
         known = Counter(setting for setting, _ in _list_occurrences(base))
         self._new: set[tuple[Hashable, Location]] = set()
@@ -98,7 +102,7 @@ class LossEvidence:
 
     def _has_anchor(self, location: Location) -> bool:
         lines = split_lines(self._compared.head.read_text(location.file) or "")
-        parents = _iter_parent_lines(lines, location.span.start.line)
+        parents = iter_enclosing_lines(lines, location.span.start.line)
         return any(_ANCHOR.search(lines[number - 1]) for number in parents)
 
     def _is_written(self, violation: Violation) -> bool:
@@ -114,7 +118,7 @@ class LossEvidence:
     def _is_block_edited(self, location: Location) -> bool:
         """Return whether the change edits or indents a block, or one of the keys above it."""
         text = self._compared.head.read_text(location.file) or ""
-        parents = _iter_parent_lines(split_lines(text), location.span.start.line)
+        parents = iter_enclosing_lines(split_lines(text), location.span.start.line)
         if self._files.is_near_edit_or_indent(location.file, location.span):
             return True
         spans = (get_line_span(text, line) for line in parents)
@@ -217,25 +221,11 @@ def _list_occurrences(violations: Iterable[Violation]) -> list[tuple[Hashable, L
     return list(occurrences)
 
 
-def _iter_parent_lines(lines: Sequence[str], line: int) -> Iterator[int]:
-    """Yield the 1-based lines above a line that are each indented less than the one before."""
-    depth = None
-    for number in range(min(line, len(lines)), 0, -1):
-        text = lines[number - 1].lstrip(" ")
-        indent = len(lines[number - 1]) - len(text)
-        if text and not text.startswith("#") and (depth is None or indent < depth):
-            depth = indent
-            yield number
-
-
 def _may_have_set(path: FieldPath, value: str, item: ChangedSetting) -> bool:
     """Return whether a lost value equals the old one of a setting, and is not for another one."""
     if is_setting_path(path) and path[-len(item.edit.setting) :] != item.edit.setting:
         return False
-    try:
-        return parse_quantity(value).nanos == parse_quantity(item.edit.before or "").nanos
-    except QuantityError:
-        return value == item.edit.before
+    return is_same_setting(value, item.edit.before)
 
 
 def _describe_taken(settings: Iterable[ChangedSetting]) -> tuple[str, ...]:

@@ -28,10 +28,8 @@ from qoslint.core.span import FieldPath, get_at_path, get_line_span, split_lines
 from qoslint.diff.fields import format_field_value
 from qoslint.diff.messages import find_effective_setting
 from qoslint.diff.records import CauseKind, FieldChange, LostSettings, RestoredLimit, WorkloadChange
-from qoslint.discovery.result import UnreadValue
 from qoslint.gate.files import ChangedFiles
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
-from qoslint.project.selection.types import name_target
 from qoslint.project.state import ProjectState
 from qoslint.source.locations import locate_refs
 from qoslint.source.path_roles import is_vendored
@@ -112,16 +110,19 @@ def _find_shared_unread_key(
     """
     if not keys:
         return ()
-    name = name_target(evaluated.workload.object.document)
-    values = head.loader.scanner.find_unread_values(
-        head.discovery, lambda target: (target.name, target.route) == name
-    )
-    for value in values:
-        if not (isinstance(value, UnreadValue) and value.is_read_elsewhere):
-            continue
-        if value.unread.key in keys and not value.unread.is_in_other_branch:
+    for value in head.find_unread_values(evaluated):
+        is_match = value.unread.key in keys and not value.unread.is_in_other_branch
+        if is_match and value.is_read_elsewhere:
             return value.unread.name
     return ()
+
+
+def is_same_setting(value: str, other: str | None) -> bool:
+    """Return whether two values are the same class name or quantity, such as 1Gi and 1024Mi."""
+    try:
+        return parse_quantity(value).nanos == parse_quantity(other or "").nanos
+    except QuantityError:
+        return value == other
 
 
 def iter_changed_settings(changes: Iterable[WorkloadChange]) -> Iterator[ChangedSetting]:

@@ -35,7 +35,6 @@ from qoslint.config.overrides import (
 from qoslint.core.errors import UsageError, require_known
 from qoslint.core.findings import Coverage, Notice, Remark, select_gaps, select_notices
 from qoslint.core.text import join_with_or
-from qoslint.discovery.result import UnreadValue
 from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.project.check import CheckResult, check_state
 from qoslint.project.fetching import FetchMode, FetchResult
@@ -43,7 +42,7 @@ from qoslint.project.load import load_run
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RANKING_NEEDS, RunSpec
-from qoslint.project.selection.types import Selection, name_target
+from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.locations import locate_refs
@@ -283,18 +282,10 @@ class Project:
         document = self._locate(document)
         for (match, _), pod in zip(matches, document["pods"], strict=True):
             if (protection := pod["eviction"]) and protection["resize"]:
-                values = self._find_unread_values(match)
+                unread_values = self.state.find_unread_values(match)
+                values = [value for value in unread_values if not value.is_read_elsewhere]
                 protection["misplacedValues"] = list_misplaced_values(protection["resize"], values)
         return Result(document, coverage, (*shared, *own, *select_notices(notices)))
-
-    def _find_unread_values(self, evaluated: EvaluatedWorkload) -> list[UnreadValue]:
-        """Return the Helm values without effect in a workload's release. This may render again."""
-        name = name_target(evaluated.workload.object.document)
-        found = self.state.loader.scanner.find_unread_values(
-            self.state.discovery, lambda target: (target.name, target.route) == name
-        )
-        values = (item for item in found if isinstance(item, UnreadValue))
-        return [value for value in values if not value.is_read_elsewhere]
 
     def explain_eviction(
         self,

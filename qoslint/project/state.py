@@ -10,6 +10,7 @@ from itertools import chain
 
 from qoslint.cluster.admission.assumptions import report_assumptions
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restrict_cluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import compute_coverage
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
 from qoslint.cluster.assembly.inventory import Inventory
@@ -19,7 +20,7 @@ from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_gaps, select_notices
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.discovery.plan.skipped_values import read_chart_defaults
-from qoslint.discovery.result import Discovery, PatchAudit
+from qoslint.discovery.result import Discovery, PatchAudit, UnreadValue
 from qoslint.project.context_namespaces import list_passed_context, report_unapplied_context
 from qoslint.project.gaps.grouping import group_gaps
 from qoslint.project.gaps.inputs import (
@@ -38,7 +39,7 @@ from qoslint.project.installations import Installations
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.selector import Selector
-from qoslint.project.selection.types import Selection, get_route
+from qoslint.project.selection.types import Selection, get_route, name_target
 from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.attributes import uses_git_crypt
 from qoslint.source.document import Document, InvalidDocument
@@ -226,6 +227,14 @@ class ProjectState:
         if not self.selector.has_cluster(""):
             stated = map(self.selector.router.name_cluster, self.discovery.plan.graph.evidence)
             require_known("cluster", self.selection.cluster, {*self.cluster_names, *stated})
+
+    def find_unread_values(self, evaluated: EvaluatedWorkload) -> list[UnreadValue]:
+        """Return the Helm values without effect in a workload's release. This may render again."""
+        name = name_target(evaluated.workload.object.document)
+        found = self.loader.scanner.find_unread_values(
+            self.discovery, lambda target: (target.name, target.route) == name
+        )
+        return [item for item in found if isinstance(item, UnreadValue)]
 
     def is_secret(self, file: str) -> bool:
         """Return whether git-crypt protects a file, so that it is neither shown nor edited."""

@@ -11,6 +11,8 @@ import json
 import re
 from typing import Literal, NamedTuple
 
+from qoslint.core.findings import Location
+
 MOUNT_ROOT = ".qoslint-remote"
 FILE_NAME = "file.yaml"
 """The name of the only file in a source of kind `file`."""
@@ -65,6 +67,11 @@ def split_mount(path: str) -> tuple[str, str]:
 def is_mounted(path: str) -> bool:
     """Return whether a path belongs to a remote source."""
     return _MOUNT.match(path) is not None
+
+
+def is_in_repository(location: Location) -> bool:
+    """Return whether the user can edit a field at its location, unlike one of a remote source."""
+    return not (location.remote_file or is_mounted(location.file))
 
 
 def strip_mounts(message: str) -> str:

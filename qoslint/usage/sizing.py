@@ -23,8 +23,8 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload, Fact
 from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
-from qoslint.cluster.assembly.assignment import append_place
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.names import append_place
 from qoslint.core.findings import OBJECT, BuiltinProblem, FieldRef, Problem, SuggestedSize
 from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageResource
 from qoslint.core.span import FieldPath

@@ -176,7 +176,7 @@ CONFIGURABLE = {
         "metadata: {name: shop, labels: {istio-injection: enabled}}",
         "web.yaml": flow_workload("limits: {cpu: 1, memory: 1Gi}"),
     },
-    "knows to reach a pod": {
+    "which pod uses the field": {
         "a.yaml": "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: a}\n"
         "spec: {resources: &size {limits: {cpu: 1}}, exporter: {resources: *size}}"
     },

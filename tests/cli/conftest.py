@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import json
 import os
 import resource
 import subprocess
@@ -110,3 +111,15 @@ def gate(qoslint, repository):
 def real_tools(monkeypatch):
     directory = require_variable("QOSLINT_TEST_DEPLOYERS")
     monkeypatch.setenv("PATH", directory, prepend=os.pathsep)
+
+
+@pytest.fixture
+def findings(qoslint, repository):
+    """Return a function that writes files, checks them, and gives the findings of one rule."""
+
+    def run(files, *arguments, rule):
+        repository.write(files)
+        report = json.loads(qoslint("check", "-o", "json", *arguments).stdout)
+        return [item for item in report["findings"] if item["rule"] == rule]
+
+    return run

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from tests.builders import pod
+from tests.builders import deployment, pod
 from tests.cli.builders import APPLICATION as PINNED_APPLICATION
 from tests.cli.builders import LIMIT_RANGE, PROW_JOB
 from tests.cluster.mutation.builders import flow_object, flow_workload
@@ -351,3 +351,9 @@ def test_hook_fails_if_guessed_values_stop_rendering(qoslint, repository, enviro
     stage(repository.write({f"web/values-{environment}.yaml": "image: c"}))
     assert qoslint("check").returncode == 0
     assert qoslint("check", "--staged", "--quiet").returncode == status
+
+
+def test_each_file_gets_an_entry_before_any_gets_a_second(qoslint, repository):
+    many = "".join(deployment(f"a{number}") for number in range(9))
+    repository.write({"a.yaml": many, "z.yaml": deployment("z")})
+    assert "z.yaml:" in qoslint("check").stdout

@@ -94,7 +94,7 @@ CASES = {
         }
     ),
     GapCause.UNNAMED_KEY: Case({**VALUES_FROM, "apps/size.yaml": CONFIG_MAP}),
-    GapCause.STRAY_SETTING: Case(CONFIGURABLE["knows to reach a pod"]),
+    GapCause.STRAY_SETTING: Case(CONFIGURABLE["which pod uses the field"]),
     GapCause.RENDER_FAILED: Case({BUILD: "resources: [gone.yaml]"}),
     GapCause.INVALID_OUTPUT: Case({**CHART, TEMPLATE: WEB + "- ["}),
     GapCause.EMPTY_CLUSTER: Case({"a.yaml": DEPLOYER, CONFIG: "clusters: [{name: east}]"}),

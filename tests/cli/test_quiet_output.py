@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from qoslint.core.escaping import escape_markdown
-from tests.builders import pod
+from tests.builders import deployment, pod
 from tests.cli.conftest import run_in_process
 from tests.cluster.mutation.builders import flow_object, flow_workload
 from tests.remote.download.builders import chart_files
@@ -287,3 +287,13 @@ def test_note_of_a_rule_that_is_already_shown_is_one_line(qoslint, repository):
     repository.write({"a.yaml": pod("a"), "examples/b.yaml": pod("b")})
     (note,) = qoslint("check").stdout.split("\n\n")[1].splitlines()
     assert note.startswith("note QOS103 examples/b.yaml:9:")
+
+
+def test_change_repeats_no_note_that_it_did_not_cause(qoslint, repository):
+    web = deployment("web", "{requests: {memory: 128Mi}}")
+    repository.write({"b.yaml": web, ".qoslint.yaml": "clusters: [{name: a, paths: [.]}]"}).commit()
+    repository.write({"a.yaml": web.replace("128Mi", "256Mi")})
+    assert "defined 2 times" in qoslint("check", "--since=HEAD").stdout
+    repository.commit().write({"a.yaml": web.replace("128Mi", "200Mi")})
+    assert "defined 2 times" not in qoslint("check", "--since=HEAD").stdout
+    assert "defined 2 times" in qoslint("check", "--since=HEAD", "-v").stdout

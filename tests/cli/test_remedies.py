@@ -7,7 +7,7 @@ import shlex
 import pytest
 
 from qoslint.source.document import load_yaml
-from tests.builders import pod
+from tests.builders import build_object, deployment, pod
 from tests.cli.builders import (
     APPLICATION,
     CHART,
@@ -23,6 +23,7 @@ from tests.cli.builders import (
     WEB,
 )
 from tests.cluster.mutation.builders import flow_object, flow_workload
+from tests.fixing.builders import chart
 
 pytestmark = pytest.mark.slow
 
@@ -527,3 +528,27 @@ def test_failure_without_a_line_does_not_ask_to_edit_one(repository, qoslint):
     output = qoslint("check", "web").stdout
     assert "The error names no line." in output
     assert "resources: [web.yaml]" not in output
+
+
+def test_init_doubts_only_the_entry_with_the_unrelated_file(qoslint, repository):
+    ingress = build_object("Ingress", "old", api_version="extensions/v1beta1", spec={})
+    files = {
+        f"envs/{name}/web.yaml": deployment("web", "{requests: {memory: 128Mi}}")
+        for name in ("prod", "dev")
+    }
+    files |= {
+        "extras/a/old.yaml": json.dumps(ingress),
+        "extras/b/a.yaml": deployment("a", "{requests: {memory: 128Mi}}"),
+    }
+    repository.write(files).commit()
+    lines = [line.strip() for line in qoslint("init").stdout.splitlines()]
+    assert {"- envs/prod", "- envs/dev", "#   - extras"} <= set(lines)
+
+
+def test_new_values_file_belongs_to_the_chart_of_its_neighbors(qoslint, repository):
+    files = chart() | {
+        f"deploy/{name}.yaml": "app: {resources: {requests: {memory: 128Mi}}}" for name in "ab"
+    }
+    files[".qoslint.yaml"] = "charts: [{path: web, environments: {a: {values: [/deploy/a.yaml]}}}]"
+    repository.write(files)
+    assert "`qoslint check web -f deploy/b.yaml`" in qoslint("check").stdout

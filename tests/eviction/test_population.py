@@ -81,5 +81,5 @@ def test_workloads_without_pods_are_excluded(make_population):
     assert get_names(population) == []
     assert [exclusion.reason for exclusion in population.excluded] == [
         "it has no replicas",
-        "its pods are rejected",
+        "the API server rejects its pods",
     ]

@@ -439,8 +439,8 @@ def test_a_hook_counts_only_if_it_is_named_or_running(qoslint, repository, key):
             "shop migrate-x2k9l app 1m 9Mi\n",
         }
     )
-    assert "Not ranked: 1 hook." in qoslint("rank").stdout
-    assert "Not simulated: 1 hook." in qoslint("simulate").stdout
+    assert "Not ranked: 1 Helm or Argo CD hook." in qoslint("rank").stdout
+    assert "Not simulated: 1 Helm or Argo CD hook." in qoslint("simulate").stdout
     assert list_findings(qoslint("check", "--select=QOS401", "-ojson")) == []
     for command in (["rank", "--usage=top.txt"], ["rank", "--pod=migrate"]):
         assert "1  shop/migrate" in qoslint(*command).stdout
@@ -460,7 +460,7 @@ def test_a_cut_table_keeps_services_and_exposed_stateful_pods(qoslint, repositor
     jobs, webs = [f"job{n:02}" for n in range(12)], [f"web{n:02}" for n in range(7)]
     assert [row[1].removeprefix("shop/") for row in rows] == [*jobs, *webs, "db"]
     assert (rows[-1][0], rows[-1][-1]) == ("28", "stateful")
-    assert lines[-4] == "Not shown: 8 exposed."
+    assert lines[-4] == "Not shown: 8 of 28 pods, including 8 from the group that is evicted first."
     assert len(json.loads(qoslint("rank", "-ojson").stdout)["rankings"][0]["rows"]) == 28
 
 

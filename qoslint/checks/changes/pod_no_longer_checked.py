@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import explain_status
+from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import PARTIAL_APPLY, Workload
 from qoslint.core.findings import OBJECT, BuiltinProblem, FieldPart, Problem, Severity
@@ -32,9 +33,11 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             gap=(GapCause.LOST, loss.label),
         )
     elif loss.entry_point:
+        name = get_shown_name(loss.old_cluster)
+        cluster = f"cluster {name}" if name else "the cluster"
         yield BuiltinProblem(
             loss.after.field_ref(("metadata", "name")),
-            f"{OBJECT} is no longer checked in cluster {loss.old_cluster}, which it reached "
+            f"{OBJECT} is no longer checked in {cluster}, which it reached "
             f"through {loss.entry_point}.",
             help="Deploy it there again, or delete its manifests if nothing else uses them.",
             group_key=f"{loss.old_cluster} {loss.entry_point}",

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.core.text import join_with_or
-from qoslint.plugin import OBJECT, Problem, WorkloadView
+from qoslint.k8s.api.qos import QOSClass
+from qoslint.plugin import OBJECT, PodView, Problem, WorkloadView
 
 _POLICY_HELP = "Inspect the mutated pod in a cluster with `kubectl get pod -o yaml`."
 
@@ -16,12 +17,19 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         return
     for mutation in workload.pod.effective.injection.unknown:
         effect = "may change" if mutation.unrestricted else "may add containers to"
-        classes = join_with_or(workload.possible_classes)
-        is_admitted = workload.pod.effective.admitted
-        unknown = "how much it requests in total" if is_admitted else "whether it is admitted"
         yield Problem(
             workload.evaluated.trigger_ref(mutation.trigger),
             f"{mutation.mutator} {effect} {OBJECT}, but qoslint cannot predict the result: "
-            f"{mutation.reason}. The pod is {classes}, and it is not known {unknown}.",
+            f"{mutation.reason}. {_describe_outcome(workload, workload.pod)}",
             help=mutation.remedy or _POLICY_HELP,
         )
+
+
+def _describe_outcome(workload: WorkloadView, pod: PodView) -> str:
+    unknown = "how much it requests in total"
+    if not pod.effective.admitted:
+        unknown = "whether the API server accepts it"
+    if len(workload.possible_classes) == len(QOSClass):
+        return f"The pod can have any QoS class, and qoslint cannot tell {unknown}."
+    classes = join_with_or(workload.possible_classes)
+    return f"The pod is {classes}, but qoslint cannot tell {unknown}."

@@ -10,8 +10,8 @@ from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkl
 from qoslint.cluster.admission.pipeline import admit_workloads
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation, evaluate_pod
 from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
-from qoslint.cluster.assembly.assignment import append_place
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.names import append_place
 from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import SUPERSEDED

@@ -24,6 +24,7 @@ from qoslint.cluster.assembly.members import (
     collect_members,
     list_configured_context,
 )
+from qoslint.cluster.assembly.names import STANDALONE, is_standalone_name
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.assembly.standalone import StandaloneTargets
 from qoslint.core.errors import format_suggestion
@@ -31,18 +32,11 @@ from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.roots import ClusterEvidence
-from qoslint.discovery.inference.variants import (
-    DEFAULT_VARIANT,
-    ENVIRONMENT_WORD,
-    is_production,
-    split_variant,
-)
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet, iter_parents
 from qoslint.source.worktree import STDIN
 
-STANDALONE = "standalone"
-"""The name of the targets without a variant, if there are clusters to tell them from."""
 _CONFIGURATION = "the configuration"
 
 
@@ -368,24 +362,3 @@ def _place(
 
 def _is_default_render(route: Route) -> bool:
     return route == Route(route.file) and posixpath.basename(route.file) == "Chart.yaml"
-
-
-def is_standalone_name(name: str) -> bool:
-    """Return whether a cluster's name is `standalone` or `standalone/VARIANT`."""
-    return name.partition("/")[0] == STANDALONE
-
-
-def append_place(text: str, name: str) -> str:
-    """Append `in prod` for a cluster or an environment, unless qoslint made up its name."""
-    if name in (STANDALONE, DEFAULT_VARIANT):
-        return text
-    return f"{text} in {name.removeprefix(f'{STANDALONE}/')}"
-
-
-def rank_environment(name: str) -> int:
-    """Put a name that says nothing, such as `default`, between production and the other stages."""
-    if is_standalone_name(name):
-        return 3  # The project has clusters, and none of them deploys this.
-    if is_production(name):
-        return 0
-    return 2 if ENVIRONMENT_WORD.search(name) else 1

@@ -18,11 +18,11 @@ from types import MappingProxyType
 from typing import Literal, NamedTuple
 
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, InventoryKey
+from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import Notice, Remark
 from qoslint.discovery.inference.roots import ClusterEvidence
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.source.document import Route
 from qoslint.source.worktree import STDIN
 
@@ -257,7 +257,7 @@ def report_conflicts(
     cluster: str, distinct: Mapping[InventoryKey, list[InventoryItem]], outcome: str
 ) -> Iterator[Notice]:
     """Report each object with several definitions. `outcome` is that for a supporting one."""
-    where = f" in cluster {cluster}" if cluster not in ("", DEFAULT_VARIANT) else ""
+    where = f" in cluster {shown}" if (shown := get_shown_name(cluster)) else ""
     for key, items in distinct.items():
         if len(items) > 1 and not items[0].is_namespace:
             resolution = outcome if items[0].is_supporting else "each is checked"

@@ -204,7 +204,7 @@ class Workload:
             return ref
         sizing = self.find_sizing(inner)
         if sizing is None:
-            advice = f"The operator sizes container {name!r}, and qoslint knows no field for that."
+            advice = f"The operator sizes container {name!r}. See its documentation to change that."
             return replace(ref, sizing_advice=advice)
         if sizing.object:
             ref = sizing.object.field_ref(sizing.find_path(inner[3:]), part)

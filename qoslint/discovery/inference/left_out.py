@@ -25,11 +25,11 @@ class LeftOutKind(StrEnum):
 _MESSAGES = {
     LeftOutKind.ENTRY_POINT: (
         "Assuming that nobody applies {count}, because {reason}. "
-        "To correct this, add it to a cluster's `paths` in .qoslint.yaml."
+        "To correct this, add the path to a cluster's `paths` in .qoslint.yaml."
     ),
     LeftOutKind.FILE: (
-        "Skipping {count} with pods or settings, because {reason}. "
-        "To read it, see `exclude` and `charts` in .qoslint.yaml."
+        "Skipping {count} with pods, requests or limits, because {reason}. "
+        "To change that, edit `exclude` or `charts` in .qoslint.yaml."
     ),
     LeftOutKind.DEFAULTS: (
         "Assuming that nobody installs this chart with only its defaults, because {reason}. "

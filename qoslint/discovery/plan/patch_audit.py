@@ -26,7 +26,7 @@ from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.runner import RenderRunner
 from qoslint.source.document import LocationQuery, parse_valid_documents
 from qoslint.source.locations import locate_field, locate_queries
-from qoslint.source.remote import is_mounted
+from qoslint.source.remote import is_in_repository
 
 
 class _User(NamedTuple):
@@ -69,13 +69,13 @@ class PatchAuditor:
                     use = PatchUse(status, patch, self._locate(status, patch, "target"))
                     if selects is False:
                         unmatched.append(use)
-                    elif _is_editable(use):
+                    elif is_in_repository(use.location):
                         undetermined.append(use)
         return PatchAudit(
-            tuple(filter(_is_editable, unmatched)),
-            tuple(filter(_is_editable, dropping)),
+            tuple(item for item in unmatched if is_in_repository(item.location)),
+            tuple(item for item in dropping if is_in_repository(item.location)),
             tuple(dict.fromkeys(map(_report_undetermined, undetermined))),
-            tuple(filter(_is_editable, repeated)),
+            tuple(item for item in repeated if is_in_repository(item.location)),
         )
 
     def iter_overridden(self, is_edited: Callable[[str], bool]) -> Iterator[OverriddenValue]:
@@ -240,10 +240,6 @@ def _is_in_base(status: TargetStatus, patch: PatchResult) -> bool:
     if not patch.file or patch.is_shared or status.definition is None:
         return False
     return posixpath.dirname(patch.file) != status.definition.directory
-
-
-def _is_editable(use: PatchUse | RepeatedSetting) -> bool:
-    return not (use.location.remote_file or is_mounted(use.location.file))
 
 
 def _has_deployer_patches(status: TargetStatus) -> bool:

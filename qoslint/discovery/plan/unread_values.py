@@ -47,7 +47,7 @@ from qoslint.source.document import Document, LocationQuery, Route
 from qoslint.source.edit.fields import SourceField, SourceFiles
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import PathSet
-from qoslint.source.remote import is_mounted
+from qoslint.source.remote import is_in_repository
 
 _RENDERED = (None, GapCause.REMOTE, GapCause.FETCH_FAILED)
 """The states of a target that may have output, even if a dependency is missing."""
@@ -122,7 +122,7 @@ class UnreadValueSearch:
             readers[origin.identity].append(reader)
         for (release, setting, item), origin in zip(unread, origins, strict=True):
             is_read = any(self._can_excuse(other, release) for other in readers[origin.identity])
-            if _is_editable(origin.location):
+            if is_in_repository(origin.location):
                 value = self._build_value(release, item, setting, origin)
                 results.append(replace(value, is_read_elsewhere=is_read))
         return results
@@ -164,7 +164,7 @@ class UnreadValueSearch:
         used = {origin.identity for origin in self._trace(rivals)}
         for release, setting, winner in overridden:
             own, winning = self._trace([(release, setting), (release, winner)])
-            if own.identity not in used and _is_editable(own.location):
+            if own.identity not in used and is_in_repository(own.location):
                 yield OverriddenValue(
                     target=release.status,
                     key=setting.key,
@@ -218,7 +218,7 @@ class UnreadValueSearch:
                 continue
             nulls = list_dropped_nulls(status.values_layers, parameters, tree)
             for location, _, key in self._trace([(None, null) for null in nulls]):
-                if _is_editable(location):
+                if is_in_repository(location):
                     yield UnreadValue(status, name, UnreadKey(key, key), location, is_dropped=True)
 
     def _list_releases(self, statuses: Iterable[TargetStatus]) -> list[_Release]:
@@ -431,10 +431,6 @@ class UnreadValueSearch:
             block = replace(field, path=field.path[: -len(inner)])
             location = Location(block.file, self._files.locate(block))
         return UnreadValue(release.status, release.chart.release, unread, location, setting.value)
-
-
-def _is_editable(location: Location) -> bool:
-    return not (location.remote_file or is_mounted(location.file))
 
 
 def _find_winner(setting: Setting, later: Sequence[Setting]) -> Setting | None:

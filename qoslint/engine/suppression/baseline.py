@@ -15,7 +15,7 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.assignment import append_place
+from qoslint.cluster.assembly.names import append_place
 from qoslint.core.findings import Baseline, Finding, FindingKey, Notice, Report
 from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_names import build_pod_owner
-from qoslint.cluster.assembly.assignment import append_place
+from qoslint.cluster.assembly.names import append_place
 from qoslint.cluster.manifests.heaps import resolve_program_inputs
 from qoslint.cluster.manifests.objects import iter_authored_containers
 from qoslint.core.findings import OBJECT, FieldRef

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.assignment import append_place
+from qoslint.cluster.assembly.names import append_place
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.fields import as_mapping, as_str
@@ -328,8 +328,14 @@ def _iter_neighbors(
     """Yield the rendered amounts around a field, placed around its source in the same way."""
     if source.path is None or source.path[-2:] != query.path[-2:]:
         return
+    for neighbor in iter_block_amounts(query):
+        path: Any = (*source.path[:-2], *neighbor.path[-2:])  # Of the same type as before.
+        yield replace(source, path=path), neighbor
+
+
+def iter_block_amounts(query: LocationQuery) -> Iterator[LocationQuery]:
+    """Yield each rendered request and limit in the `resources` block that has a field."""
+    block = query.path[:-2]
     for section in RESOURCE_LISTS:
-        for name in as_mapping(get_at_path(query.data, (*query.path[:-2], section))):
-            path: Any = (*source.path[:-2], section, name)  # Of the same type as before.
-            field = replace(source, path=path)
-            yield field, query._replace(path=(*query.path[:-2], section, name))
+        for name in as_mapping(get_at_path(query.data, (*block, section))):
+            yield query._replace(path=(*block, section, name))

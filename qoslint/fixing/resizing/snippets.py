@@ -8,13 +8,12 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.cluster.manifests.objects import RESOURCE_LISTS
-from qoslint.core.fields import as_mapping, get_field
+from qoslint.core.fields import get_field
 from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.patches import draft_patch, format_patch, nest_values
-from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
+from qoslint.fixing.resizing.planning import Proposal, ResizePlanner, iter_block_amounts
 from qoslint.fixing.resizing.selectors import NewPatch, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
 from qoslint.renderers.kustomize.kustomization import (
@@ -167,9 +166,7 @@ def _iter_neighbors(query: LocationQuery) -> Iterator[LocationQuery]:
     """Yield the amounts in the same `resources` of a chart's output."""
     target = get_document_target(query.document)
     if target and isinstance(target.spec, ChartSpec):
-        for section in RESOURCE_LISTS:
-            for name in as_mapping(get_at_path(query.data, (*query.path[:-2], section))):
-                yield query._replace(path=(*query.path[:-2], section, name))
+        yield from iter_block_amounts(query)
 
 
 def _list_endangered_defaults(

@@ -5,8 +5,8 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterable, Iterator, Sequence
 
-from qoslint.cluster.assembly.assignment import STANDALONE
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.assembly.names import STANDALONE
 from qoslint.config.file import parse_config_text
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.assembly.assignment import rank_environment
+from qoslint.cluster.assembly.names import rank_environment
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import Finding, Location, Report, SourceTextLookup
 from qoslint.core.span import LineIndex, Position, Span, get_line_span
@@ -166,19 +166,11 @@ def prepare_findings(report: Report, *, keep_clusters: bool = False) -> tuple[Fi
     show_clusters = keep_clusters or _has_multiple_clusters(report)
     fingerprints = compute_fingerprints(findings, len(report.clusters) > 1)
     environments = {**report.environments, **report.overview.environments}
-    # A finding about a whole cluster has that cluster as its object.
-    made_up = set() if keep_clusters else {f"cluster {name}" for name in environments}
     prepared = []
     for finding, fingerprint in zip(findings, fingerprints, strict=True):
         clusters = finding.clusters if show_clusters else ()
         prepared.append(
-            replace(
-                finding,
-                fingerprint=fingerprint,
-                objects=tuple(label for label in finding.objects if label not in made_up),
-                clusters=clusters,
-                environments=environments,
-            )
+            replace(finding, fingerprint=fingerprint, clusters=clusters, environments=environments)
         )
     return tuple(prepared)
 

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.assignment import is_standalone_name, rank_environment
+from qoslint.cluster.assembly.names import is_standalone_name, rank_environment
 from qoslint.core.escaping import escape_hidden, sanitize_text
 from qoslint.core.findings import Finding, Report, Severity
 from qoslint.reports.check.findings import prepare_findings_by_severity

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from qoslint.cluster.assembly.assignment import STANDALONE, is_standalone_name
+from qoslint.cluster.assembly.names import STANDALONE, is_standalone_name
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.findings import (
     ClusterSummary,

@@ -255,7 +255,8 @@ def _format_finding(
 def _describe_inexact_line(field: str) -> str:
     if not field:
         return "the object comes from here"
-    return f"found no line for `{sanitize_text(field.rpartition('].')[2])}`; this is the closest"
+    name = sanitize_text(field.rpartition("].")[2])
+    return f"`{name}` is not set here; this is the nearest line"
 
 
 def _format_source(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeAlias
 
-from qoslint.cluster.assembly.assignment import STANDALONE
+from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
@@ -133,9 +133,7 @@ def list_environments(variants: Variants) -> dict[str, str]:
 
 def infer_variant(name: str, *, is_standalone: bool) -> str | None:
     """Return the variant of a row of a JSON document, which has only its name."""
-    if not is_standalone:
-        return None
-    return "" if name in (DEFAULT_VARIANT, STANDALONE) else name.removeprefix(f"{STANDALONE}/")
+    return get_shown_name(name) if is_standalone else None
 
 
 def label_places(variants: Variants) -> tuple[str, dict[str, str]]:
@@ -147,7 +145,7 @@ def label_places(variants: Variants) -> tuple[str, dict[str, str]]:
         if variant is None:
             labels[name] = "(unnamed)" if name in environments else name
         elif variant:
-            labels[name] = f"environment {variant}" if has_clusters else variant
+            labels[name] = f"(cluster unknown, {variant})" if has_clusters else variant
         else:
             labels[name] = "(cluster unknown)" if has_clusters else "(no environment)"
     return "CLUSTER" if has_clusters else "ENVIRONMENT", labels

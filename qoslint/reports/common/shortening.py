@@ -1,9 +1,9 @@
 """Shortening of names that must stay distinguishable.
 
-The names of a Helm release share their beginning, so the cut is in the middle. Names that would
-then look alike lose the words that they share instead:
+The names of a Helm release share their beginning, so the last words stay. Names that would then
+look alike lose the words that they share instead:
 
-    monitoring/kube-prometheus-stack-operator          monitorin…stack-operator
+    monitoring/kube-prometheus-stack-grafana           monitoring/kube-…grafana
     monitoring/kube-prometheus-east-metrics-agent      monitoring/…east-…agent
     monitoring/kube-prometheus-west-metrics-agent      monitoring/…west-…agent
 """
@@ -13,6 +13,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable
+from itertools import product
 
 from qoslint.core.grouping import group_by
 
@@ -23,7 +24,7 @@ _WORD = re.compile(r"[^-/.: ]+[-/.: ]*|[-/.: ]+")
 
 def shorten_names(names: Iterable[str], width: int) -> dict[str, str]:
     """Map each name to at most `width` characters, so that different names stay different."""
-    alike = group_by(dict.fromkeys(names), lambda name: cut_middle(name, width))
+    alike = group_by(dict.fromkeys(names), lambda name: _cut_words(name, width))
     shortened = {}
     for short, group in alike.items():
         if len(group) == 1:
@@ -35,7 +36,19 @@ def shorten_names(names: Iterable[str], width: int) -> dict[str, str]:
     return _number_duplicates(shortened, width)
 
 
-def cut_middle(name: str, width: int) -> str:
+def _cut_words(name: str, width: int) -> str:
+    """Replace the shortest run of whole words that makes a name fit, and keep the last word."""
+    if len(name) <= width:
+        return name
+    starts = [match.start() for match in _WORD.finditer(name)]
+    heads = [name[:start] for start in starts if start < width]
+    tails = [name[start:] for start in starts if len(name) - start < width]
+    cuts = (f"{head}{_ELLIPSIS}{tail}" for head, tail in product(heads, tails))
+    fitting = [cut for cut in cuts if width // 2 < len(cut) <= width]
+    return max(fitting, key=len, default=_cut_middle(name, width))
+
+
+def _cut_middle(name: str, width: int) -> str:
     """Shorten a name to at most `width` characters by replacing its middle with an ellipsis."""
     if len(name) <= width:
         return name
@@ -53,7 +66,7 @@ def _drop_words(name: str, shared: Collection[str], width: int) -> str:
         if words[index] in shared:
             words[index] = _ELLIPSIS
             name = re.sub(f"{_ELLIPSIS}+", _ELLIPSIS, "".join(words))
-    return cut_middle(name, width)
+    return _cut_middle(name, width)
 
 
 def _number_duplicates(shortened: dict[str, str], width: int) -> dict[str, str]:
@@ -63,5 +76,5 @@ def _number_duplicates(shortened: dict[str, str], width: int) -> dict[str, str]:
         numbers[short] += 1
         suffix = f"~{numbers[short]}"
         if counts[short] > 1 and width > len(suffix):
-            shortened[name] = cut_middle(short, width - len(suffix)) + suffix
+            shortened[name] = _cut_middle(short, width - len(suffix)) + suffix
     return shortened

@@ -40,6 +40,7 @@ from qoslint.k8s.api.qos import iter_qos_blocks, uses_pod_level_qos
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, divide_amounts
 from qoslint.k8s.kubelet.thresholds import Signal, get_threshold_quantity
 from qoslint.reports.common.documents import QuantitiesJson, serialize_quantities
+from qoslint.reports.common.prose import label_places
 from qoslint.reports.pods.document import iter_pod_rows
 from qoslint.reports.usage import ContainerUsageJson, serialize_usage
 from qoslint.usage.measurements import ClusterMeasurements
@@ -146,6 +147,8 @@ class ExplorerDocument(TypedDict):
 
     clusters: list[str]
     """The names, that with the most listed workloads first."""
+    clusterLabels: dict[str, str]
+    """What the user calls each of them."""
     workloads: list[ExplorerWorkload]
     nodes: list[ExplorerNode]
 
@@ -160,8 +163,10 @@ def build_explorer_document(
     The nodes run all workloads of `clusters`. The overview shows only the `listed` ones.
     """
     by_size = sorted(clusters, key=lambda cluster: -len(listed & set(cluster.modeled_workloads)))
+    _, labels = label_places({item.cluster.name: item.cluster.variant for item in clusters})
     document: ExplorerDocument = {
         "clusters": [cluster.cluster.name for cluster in by_size],
+        "clusterLabels": labels,
         "workloads": [],
         "nodes": [],
     }

@@ -73,7 +73,7 @@ def format_scenario(name: str, *, measured: bool) -> str:
 def describe_scenario(name: str, pressure: SignalPressureJson) -> str:
     """Describe the usage that a scenario assumes, and whether it is feasible on the node."""
     phrase = format_scenario(name, measured=bool(pressure["measured"]))
-    return f"The scenario {name} has {phrase}. {describe_infeasibility(pressure)}".rstrip()
+    return f"The scenario {name} assumes {phrase}. {describe_infeasibility(pressure)}".rstrip()
 
 
 def describe_infeasibility(pressure: SignalPressureJson) -> str:
@@ -150,7 +150,7 @@ def describe_exclusions(counts: Mapping[str, int], absence: str) -> str:
     `absence` is the phrase for the cause `absent`.
     """
     nouns = {
-        ExclusionCause.HOOK: "hook",
+        ExclusionCause.HOOK: "Helm or Argo CD hook",
         ExclusionCause.UNKNOWN: "unknown pod",
         ExclusionCause.REJECTED: "rejected pod",
     }

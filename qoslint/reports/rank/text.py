@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from enum import Enum
+from enum import Enum, auto
 
 from qoslint.cluster.admission.wording import format_size
 from qoslint.core.grouping import group_by
 from qoslint.core.style import PLAIN_STYLE, Style
-from qoslint.core.text import format_count, join_with_and, join_with_or
+from qoslint.core.text import format_count, join_with_or
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.priority import HIGHEST_USER_DEFINABLE_PRIORITY
 from qoslint.reports.common.console import Cell, Column, Table, render, styled
@@ -44,13 +44,13 @@ _NOTE_COLUMN = Column("NOTE", shrink=2, min_width=len("high priority,"), wraps=T
 
 
 class _Section(Enum):
-    """The parts of a table in their order. A value is the phrase that follows a count of pods."""
+    """The parts of a table in their order."""
 
-    NOT_RUNNING = "not running"
-    EXPOSED = "exposed"
-    UNCERTAIN = "unknown"
-    WITHIN_REQUEST = "within request"
-    NEVER_EVICTED = "critical"
+    NOT_RUNNING = auto()
+    EXPOSED = auto()
+    UNCERTAIN = auto()
+    WITHIN_REQUEST = auto()
+    NEVER_EVICTED = auto()
 
 
 _SECTIONS: Mapping[str, _Section] = {
@@ -116,16 +116,18 @@ def _describe_ranking(
     shown = rows if verbosity > 0 else _select_rows(rows)
     yield _build_table(shown, ranking, document["scenario"], names)
     if len(shown) < len(rows):
-        yield _count_hidden([row for row in rows if row not in shown], signal)
+        yield _count_hidden(rows, shown)
 
 
 def _explain_empty_node(ranking: RankingJson, document: RankDocument) -> str:
     """Give the most common reason why workloads have no pod on the node."""
-    counts = Counter(item["reason"] for item in ranking["population"]["excluded"])
-    (reason, _), *others = counts.most_common()
+    by_reason = group_by(ranking["population"]["excluded"], lambda item: item["reason"])
+    example = max(by_reason.values(), key=len)[0]
     noun = "selected pod" if ranking["omitted"] else "pod"
-    scope = " (the most common reason)" if others else ""
-    return f"No {noun} runs on {_name_node(ranking, document)}: {reason}{scope}."
+    return (
+        f"No {noun} runs on {_name_node(ranking, document)}. "
+        f"For example, {example['pod']} is left out: {example['reason']}."
+    )
 
 
 def _name_node(ranking: RankingJson, document: RankDocument) -> str:
@@ -253,14 +255,15 @@ def _list_notes(row: RankingRowJson, ranking: RankingJson) -> Iterator[str]:
         yield "unmeasured"
 
 
-def _count_hidden(rows: Sequence[RankingRowJson], signal: str) -> str:
-    parts = []
-    for section, hidden in group_by(rows, lambda row: _get_section(row, signal)).items():
-        part = f"{len(hidden)} {section.value}"
-        if section is _Section.EXPOSED and (stateful := sum(row["stateful"] for row in hidden)):
-            part += f" ({stateful} stateful)"
-        parts.append(part)
-    return f"Not shown: {join_with_and(parts)}."
+def _count_hidden(rows: Sequence[RankingRowJson], shown: Sequence[RankingRowJson]) -> str:
+    hidden = [row for row in rows if row not in shown]
+    exposed = [row for row in hidden if row["group"] == EvictionGroup.EXPOSED]
+    text = f"Not shown: {len(hidden)} of {len(rows)} pods"
+    if exposed:
+        text += f", including {len(exposed)} from the group that is evicted first"
+    if stateful := sum(row["stateful"] for row in exposed):
+        text += f" ({stateful} stateful)"
+    return f"{text}."
 
 
 def _build_cells(row: RankingRowJson, name: str, signal: str) -> list[Cell]:

@@ -150,7 +150,6 @@ def test_what_if_rejected_pod_has_no_rank(explain_text):
     result = explain_text("d", "--what-if", "requests.memory=2Gi")
     text = unwrap(result)
     assert "Burstable -> rejected" in text
-    assert "rank for" not in text
     assert "Rank:" not in text
 
 
@@ -225,7 +224,7 @@ def test_reports_pod_excluded_from_node(explain_rank, explain_text):
     )
     document = explain_rank("d", pods=other_zone, used={})
     assert document["signals"] == []
-    assert "No pod runs on node profile worker: its nodeSelector" in unwrap(
+    assert "has no pod on node profile worker: its nodeSelector" in unwrap(
         explain_text("d", pods=other_zone, used={})
     )
 
@@ -327,7 +326,7 @@ def test_a_suggested_request_must_fit_with_the_other_pods(explain_text, usage, f
 
 def test_what_if_reports_request_above_allocatable(explain_text):
     text = unwrap(explain_text("b", "--what-if", "requests.memory=3997Mi", node=SINGLE_NODE))
-    assert ("No pod runs on node profile worker: it requests memory 3997Mi") in text
+    assert ("has no pod on node profile worker: it requests memory 3997Mi") in text
 
 
 def test_what_if_reports_pods_no_longer_fitting_together(explain_text):

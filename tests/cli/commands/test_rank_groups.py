@@ -89,7 +89,7 @@ def test_a_large_cluster_is_cut_to_twenty_distinct_rows(run_rank, monkeypatch):
     text = run_rank(text=FOUR_PODS + CRITICAL + DATABASE + make_release(60)).stdout
     assert max(map(len, text.splitlines())) <= 80
     assert "Can exceed their request, so evicted first: 64 pods, 61 with no request\n" in text
-    assert "Not shown: 44 exposed, 1 within request and 1 critical.\n" in text
+    assert "Not shown: 46 of 66 pods, including 44 from the group that is evicted first.\n" in text
     names = [row.split()[1] for row in list_rows(text)]
     assert len(set(names)) == len(names) == 20
     assert re.fullmatch(r"1= +default/db .* stateful", list_rows(text)[-1])
@@ -164,7 +164,7 @@ def test_a_node_named_by_its_size_belongs_to_every_pool(run_rank, node, spec):
 def test_says_what_excludes_the_pods(run_rank, arguments, selector, reason):
     pods = (ranked_pod(name, extra_spec=f"  nodeSelector: {{{selector}}}\n") for name in "abc")
     text = run_rank(*arguments, text=make_priority_class(0) + "".join(pods)).stdout
-    assert re.fullmatch(r"No pod runs on .*: its nodeSelector .*\n", text)
+    assert re.fullmatch(r"No pod runs on .* is left out: its nodeSelector .*\n", text)
     assert reason in text
 
 

@@ -12,6 +12,7 @@ from qoslint import load
 from qoslint.cli.main import cli
 from qoslint.core import process
 from qoslint.renderers.helm.sourcemap import trials
+from qoslint.renderers.helm.value_use.suggestions import list_destinations, suggest_keys
 from tests.renderers.conftest import package_chart
 from tests.renderers.helm.builders import DEFAULTS, POD, REMOTE, chart
 
@@ -680,3 +681,12 @@ def test_setting_in_a_later_document(repository, check):
 
     assert list_messages(report) == [MESSAGE]
     assert list_lines(repository, report) == ["resources: # here"]
+
+
+def test_no_key_below_another_candidate_is_suggested():
+    amount, right = ("limits", "memory"), ("main", "resources")
+    effective = [(*right, *amount), (*right, "pullPolicy", *amount)]
+    key = ("resources", *amount)
+    assert list_destinations([key], key[:1], effective) == [right]
+    misplaced = ("pullPolicy", *key)
+    assert effective[1] not in suggest_keys(misplaced, misplaced, effective, is_declared=False)

@@ -43,7 +43,7 @@ def test_a_line_of_a_crlf_file_is_shown_without_its_line_end(report, texts):
 
 
 def test_a_missing_field_is_named_at_its_nearest_parent(report, texts):
-    remark = "found no line for `resources.limits`; this is the closest"
+    remark = "`resources.limits` is not set here; this is the nearest line"
     assert f"   |           ^^^^^^^^^ {remark}" in render_lines(report, texts)
 
 

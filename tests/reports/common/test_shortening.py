@@ -7,11 +7,16 @@ import pytest
 from qoslint.reports.common.shortening import shorten_names
 
 
-def test_a_short_name_is_unchanged_and_a_long_one_keeps_both_ends():
+def test_a_short_name_is_unchanged_and_a_long_one_loses_whole_words():
     assert shorten_names(["shop/web", "monitoring/kube-prometheus-stack-operator"], 24) == {
         "shop/web": "shop/web",
-        "monitoring/kube-prometheus-stack-operator": "monitorin…stack-operator",
+        "monitoring/kube-prometheus-stack-operator": "monitoring/…operator",
     }
+
+
+def test_a_long_last_word_is_cut_in_the_middle():
+    name = "shop/averylongnamewithoutanyseparator"
+    assert shorten_names([name], 20) == {name: "shop/ave…nyseparator"}
 
 
 def test_the_cut_moves_to_keep_a_difference_in_the_middle():

@@ -127,8 +127,8 @@ def test_reports_mutating_policy_at_its_definition(repository):
     assert (finding.location.file, finding.location.span.start.line) == ("p.yaml", 8)
     assert finding.message == (
         "ClusterPolicy add may change Pod default/app, but qoslint cannot predict the result: "
-        "its rule 'r' mutates pod resources, containers or priority. The pod is BestEffort, "
-        "Burstable or Guaranteed, and it is not known whether it is admitted."
+        "its rule 'r' mutates pod resources, containers or priority. The pod can have any QoS "
+        "class, and qoslint cannot tell whether the API server accepts it."
     )
 
 

@@ -131,7 +131,7 @@ def test_pod_that_does_not_render_is_neither_removed_nor_added(history, files, b
         pytest.param(
             OVERLAYS,
             BREAKAGES["overlay"][1] | {"overlays/qa/kustomization.yaml": "resources: [../../base]"},
-            [("renamed", "qa", "api")],
+            [("added", "qa", "api")],
             id="overlay",
         ),
     ],

@@ -1,6 +1,7 @@
 """Which changes fail because a container does not get a setting that Git has."""
 
 import json
+import textwrap
 
 import pytest
 
@@ -116,7 +117,9 @@ def check(history):
         history.git("remote", "add", "origin", builders.URL)
         history.commit(before).commit(after)
         result = history.run("check", "--since=HEAD~1", "--format=json", *options)
-        findings = json.loads(result.stdout)["findings"]
+        report = json.loads(result.stdout)
+        assert not [item for item in report["coverage"]["unchecked"] if item["kind"] == "target"]
+        findings = report["findings"]
         return [item for item in findings if item["severity"] != "note"]
 
     return run
@@ -149,8 +152,8 @@ ACCIDENTS = {
         "QOS710",
     ),
     "custom resource that loses its size": (
-        {"a.yaml": CLUSTER + indent("", SIZED)[2:]},
-        {"a.yaml": CLUSTER + indent("", SIZED.replace("resources", "resource"))[2:]},
+        {"a.yaml": CLUSTER + textwrap.indent(SIZED, "  ")},
+        {"a.yaml": CLUSTER + textwrap.indent(SIZED.replace("resources", "resource"), "  ")},
         "QOS710",
     ),
     "repeated key in values": (HELM, {"web/prod.yaml": SIZED + "resources: {}\n"}, "QOS710"),
@@ -228,6 +231,35 @@ def test_an_accident_is_one_error(check, name):
     assert list_errors(check(before, after)) == [rule]
 
 
+RECORDABLE = (
+    "misspelled field",
+    "repeated key in a patch",
+    "moved value",
+    "upgrade with a higher default",
+    "patch without a setting drops it",
+)
+
+
+@pytest.mark.parametrize("name", [*RECORDABLE, "another container gets it"])
+def test_a_comment_accepts_an_accident(check, history, name):
+    before, after, rule = ACCIDENTS[name]
+    [at] = [item["at"] for item in check(before, after) if item["severity"] == "error"]
+    lines = (before | after)[at["file"]].splitlines()
+    lines[at["line"] - 1] += f"  # qoslint: ignore[{rule}] on purpose"
+    history.commit({at["file"]: "\n".join(lines) + "\n"})
+    result = history.run("check", "--since=HEAD~2")
+    assert result.exit_code == 0, result.stdout
+
+
+@pytest.mark.parametrize("name", RECORDABLE)
+def test_a_baseline_accepts_an_accident(check, history, name):
+    check(*ACCIDENTS[name][:2])
+    history.run("check", "--write-baseline=baseline.json")
+    history.commit({".qoslint.yaml": "baseline: baseline.json\n"})
+    result = history.run("check", "--since=HEAD~2")
+    assert result.exit_code == 0, result.stdout
+
+
 DELIBERATE = {
     "disabled component": (
         HELM
@@ -292,7 +324,7 @@ DELIBERATE = {
     "volume size": (HELM, {"web/prod.yaml": f"{SIZED}persistence: {{size: 8Gi}}\n"}),
     "new field of a custom resource": (
         {"a.yaml": CLUSTER},
-        {"a.yaml": CLUSTER + indent("", SIZED.replace("resources", "resource"))[2:]},
+        {"a.yaml": CLUSTER + textwrap.indent(SIZED.replace("resources", "resource"), "  ")},
     ),
     "label": (
         {"a.yaml": POD},
@@ -450,6 +482,13 @@ def test_an_overridden_edit_names_the_line_that_wins(check, name):
             | {"b.yaml": builders.application("b", "web", helm={"valueFiles": ["prod.yaml"]})},
             OVERRIDES["values"][1],
             id="another release gets it",
+        ),
+        pytest.param(
+            CHART
+            | deploy("prod.yaml", "last.yaml")
+            | {"web/prod.yaml": SMALL, "web/last.yaml": SIZED},
+            {"web/prod.yaml": SMALL.replace("256Mi", "2048Mi")},
+            id="the same quantity wins",
         ),
     ],
 )

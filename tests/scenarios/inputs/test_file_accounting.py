@@ -408,7 +408,7 @@ def test_value_that_joins_workloads_is_a_new_gap(history):
         (f"# Production\n---\n{SIZED}", []),
     ],
 )
-def test_setting_that_a_values_file_drops_is_reported(repository, text, lines):
+def test_repeated_key_is_reported_only_if_it_discards_a_setting(repository, text, lines):
     repository.write(builders.chart("web") | {"web/values-prod.yaml": text})
     report = repository.check()
     findings = [item for item in report.findings if item.rule == "QOS710"]

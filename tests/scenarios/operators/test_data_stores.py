@@ -3,9 +3,8 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
-from qoslint.cli.main import cli
+from tests.cli.conftest import run_in_process
 from tests.scenarios.operators.builders import evaluate, get_sizes, make, make_config_map
 
 SMALL = "{requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 64Mi}}"
@@ -221,7 +220,7 @@ def test_an_invalid_field_is_reported_at_its_line(repository, kind, spec):
 
 def test_advice_repeats_the_defaults_that_it_would_switch_off(repository):
     repository.write({"a.yaml": make("RabbitmqCluster", "{replicas: 1}")})
-    text = CliRunner().invoke(cli, ["explain", "shop/a", str(repository.root)]).stdout
+    text = run_in_process("explain", "shop/a", cwd=repository.root).stdout
     for line in ("requests.cpu: 2000m", "requests.memory: 2Gi", "limits.memory: 2Gi"):
         assert f"spec.resources.{line}" in text
 
@@ -229,5 +228,5 @@ def test_advice_repeats_the_defaults_that_it_would_switch_off(repository):
 def test_advice_quotes_a_whole_number_for_an_operator(repository):
     resources = "{requests: {cpu: 1, memory: 1Gi}, limits: {cpu: '2', memory: 1Gi}}"
     repository.write({"a.yaml": make("RabbitmqCluster", f"{{resources: {resources}}}")})
-    text = CliRunner().invoke(cli, ["explain", "shop/a", str(repository.root)]).stdout
+    text = run_in_process("explain", "shop/a", cwd=repository.root).stdout
     assert 'spec.resources.requests.cpu: "2"' in text

@@ -45,7 +45,7 @@ def collapse(text):
     return " ".join(text.split())
 
 
-def write_usage(container):
+def format_usage(container):
     return f"NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nshop {container} 1m 200Mi\n"
 
 
@@ -117,7 +117,7 @@ def test_an_expectation_points_at_the_object_that_sizes_the_sidecar(run, paths):
 def test_the_usage_of_a_sidecar_never_resizes_the_database(run, repository):
     database = DATABASE.replace("limits: {cpu: 1, memory: 1Gi}", "limits: {}")
     files = {"db.yaml": database, "store.yaml": STORE}
-    files["top.txt"] = write_usage("a-1 plugin-barman-cloud")
+    files["top.txt"] = format_usage("a-1 plugin-barman-cloud")
     text = collapse(run(files, "check", "-v", "--usage", "top.txt", "--fix", "--unsafe-fixes"))
     assert (
         f"to 240Mi. For container 'plugin-barman-cloud', make the change in {STORE_FIELD}" in text
@@ -146,6 +146,6 @@ def test_the_reloader_is_sized_in_the_operator(run, operator, advice):
 
 def test_an_operator_outside_the_repository_is_named(run):
     files = {"a.yaml": make("Prometheus", "{resources: EQUAL}")}
-    files["top.txt"] = write_usage("prometheus-a-0 config-reloader")
+    files["top.txt"] = format_usage("prometheus-a-0 config-reloader")
     text = collapse(run(files, "check", "-v", "--usage", "top.txt"))
     assert "of Deployment prometheus-operator, which is not in the repository" in text

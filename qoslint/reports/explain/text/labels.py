@@ -27,11 +27,18 @@ def abridge(items: Iterable[str], verbose: bool, limit: int = _MAX_LISTED) -> li
 
 def label_container(pod: PodExplanation, name: str | None) -> str:
     """Return a label such as `app` or `setup (init)`. None refers to the pod itself."""
-    if name is None or pod["authored"] is None:
-        return name or "(pod)"
-    types = (entry["type"] for entry in pod["authored"]["containers"] if entry["name"] == name)
-    kind = next(types, "injected")
+    if name is None:
+        return "(pod)"
+    kind = get_container_type(pod, name)
     return name if kind == "container" else f"{name} ({kind})"
+
+
+def get_container_type(pod: PodExplanation, name: str | None) -> str:
+    """Return the `type` of a container in the manifest, or `injected` if it is not there."""
+    if pod["authored"] is None:
+        return "container"
+    types = (entry["type"] for entry in pod["authored"]["containers"] if entry["name"] == name)
+    return next(types, "injected")
 
 
 def list_scores(container: ContainerJson, nodes: Collection[str]) -> list[int]:

@@ -26,7 +26,7 @@ _RANK_TITLES = ("rank", "possible ranks", "feasible ranks")
 def describe_rank(rank: WorkloadRankJson) -> str:
     """State the rank for the selected signal, and the usage that it assumes."""
     if rank["absenceReason"]:
-        return f"No pod runs on node profile {rank['node']}: {rank['absenceReason']}."
+        return f"This workload has no pod on node profile {rank['node']}: {rank['absenceReason']}."
     ranking = rank["signals"][0]
     row, signal, ties = ranking["row"], ranking["signal"], ranking["tiesWith"]["count"]
     pressure = "" if signal == Signal.MEMORY else f" for {signal}"

@@ -118,10 +118,10 @@ def list_remedies(
         ]
     is_resolved = resize is not None and resize["obstacle"] is None
     if not is_resolved and (fixed := join_with_and(protection["fixedContainers"])):
-        owner = "injector that adds it" if pod["builtIn"] else "operator or injector that adds it"
+        owner = "injector" if pod["builtIn"] else "operator or injector"
         yield [
-            f"To protect the pod, {fixed} must have a {protection['resource']} request and an "
-            f"equal limit. qoslint knows no field for that, so configure the {owner}."
+            f"To protect the pod, configure the {owner} that adds {fixed} to set a "
+            f"{protection['resource']} request and an equal limit."
         ]
     if pod["result"]["unknowns"] and (resize or minimums):
         yield ["This assumes that the unknown part changes neither resources nor priority."]

@@ -31,6 +31,7 @@ from qoslint.reports.explain.text.labels import (
     build_section,
     format_optional,
     format_scores,
+    get_container_type,
     label_container,
     list_scores,
 )
@@ -167,8 +168,8 @@ def _explain_class(pod: PodExplanation, qos: QosJson, verbose: bool) -> str:
     if not failing:
         subject = "the pod" if is_pod_level else "every container"
         return f"{prefix}{subject} has CPU and memory requests equal to its limits"
-    # The regular containers, which have no suffix such as `(init)`, are named first.
-    failing.sort(key=lambda entry: label_container(pod, entry["container"]) != entry["container"])
+    # Init containers and sidecars are named last.
+    failing.sort(key=lambda entry: get_container_type(pod, entry["container"]) != "container")
     containers: dict[str, list[str]] = {}
     for name, entries in group_by(failing, lambda entry: entry["container"]).items():
         containers.setdefault(_describe_obstacles(entries), []).append(name or "the pod")

@@ -14,7 +14,7 @@ const CLUSTER_LABELS = data.clusters.map((name) => {
   const counts = [formatCount(clusterSizes.get(name)?.length ?? 0, "workload")];
   const errors = selectFindings(name).filter(isError).length;
   if (errors) counts.push(formatCount(errors, "error"));
-  return `${name} (${counts.join(", ")})`;
+  return `${data.clusterLabels[name]}: ${counts.join(", ")}`;
 });
 
 function renderClusterSelector() {

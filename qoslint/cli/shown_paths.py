@@ -69,7 +69,10 @@ class ShownPaths:
         if isinstance(converted.get("file"), str):
             converted["file"] = self.convert(converted["file"])
         if shared := converted.get("sharedFiles"):
-            converted["sharedFiles"] = {self.convert(file): shared[file] for file in shared}
+            converted["directory"] = self.convert(converted["directory"])
+            converted["sharedFiles"] = {
+                self.convert(file): list(map(self.convert, shared[file])) for file in shared
+            }
         return cast("_Document", converted)
 
     def convert_location(self, location: Location) -> Location:

@@ -128,7 +128,9 @@ class LossKind(Enum):
     UNREAD_VALUE = auto()
     """No template reads the Helm value."""
     OTHER_BRANCH = auto()
-    """A template reads the Helm value, but under a condition that the release does not meet."""
+    """A template reads the Helm value only with other values, and another key is left unset."""
+    UNSELECTED = auto()
+    """The same, but no other key is waiting for the value, as with a fallback or another size."""
     DROPPED = auto()
     """A patch that writes no setting removes it."""
     REPLACED = auto()

@@ -187,6 +187,7 @@ _LOSSES: Mapping[LossKind, _LossRow] = {
     LossKind.FREE_FORM_FIELD: _LossRow(_WARNING, _ERROR),
     LossKind.UNREAD_VALUE:    _LossRow(_ERROR,   _ERROR),
     LossKind.OTHER_BRANCH:    _LossRow(_ERROR,   _WARNING),
+    LossKind.UNSELECTED:      _LossRow(_WARNING, _WARNING),
     LossKind.DROPPED:         _LossRow(_ERROR,   _ERROR),
     LossKind.REPLACED:        _LossRow(_WARNING, _WARNING),
     LossKind.MISDIRECTED:     _LossRow(_ERROR,   _ERROR),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -104,7 +105,8 @@ def pair_workloads(clusters: ClusterPair) -> Iterator[WorkloadPair]:
     """Pair workloads by kind, namespace and name, then detect moves and renames.
 
     A move changes only the namespace. A rename keeps kind and namespace, and is matched by a unique
-    identical pod, by unique container names in one chart or, failing that, by a unique file.
+    identical pod, by unique container names in one chart, or by a unique file. The workloads of a
+    chart that is moved, or wrapped in another chart, are matched by their template and images.
     """
     removed = list(clusters.before.workloads) if clusters.before else []
     added = list(clusters.after.workloads) if clusters.after else []
@@ -180,6 +182,14 @@ def _key_by_containers(evaluated: EvaluatedWorkload) -> Hashable:
     return obj.group, obj.kind, evaluated.namespace, obj.target, names
 
 
+def _key_by_images(evaluated: EvaluatedWorkload) -> Hashable:
+    obj = evaluated.workload.object
+    if evaluated.effective is None or not obj.is_chart_output:
+        return None
+    images = tuple(container.image for container in evaluated.effective.authored.containers)
+    return obj.group, obj.kind, evaluated.namespace, posixpath.basename(obj.origin_file), images
+
+
 def _has_newly_stated_namespace(before: EvaluatedWorkload, after: EvaluatedWorkload) -> bool:
     """Return whether the configuration only states a namespace that was unknown before."""
     obj = after.workload.object
@@ -202,4 +212,5 @@ _KEYS: tuple[tuple[WorkloadChangeType, _Key], ...] = (
     (WorkloadChangeType.RENAMED, _key_by_pod),
     (WorkloadChangeType.RENAMED, _key_by_containers),
     (WorkloadChangeType.RENAMED, _key_by_file),
+    (WorkloadChangeType.RENAMED, _key_by_images),
 )

@@ -225,6 +225,8 @@ class LostSettings(NamedTuple):
     """Another container of the pod that gets one of the settings now, such as `container 'a'`."""
     unread_key: FieldPath = ()
     """The Helm value of one of the settings, if only the charts of other releases read it now."""
+    repeated_key: str = ""
+    """A key such as `patches` that lists their file, but is then repeated at `location`."""
 
 
 class RestoredLimit(NamedTuple):

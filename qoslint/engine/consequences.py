@@ -196,10 +196,10 @@ def _is_other_subject(cause: Violation, effect: Violation) -> bool:
     if other and other.workload.spec_path != evaluated.workload.spec_path:
         return True
     if cause.lost:
-        is_priority = all("priority" in str(path[-1]).lower() for path, _ in cause.lost.values)
+        are_priorities = {"priority" in str(path[-1]).lower() for path, _ in cause.lost.values}
     else:
-        is_priority = is_priority_field(cause.ref, evaluated)
-    return is_priority != is_priority_field(effect.ref, evaluated)
+        are_priorities = {is_priority_field(cause.ref, evaluated)}
+    return is_priority_field(effect.ref, evaluated) not in are_priorities
 
 
 def _has_missing_amount(cause: Violation, missing: FieldRef) -> bool:

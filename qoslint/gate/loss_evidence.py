@@ -5,8 +5,8 @@ A full run only warns about such a setting. For a change, the base revision answ
     Does the change write it?      The base has no such finding, and the change edits its block.
     Does the change take it away?  A container that still exists got its value from there.
 
-The answers are recorded as a `Loss`, and `core.verdicts` decides whether that is an error. An error
-also gets a sentence that says what the container has instead.
+The answers are recorded as a `Loss`, and `core.verdicts` decides whether that is an error. The
+finding also gets a sentence that says what the container has instead.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from qoslint.project.selection.types import name_target
 from qoslint.renderers.parsing import is_setting_path
 from qoslint.source.document import Document
 
-_IN_HELM_VALUES = (LossKind.UNREAD_VALUE, LossKind.OTHER_BRANCH)
+_IN_HELM_VALUES = (LossKind.UNREAD_VALUE, LossKind.OTHER_BRANCH, LossKind.UNSELECTED)
 _MAX_LISTED_CONTAINERS = 3
 _ANCHOR = re.compile(r":\s+&\S")
 
@@ -85,9 +85,11 @@ class LossEvidence:
             workloads = tuple(dict.fromkeys(item.after for item in own))
             completed.append(replace(violation, accounts_for=workloads).with_evidence(evidence))
         errors = [item for item in completed if item.evidence and item.severity is Severity.ERROR]
-        if not errors or any(item.details for item in errors):
+        if any(item.details for item in completed):
             return completed
-        details = _describe_taken(taken) or self._describe_unchanged(errors)
+        details = _describe_taken(taken)
+        if errors and not details:
+            details = self._describe_unchanged(errors)
         return [replace(item, details=details) for item in completed]
 
     def _may_be_caused(self, violation: Violation) -> bool:
@@ -203,8 +205,11 @@ class LossEvidence:
         lines: list[str] = []
         for cluster in self._compared.head.clusters:
             for evaluated in cluster.workloads:
-                if self._is_affected(evaluated, first):
-                    lines += describe_amounts(evaluated, amounts)
+                if not self._is_affected(evaluated, first):
+                    continue
+                if evaluated.effective is None:  # The setting may be meant for this very pod.
+                    return ()
+                lines += describe_amounts(evaluated, amounts)
         return tuple(lines) if len(lines) <= _MAX_LISTED_CONTAINERS else ()
 
 

@@ -23,7 +23,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.wording import describe_container
-from qoslint.core.findings import FieldRef, Location
+from qoslint.core.findings import FieldPart, FieldRef, Location
 from qoslint.core.span import FieldPath, get_at_path, get_line_span, split_lines
 from qoslint.diff.fields import format_field_value
 from qoslint.diff.messages import find_effective_setting
@@ -31,7 +31,8 @@ from qoslint.diff.records import CauseKind, FieldChange, LostSettings, RestoredL
 from qoslint.gate.files import ChangedFiles
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
-from qoslint.source.locations import locate_refs
+from qoslint.source.document import parse_valid_documents
+from qoslint.source.locations import find_repeated_keys, locate_field, locate_refs
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import is_under_templates
 
@@ -92,13 +93,43 @@ def find_lost_settings(
             for item in items
             if sources[item].values_key not in ((), replacements[item].values_key)
         ]
+        repeated_key, location = _find_repeated_key(lost[items[0]], head, files)
         yield LostSettings(
             workload=workload,
             edits=tuple(item.edit for item in items),
-            location=lost[items[0]],
+            location=location,
             receiver=receiver,
             unread_key=_find_shared_unread_key(moved_keys, workload, head),
+            repeated_key=repeated_key,
         )
+
+
+def _find_repeated_key(
+    setting: Location, head: ProjectState, files: ChangedFiles
+) -> tuple[str, Location]:
+    """Return the repeated key in an edited file that discards the patch or file of a setting.
+
+    If there is no such key, the result is "" and the location of the setting.
+    """
+    line = split_lines(head.read_text(setting.file) or "")[setting.span.start.line - 1].strip()
+    for file in sorted(files.base_files):
+        text = head.read_text(file) or ""
+        if posixpath.basename(setting.file) not in text and file != setting.file:
+            continue
+        for document in parse_valid_documents(file, text):
+            for key in find_repeated_keys(document):
+                values = [value for _, value in key.list_discarded()]
+                is_inline = file == setting.file and any(line in value for value in values)
+                if is_inline or any(_may_name_file(value, setting.file) for value in values):
+                    span, _ = locate_field(document, key.path, FieldPart.KEY)
+                    return str(key.path[-1]), Location(file, span)
+    return "", setting
+
+
+def _may_name_file(reference: str, file: str) -> bool:
+    """Return whether a path ends like a file. It may start with `../` or Argo CD's `$values/`."""
+    parts = [part for part in reference.split("/") if part.strip(".") and not part.startswith("$")]
+    return bool(parts) and file.split("/")[-len(parts) :] == parts
 
 
 def _find_shared_unread_key(

@@ -248,7 +248,7 @@ class Project:
         in a cluster with node profiles the rank; for `signal` and `scenario`, see `rank`.
         """
         from qoslint.cluster.admission.what_if import parse_what_if
-        from qoslint.reports.explain.document import build_explain_document
+        from qoslint.reports.explain.document import build_explain_document, describe_overlay
         from qoslint.reports.explain.protection import list_misplaced_values
 
         assignments = tuple(map(parse_what_if, what_if))
@@ -266,10 +266,7 @@ class Project:
         if self.config.has_node_option:
             matches = self._keep_matches_on_node(matches, workload)
         query, notices = _build_query(clusters, signal, scenario, self._load_usage(whole.values()))
-        targets = self.state.discovery.plan.targets
-        document = build_explain_document(
-            matches, assignments, query, targets, self.config.headroom
-        )
+        document = build_explain_document(matches, assignments, query, self.config.headroom)
         # What is assumed about other workloads does not concern this answer.
         about_context = self.state.unapplied_context
         general = set(report_assumptions(self.state.clusters, about_context))
@@ -280,7 +277,9 @@ class Project:
         unread = (gap for gap in self.state.gaps if gap.cause.kind in ("target", "file", "input"))
         coverage = self.state.build_coverage((*unread, *select_gaps(notices)))
         document = self._locate(document)
+        targets = self.state.discovery.plan.targets
         for (match, _), pod in zip(matches, document["pods"], strict=True):
+            pod["overlay"] = describe_overlay(pod, match.workload.object, targets)
             if (protection := pod["eviction"]) and protection["resize"]:
                 unread_values = self.state.find_unread_values(match)
                 values = [value for value in unread_values if not value.is_read_elsewhere]

@@ -180,6 +180,15 @@ def test_file_of_transformers_needs_an_object_in_one_build(repository, paths):
     assert (finding.location.file, finding.location.span.start.line) == ("size/all.yaml", 10)
 
 
+def test_unrelated_workload_is_never_suggested(repository):
+    objects = f"{deployment('frontend')}---\n{deployment('worker')}"
+    content = f"resources: [all.yaml]\npatches: [{patch_for('web')}]"
+    repository.write({"kustomization.yaml": content, "all.yaml": objects})
+    [finding] = list_findings(repository.check(), "QOS712")
+    assert finding.help.startswith("No Deployment has a similar name; the build has worker and fr")
+    assert "name: worker" not in finding.help
+
+
 def test_nearest_object_is_the_namesake_of_another_kind(repository):
     objects = f"{deployment('alerts')}---\n{deployment('web').replace('Deployment', 'StatefulSet')}"
     content = f"resources: [all.yaml]\nnamePrefix: production-\npatches: [{patch_for('web')}]"

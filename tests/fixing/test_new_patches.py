@@ -116,6 +116,7 @@ def test_other_containers_keep_their_place_and_fields(repository, resize, kind):
     changed, _ = resize(files, {f"prod/{kind.get('kind', 'Deployment')}/web": PEAK})
     assert list(changed) == [PROD]
     assert "900Mi" not in changed[PROD]
+    assert ("# An entry with only a name keeps the order." in changed[PROD]) is (not kind)
     assert list_containers(repository) == [proxy, build_memory_container("app", "464Mi", "900Mi")]
 
 

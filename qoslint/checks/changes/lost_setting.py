@@ -1,4 +1,4 @@
-"""QOS011: after a change, a container does not get the request or limit that Git suggests."""
+"""QOS011: after a change, a container does not get the request or limit that is written for it."""
 
 from __future__ import annotations
 
@@ -47,6 +47,13 @@ def _report_lost_settings(lost: LostSettings) -> Problem:
     if lost.receiver:
         message = f"This setting is unchanged, but it now applies to {lost.receiver} of {OBJECT}."
         kind = LossKind.MISDIRECTED
+    elif lost.repeated_key:
+        message = (
+            f"The key `{lost.repeated_key}` is written twice, and only the last one counts, "
+            f"so {OBJECT} no longer gets the settings that the first one brings in."
+        )
+        advice = f"Merge the two `{lost.repeated_key}` entries into one."
+        kind = LossKind.REPEATED_KEY
     elif lost.unread_key:
         message = f"The chart of {OBJECT} no longer reads `{format_field_path(lost.unread_key)}`."
         kind = LossKind.UNREAD_VALUE

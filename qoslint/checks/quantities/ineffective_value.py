@@ -63,13 +63,18 @@ def _describe_loss(value: UnreadValue) -> LostValues | None:
     unread = value.unread
     if value.value is None or not is_container_setting(unread.key):
         return None
-    kind = LossKind.OTHER_BRANCH if unread.is_in_other_branch else LossKind.UNREAD_VALUE
+    if not unread.is_in_other_branch:
+        kind = LossKind.UNREAD_VALUE
+    elif unread.suggestions or unread.open_keys:
+        kind = LossKind.OTHER_BRANCH
+    else:
+        kind = LossKind.UNSELECTED
     return LostValues(kind, frozenset([(unread.key, str(value.value))]))
 
 
 def _suggest_fix(unread: UnreadKey) -> str:
     """Suggest removal last, because removal ends the finding without applying the setting."""
-    if unread.alternatives and not unread.is_documented:
+    if unread.alternatives and not (unread.is_documented or unread.is_in_other_branch):
         keys = _join_keys(unread.alternatives)
         return f"The chart uses {keys} instead, which is set too. Move what you need there."
     owner = "volume" if is_volume_size(unread.key) else "container"
@@ -79,7 +84,9 @@ def _suggest_fix(unread: UnreadKey) -> str:
         sentences.append(f"The chart documents it, but {reader} not read it.")
         sentences.append("Upgrade the chart or patch its output.")
     elif unread.is_in_other_branch:
-        sentences.append("The templates read it under a condition that this release does not meet.")
+        sentences.append(
+            "The chart reads it only in another mode, or only while another value is unset."
+        )
     elif unread.has_own_templates:
         template = f"the template {unread.template}" if unread.template else "a template"
         sentences.append(f"To apply it, edit {template} so that the {owner} gets this value.")

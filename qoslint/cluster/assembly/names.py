@@ -7,6 +7,7 @@ repository gives none, qoslint makes one up. Messages leave that out:
     standalone/prod    shown as prod, a variant beside the cluster of that name
     standalone         not shown: the targets that no cluster deploys
     default            not shown: the only cluster, or the targets without a variant
+    cluster            not shown: the directory `flux/cluster`, which says nothing
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WO
 
 STANDALONE = "standalone"
 """The name of the targets without a variant, if there are clusters to tell them from."""
+_HIDDEN_NAMES = (STANDALONE, DEFAULT_VARIANT, "cluster")
 
 
 def is_standalone_name(name: str) -> bool:
@@ -24,7 +26,7 @@ def is_standalone_name(name: str) -> bool:
 
 def get_shown_name(name: str) -> str:
     """Return the user's name for a cluster or variant, or "" if qoslint made the name up."""
-    return "" if name in (STANDALONE, DEFAULT_VARIANT) else name.removeprefix(f"{STANDALONE}/")
+    return "" if name in _HIDDEN_NAMES else name.removeprefix(f"{STANDALONE}/")
 
 
 def append_place(text: str, name: str) -> str:

@@ -46,6 +46,8 @@ from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
 from qoslint.source.edit.splices import TextBlock, format_block, format_items
 from qoslint.source.remote import is_mounted
 
+_ORDER_COMMENT = "# An entry with only a name keeps the order. Remove it if the base removes it."
+
 
 @dataclass(frozen=True)
 class PatchField:
@@ -221,7 +223,12 @@ def format_patch(
         "kind": selector.kind,
         "metadata": {"name": selector.name},
     }
-    return list(format_block(header | nest_values(values, document.data), 0, 2))
+    body = nest_values(values, document.data)
+    lines = list(format_block(header | body, 0, 2))
+    items = (value for path, value in walk_fields(body) if path and isinstance(path[-1], int))
+    if any(len(as_mapping(item)) == 1 for item in items):
+        lines.insert(0, _ORDER_COMMENT)
+    return lines
 
 
 def nest_values(values: Mapping[FieldPath, str], built: object = None) -> Json:

@@ -7,7 +7,6 @@ from typing import TypeAlias
 
 from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.core.text import format_count, join_truncated, join_with_and
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.reports.common.documents import LocationJson
 
@@ -125,9 +124,9 @@ def describe_places(
 def list_environments(variants: Variants) -> dict[str, str]:
     """Return the environment for each name that is not the user's name for a cluster, or ""."""
     environments = {name: variant for name, variant in variants.items() if variant is not None}
-    # A lone Flux cluster is called `default` if no directory gives it a name.
-    if variants.keys() - environments.keys() == {DEFAULT_VARIANT}:
-        environments[DEFAULT_VARIANT] = ""
+    clusters = [name for name in variants if name not in environments]
+    if len(clusters) == 1 and not get_shown_name(clusters[0]):
+        environments[clusters[0]] = ""  # The only cluster needs no name.
     return environments
 
 

@@ -34,7 +34,7 @@ from qoslint.cluster.nodes.placement import explain_node_mismatch
 from qoslint.core.errors import find_closest_match
 from qoslint.core.findings import FieldPart
 from qoslint.core.grouping import group_by
-from qoslint.core.span import FieldPath, format_field_path
+from qoslint.core.span import FieldPath, format_field_path, walk_fields
 from qoslint.discovery.targets import TargetStatus
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.eviction.node_ranking import RankingQuery
@@ -65,6 +65,8 @@ from qoslint.k8s.kubelet.oom import (
     compute_burstable_score,
     get_container_oom_score_adjust,
 )
+from qoslint.renderers.records import Overlay
+from qoslint.rendering.field_sources import get_document_target
 from qoslint.reports.common.documents import (
     Choices,
     LocationJson,
@@ -328,6 +330,14 @@ class WhatIfJson(TypedDict):
     """Eviction ranks after the edits; None as for the pod's `rank`."""
 
 
+class OverlayJson(TypedDict):
+    """The kustomization that builds a pod."""
+
+    directory: str
+    sharedFiles: dict[str, list[str]]
+    """For each file that the explanation names, the directories of other builds that read it."""
+
+
 class PodExplanation(TypedDict):
     """One pod template in one cluster."""
 
@@ -351,6 +361,7 @@ class PodExplanation(TypedDict):
     tags: list[str]
     partial: str | None
     """Changes that an operator makes to the pods, if any."""
+    overlay: OverlayJson | None
     at: LocationJson
     """Location of the workload's name."""
     authored: AuthoredJson | None
@@ -390,15 +401,12 @@ class ExplainDocument(TypedDict):
     schemaVersion: Literal[1]
     pods: list[PodExplanation]
     """One entry per pod template and cluster."""
-    sharedFiles: dict[str, list[str]]
-    """The other targets that read a manifest from which Kustomize builds the pods, by file."""
 
 
 def build_explain_document(
     matches: Sequence[tuple[EvaluatedWorkload, EvaluatedCluster]],
     assignments: Sequence[WhatIfAssignment],
     query: RankingQuery,
-    targets: Sequence[TargetStatus],
     headroom: int,
 ) -> ExplainDocument:
     """Build the derivation of each matching pod template.
@@ -413,22 +421,24 @@ def build_explain_document(
         _serialize_pod(evaluated, cluster, assignments, query, headroom)
         for evaluated, cluster in matches
     ]
-    shared = _find_shared_files([evaluated.workload.object for evaluated, _ in matches], targets)
-    return {"schemaVersion": SCHEMA_VERSION, "pods": pods, "sharedFiles": shared}
+    return {"schemaVersion": SCHEMA_VERSION, "pods": pods}
 
 
-def _find_shared_files(
-    objects: Sequence[KubeObject], targets: Sequence[TargetStatus]
-) -> dict[str, list[str]]:
-    explained = {(obj.target.name, obj.route) for obj in objects}
-    others = [target for target in targets if (target.name, target.route) not in explained]
-    shared = {}
-    for obj in objects:
-        readers = {target.name for target in others if obj.origin_file in target.inputs}
-        rendered = obj.document.source.rendered
-        if readers and rendered and rendered.origins:
-            shared[obj.origin_file] = sorted(readers)
-    return shared
+def describe_overlay(
+    pod: PodExplanation, obj: KubeObject, targets: Sequence[TargetStatus]
+) -> OverlayJson | None:
+    """Return the overlay of an object, or None. The locations in `pod` must be resolved."""
+    own = get_document_target(obj.document)
+    if own is None or not isinstance(own.spec, Overlay):
+        return None
+    files = {str(value) for path, value in walk_fields(pod) if path[-2:] == ("at", "file")}
+    readers: dict[str, set[str]] = {}
+    for target in targets:
+        if target.definition and target.definition.directory != own.directory:
+            for file in files.intersection(target.inputs):
+                readers.setdefault(file, set()).add(target.definition.directory or ".")
+    shared = {file: sorted(readers[file]) for file in sorted(readers)}
+    return {"directory": own.directory or ".", "sharedFiles": shared}
 
 
 def _serialize_pod(
@@ -471,6 +481,7 @@ def _serialize_pod(
         "tags": list(workload.tags),
         "partial": workload.operator_changes or None,
         "at": defer_location(workload.object.field_ref(("metadata", "name"))),
+        "overlay": None,
         "authored": _serialize_authored(workload, effective) if effective else None,
         "limitRanges": list(_serialize_limit_ranges(effective)) if effective else [],
         "quotas": list(_serialize_quotas(effective)) if effective else [],

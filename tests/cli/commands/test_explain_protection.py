@@ -147,7 +147,7 @@ def test_an_injected_container_is_left_to_its_injector(explain, repository):
     assert "Eviction:   Unknown. The unknown part of the pod may" in explain([deployment])
     repository.write({".qoslint.yaml": "injectors: [istio]"})
     text = explain([deployment])
-    assert "istio-proxy must have a memory request and an equal limit" in text
+    assert "configure the injector that adds istio-proxy to set a memory request" in text
     assert "To protect it" not in text
 
 

@@ -100,6 +100,7 @@ PATCH = POD.replace("256Mi", "2Gi")
 KUSTOMIZE = BASE | overlay("path: size.yaml", size=PATCH)
 SMALLER = json_patch("0/resources/limits/memory", "128Mi")
 INDEXED = BASE | overlay(SMALLER)
+INLINE = BASE | overlay(f"patch: |\n{textwrap.indent(PATCH, '    ')}")
 ANCHORS = "big: &big {limits: {memory: 2Gi}}\nsmall: &small {limits: {memory: 1Gi}}\nresources: "
 SIDECAR_FIRST = {"base/web.yaml": POD.replace("  containers:\n", f"  containers:\n{PROXY}")}
 UPGRADE = {
@@ -135,6 +136,16 @@ def list_errors(findings):
 
 ACCIDENTS = {
     "misspelled field": ({"a.yaml": POD}, {"a.yaml": MISSPELLED}, "QOS710"),
+    "repeated list of patches": (
+        KUSTOMIZE,
+        {"prod/kustomization.yaml": f"{KUSTOMIZE['prod/kustomization.yaml']}patches: []\n"},
+        "QOS011",
+    ),
+    "repeated list of inline patches": (
+        INLINE,
+        {"prod/kustomization.yaml": f"{INLINE['prod/kustomization.yaml']}patches: []\n"},
+        "QOS011",
+    ),
     "misspelled field in a new file": ({"a.txt": ""}, {"a.yaml": MISSPELLED}, "QOS710"),
     "misspelled field of a LimitRange": (
         {"a.yaml": POD, "b.yaml": builders.limit_range("1Gi")},
@@ -260,7 +271,31 @@ def test_a_baseline_accepts_an_accident(check, history, name):
     assert result.exit_code == 0, result.stdout
 
 
+def test_values_that_an_umbrella_chart_does_not_pass_on_are_an_error(history):
+    template = TEMPLATE.replace("{name: web}", '{name: "{{ .Release.Name }}-web"}')
+    history.commit(CHART | {"web/templates/web.yaml": template, "web/values-prod.yaml": SIZED})
+    dependency = "{name: web, version: 1.0.0, repository: 'file://../web'}"
+    umbrella = f"{{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{dependency}]}}"
+    files = {"shop/Chart.yaml": umbrella, "shop/values-prod.yaml": SIZED}
+    history.commit(files, "web/values-prod.yaml")
+    assert "error QOS711 `resources` has no effect" in history.run("check", "--since=HEAD~1").stdout
+
+
+def test_a_warning_also_says_what_the_container_gets(check):
+    template = TEMPLATE.replace(".Values.resources", "(.Values.new | default .Values.resources)")
+    after = {"web/templates/web.yaml": template, "web/values.yaml": "new: {limits: {memory: 1Gi}}"}
+    [finding] = [item for item in check(HELM, after) if item["rule"] == "QOS711"]
+    assert "memory limit of 1Gi (it was 2Gi)" in json.dumps(finding)
+
+
+FALLBACK = TEMPLATE.replace(
+    ".Values.resources", "(.Values.resources | default .Values.all.resources)"
+)
 DELIBERATE = {
+    "new fallback": (
+        HELM | {"web/templates/web.yaml": FALLBACK, "web/values.yaml": "all: {}\n"},
+        {"web/prod.yaml": SIZED + indent("all", SMALL)},
+    ),
     "disabled component": (
         HELM
         | {"web/templates/web.yaml": f"{{{{- if .Values.enabled }}}}\n{TEMPLATE}{{{{- end }}}}"}

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
-from difflib import SequenceMatcher
+from collections.abc import Callable, Mapping, Sequence
+from difflib import SequenceMatcher, get_close_matches
 from functools import partial
 
 from qoslint.core.fields import Fields, get_str
-from qoslint.core.text import truncate
+from qoslint.core.text import join_truncated, truncate
 from qoslint.renderers.kustomize.documents import scan_built_id
 
 _LITERAL = re.compile(r"[\w./:-]+")
@@ -19,6 +19,7 @@ _RELEASE_KINDS = ("HelmRelease", "Application")
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
 _MAX_LENGTH = 80
 _MAX_OBJECTS = 2000
+_MIN_SIMILARITY = 0.6
 _NO_WORKLOAD = (
     "The build has no such workload. If a chart, an operator or another build deploys it, "
     "move the settings there."
@@ -38,8 +39,11 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
     """
     if not texts:
         return _NO_WORKLOAD
-    indexes = range(len(texts[:_MAX_OBJECTS]))
-    index = max(indexes, key=lambda index: _rank(target, texts[index], partial(read_source, index)))
+    ranked = sorted(
+        range(len(texts[:_MAX_OBJECTS])),
+        key=lambda index: -_rank(target, texts[index], partial(read_source, index)),
+    )
+    index = ranked[0]
     built = _read_built_fields(texts[index])
     written = _read_written_fields(read_source(index)) or built
     label = truncate(f"{written['kind']} {written['name']}", _MAX_LENGTH)
@@ -54,6 +58,8 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
         return _NO_WORKLOAD
     wrong = [key for key, value in literal.items() if value != written[key]]
     edits = " and ".join(_describe_edit(key, written[key]) for key in wrong)
+    if "name" in wrong and not _is_similar(literal["name"], written["name"], built["name"]):
+        return _list_other_objects(built["kind"], {i: texts[i] for i in ranked}, read_source)
     if any(literal[key] != built[key] for key in wrong):  # It may be an unrelated workload.
         return f"{nearest}. If the patch is meant for it, {edits} in `target`."
     for key in (*(key for key in wanted if key not in literal), *_SELECTOR_FIELDS):
@@ -64,6 +70,29 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
         later = " or ".join(wrong)
         return f"{nearest}, which gets that {later} only after this patch. In `target`, {edits}."
     return f"{nearest}, which is added or renamed at another stage of the build. Move the patch."
+
+
+def _is_similar(wanted: str, *names: str) -> bool:
+    """Return whether one of the names is misspelled in `wanted`, or differs by a part of it."""
+    wanted = wanted[:_MAX_LENGTH]
+    if get_close_matches(wanted, [name[:_MAX_LENGTH] for name in names], cutoff=_MIN_SIMILARITY):
+        return True
+    return any(wanted in name or name in wanted for name in names)
+
+
+def _list_other_objects(
+    kind: str, texts: Mapping[int, str], read_source: Callable[[int], object]
+) -> str:
+    """Name all objects of a kind. To choose one could give it the size of another workload."""
+    names = []
+    for index, text in texts.items():
+        if (built := scan_built_id(text)).kind == kind:
+            name = get_str(read_source(index), "metadata", "name") or built.name
+            names.append(truncate(name, _MAX_LENGTH))
+    return (
+        f"No {kind} has a similar name; the build has {join_truncated(names)}. "
+        "If the object was renamed, write its new name in `target`."
+    )
 
 
 def _describe_edit(key: str, value: str) -> str:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_size
 from qoslint.core.grouping import group_by
-from qoslint.core.text import join_with_and
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.reports.common.console import Block, join
@@ -56,7 +57,7 @@ def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[Bloc
     if edit_set["defaults"]:
         yield "This may replace the operator's defaults, so it also repeats the other defaults."
     if presets:
-        yield "This replaces the chart's preset, so it also repeats the preset's other values."
+        yield "This may replace the chart's preset or defaults, so it repeats their other values."
 
 
 def format_edits(
@@ -71,18 +72,36 @@ def format_edits(
             source = format_file_line(group[0]["at"])
         single = f"  {source}  {lines[0]}"
         is_line_enough = not place.part or (len(edits) == 1 and _is_written(group[0]))
-        if len(lines) == 1 and is_line_enough and len(single) <= _MAX_LINE:
+        if source and len(lines) == 1 and is_line_enough and len(single) <= _MAX_LINE:
             yield join(single, wrap=False)
             continue
         title = f"{source}, {place.part}" if source and place.part else source or place.part
         yield f"  {title}"
         yield from (join(f"    {line}", wrap=False) for line in lines)
+    yield from dict.fromkeys(_describe_shared_files(pod, edits))
     unreachable = [edit for edit in edits if _needs_patch(edit)]
     if names := dict.fromkeys(edit["container"] or "the pod" for edit in unreachable):
         yield (
             f"No Helm value was found that sets this for {join_with_and(names)}. Patch the "
             "rendered manifest, such as with Kustomize or a post-renderer."
         )
+
+
+def _describe_shared_files(pod: PodExplanation, edits: Sequence[EditJson]) -> Iterator[str]:
+    shared = pod["overlay"]["sharedFiles"] if pod["overlay"] else {}
+    for edit in edits:
+        file = edit["at"]["file"]
+        if file in shared:
+            effect = f"An edit of {file} also changes {join_truncated(shared[file])}"
+            yield f"{effect}, so use a patch." if _is_in_shared_base(pod, edit) else f"{effect}."
+
+
+def _is_in_shared_base(pod: PodExplanation, edit: EditJson) -> bool:
+    """Return whether the overlay of a pod gets a field from a file that other overlays read."""
+    overlay, file = pod["overlay"], edit["at"]["file"]
+    if overlay is None or file not in overlay["sharedFiles"] or edit["helmValue"]:
+        return False
+    return posixpath.dirname(file) != overlay["directory"]
 
 
 def _is_written(edit: EditJson) -> bool:
@@ -100,14 +119,17 @@ def _needs_patch(edit: EditJson) -> bool:
 def _find_place(pod: PodExplanation, edit: EditJson) -> _Place:
     if value := edit["helmValue"]:
         return _Place(value["file"] or "", "" if value["file"] else "in the values of the release")
-    file = edit["at"]["file"]
-    if owner := edit["owner"]:
-        if owner["found"]:
-            return _Place(file, f"in {owner['name']}")
+    file, owner = edit["at"]["file"], edit["owner"]
+    if owner and not owner["found"]:
         return _Place("", f"in {owner['name']}, which is not in the repository")
     container = None if edit["objectField"] else edit["container"]
+    subject = f"container {container}" if container else f"the {pod['kind']}"
+    if pod["overlay"] and _is_in_shared_base(pod, edit):
+        subject = owner["name"] if owner else subject
+        return _Place("", f"in a patch in {pod['overlay']['directory']}, for {subject}")
+    if owner:
+        return _Place(file, f"in {owner['name']}")
     if _needs_patch(edit):
-        subject = f"container {container}" if container else f"the {pod['kind']}"
         return _Place("", f"in a patch for {subject}")
     has_several = pod["authored"] is not None and len(pod["authored"]["containers"]) > 1
     return _Place(file, f"in container {container}" if container and has_several else "")

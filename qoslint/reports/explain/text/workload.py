@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.core.grouping import group_by
-from qoslint.core.style import Style
+from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
@@ -63,18 +63,33 @@ _STATUS_ROLES: dict[str, Role] = {
 def render_explanation(document: ExplainDocument, style: Style) -> str:
     """Render a workload's explanation, once for all clusters in which it is the same."""
     groups: dict[tuple[str, bool, str], list[PodExplanation]] = {}
-    for pod in document["pods"]:
+    for pod in _allow_common_edits(document["pods"]):
         body = render(_describe_pod(pod, style.verbosity > 0), style)
         groups.setdefault((_name_workload(pod), pod["standalone"], body), []).append(pod)
     sections = []
     for (name, is_variant, body), pods in groups.items():
         clusters = format_clusters(dict.fromkeys(pod["cluster"] for pod in pods), is_variant)
         sections.append(render([join(styled(name, "strong"), clusters)], style) + body)
-    notes = [
-        f"An edit of {file} also changes {join_truncated(targets)}."
-        for file, targets in document["sharedFiles"].items()
-    ]
-    return "\n".join(sections) + render(["", *notes] if notes else [], style)
+    return "\n".join(sections)
+
+
+def _allow_common_edits(pods: Sequence[PodExplanation]) -> Iterator[PodExplanation]:
+    """Count a base as shared only with overlays that get other advice, or are not explained."""
+    bodies = [render(_describe_pod({**pod, "overlay": None}, False), PLAIN_STYLE) for pod in pods]
+    directories: dict[str, set[str]] = {}
+    for pod, body in zip(pods, bodies, strict=True):
+        if pod["overlay"]:
+            directories.setdefault(body, set()).add(pod["overlay"]["directory"])
+    for pod, body in zip(pods, bodies, strict=True):
+        if not (overlay := pod["overlay"]):
+            yield pod
+            continue
+        shared = {
+            file: readers
+            for file, readers in overlay["sharedFiles"].items()
+            if not directories[body].issuperset(readers)
+        }
+        yield {**pod, "overlay": {**overlay, "sharedFiles": shared}}
 
 
 def _name_workload(pod: PodExplanation) -> str:

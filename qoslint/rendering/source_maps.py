@@ -15,6 +15,7 @@ from qoslint.renderers.helm.sourcemap.locations import HelmFieldOrigin, trace_ch
 from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
 from qoslint.renderers.helm.sourcemap.template_lines import guess_template_span
 from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.renderers.helm.values import merge_layers
 from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
 from qoslint.renderers.kustomize.documents import read_checkout_file
 from qoslint.renderers.kustomize.origins import match_identities
@@ -122,10 +123,30 @@ class ChartSourceMap:
     def _follow_origin(
         self, release: RenderedRelease, origin: HelmFieldOrigin
     ) -> Location | LocationQuery:
-        for layer in release.chart.layers:
-            if layer.file == origin.location.file and (layer.is_generated or layer.document):
-                return follow_layer(layer, origin.key or (), self.checkout.read_text)
-        return origin.location
+        layers = [
+            layer
+            for layer in release.chart.layers
+            if layer.file == origin.location.file and (layer.is_generated or layer.document)
+        ]
+        if not layers:
+            return origin.location
+        key = origin.key or ()
+        return follow_layer(_choose_layer(layers, key), key, self.checkout.read_text)
+
+
+def _choose_layer(layers: Sequence[ValuesLayer], key: FieldPath) -> ValuesLayer:
+    """Return the last layer that has the most steps of a key, or the first if none has any.
+
+    One build can give a release several layers, such as a ConfigMap and inline values.
+    """
+    if len(layers) == 1:
+        return layers[0]
+    parsed = [(layer, merge_layers([layer])) for layer in reversed(layers)]
+    for length in range(len(key), 0, -1):
+        for layer, values in parsed:
+            if get_at_path(values, key[:length]) is not None:
+                return layer
+    return layers[0]
 
 
 def follow_layer(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from qoslint.core.errors import correct_typo
 from qoslint.core.span import FieldPath, walk_fields
 
 RESOURCE_SECTIONS = ("limits", "requests")
@@ -77,9 +78,13 @@ def split_words(key: FieldPath) -> list[str]:
 def find_block(key: FieldPath) -> FieldPath:
     """Return the part of a setting's key that charts read as a whole.
 
-    This is the enclosing `resources`, or else `requests` or `limits`, or else the key itself.
+    This is the enclosing `resources`, even if that is misspelled. Without one, it is `requests` or
+    `limits`, or else the key itself.
     """
     for depth in range(1, _MAX_BLOCK_DEPTH + 1):
         if is_resources_key(key[:-depth]):
             return key[:-depth]
-    return key[:-1] if len(key) > 1 and key[-2] in RESOURCE_SECTIONS else key
+    if len(key) < 2 or key[-2] not in RESOURCE_SECTIONS:
+        return key
+    is_misspelled = len(key) > 2 and correct_typo(str(key[-3]), ["resources"])
+    return key[:-2] if is_misspelled else key[:-1]

@@ -142,7 +142,7 @@ def label_places(variants: Variants) -> tuple[str, dict[str, str]]:
     labels = {}
     for name, variant in variants.items():
         if variant is None:
-            labels[name] = "(unnamed)" if name in environments else name
+            labels[name] = "(your cluster)" if name in environments else name
         elif variant:
             labels[name] = f"(cluster unknown, {variant})" if has_clusters else variant
         else:

@@ -146,6 +146,11 @@ ACCIDENTS = {
         {"prod/kustomization.yaml": f"{INLINE['prod/kustomization.yaml']}patches: []\n"},
         "QOS011",
     ),
+    "misspelled block of values": (
+        HELM,
+        {"web/prod.yaml": SIZED.replace("resources", "resouces")},
+        "QOS711",
+    ),
     "misspelled field in a new file": ({"a.txt": ""}, {"a.yaml": MISSPELLED}, "QOS710"),
     "misspelled field of a LimitRange": (
         {"a.yaml": POD, "b.yaml": builders.limit_range("1Gi")},

@@ -1,8 +1,10 @@
-"""An invalid Helm parameter of an Application is reported at the parameter."""
+"""A finding about a Helm value is reported at the parameter or the layer that wins."""
 
 import pytest
 
+from qoslint.source.document import load_yaml
 from tests.fixing.builders import REMOTES, URL, chart
+from tests.project import builders
 from tests.remote.download.builders import application
 
 
@@ -42,3 +44,32 @@ class TestHelmParameters:
         }
         [found] = findings(files, rule="QOS702")
         assert get_line(repository, found) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("in_file", "inline", "expected"),
+    [("memory: 1Gi", "memory: 5MB", "r.yaml"), ("memory: 5MB", "cpu: 1", "sizes.yaml")],
+)
+def test_inline_values_and_a_config_map_of_one_build(
+    repository, findings, in_file, inline, expected
+):
+    values = "resources: {limits: {%s}}"
+    release = builders.helm_release(
+        "web",
+        None,
+        values=load_yaml(values % inline),
+        valuesFrom=[{"kind": "ConfigMap", "name": "sizes"}],
+    )
+    generator = "{name: sizes, files: [values.yaml=sizes.yaml]}"
+    files = builders.chart("charts/web") | {
+        ".qoslint.yaml": f"remotes: {{'{builders.URL}': .}}",
+        "app/kustomization.yaml": "namespace: shop\nresources: [r.yaml]\n"
+        f"configMapGenerator: [{generator}]\ngeneratorOptions: {{disableNameSuffixHash: true}}\n",
+        "app/r.yaml": release,
+        "app/sizes.yaml": values % in_file,
+        "source.yaml": builders.GIT_REPOSITORY,
+    }
+    [found] = findings(files, rule="QOS702")
+    file, line = get_line(repository, found)
+    assert (file, "5MB" in line) == (f"app/{expected}", True)

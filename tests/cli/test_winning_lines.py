@@ -54,7 +54,7 @@ class TestHelmParameters:
 def test_inline_values_and_a_config_map_of_one_build(
     repository, findings, in_file, inline, expected
 ):
-    values = "resources: {limits: {%s}}"
+    values = "resources: {limits: {%s}}\n"
     release = builders.helm_release(
         "web",
         None,

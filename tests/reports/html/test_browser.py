@@ -126,7 +126,7 @@ FLEET = {
 
 def test_opens_on_the_largest_cluster_and_its_busiest_node(open_report, repository):
     page = open_report(repository.write(FLEET).root)
-    assert page.get_by_label("Cluster").input_value() == "prod (3 workloads)"
+    assert page.get_by_label("Cluster").input_value() == "prod: 3 workloads"
     assert page.locator("#workloads td .link").all_inner_texts() == ["api", "cache", "web"]
     assert page.locator("#exposed td.name").all_inner_texts() == ["default/web", "default/cache"]
     assert "Other clusters have 1 error" in page.inner_text("main")
@@ -136,7 +136,7 @@ def test_opens_on_the_largest_cluster_and_its_busiest_node(open_report, reposito
 
 def test_one_selector_switches_the_whole_page(open_report, repository):
     page = open_report(repository.write(FLEET).root, "view=nodes&node=1&daemons=100")
-    page.get_by_label("Cluster").select_option("dev (2 workloads, 1 error)")
+    page.get_by_label("Cluster").select_option("dev: 2 workloads, 1 error")
     assert page.locator("#ranking .link").all_inner_texts() == ["default/tool"]
     assert page.get_by_label("System daemons").input_value() == "0"
     page.get_by_role("button", name="Overview").click()

@@ -476,10 +476,10 @@ def _summarize_outcome(effective: EffectivePod) -> object:
 def _find_unresolved_inputs(workload: Workload, namespace_scope: NamespaceScope) -> Iterator[str]:
     """Describe the values that are filled in later and prevent admission from running."""
     for path in workload.unresolved:
-        yield f"placeholder in {format_field_path(path)}"
+        yield f"a placeholder in {format_field_path(path)}"
     for invalid in namespace_scope.invalid:
         if invalid.unresolved and invalid.object.kind in _BLOCKING_SCOPE_KINDS:
-            yield f"placeholder in {invalid.object.kind} {invalid.object.name}"
+            yield f"a placeholder in {invalid.object.kind} {invalid.object.name}"
     if PARTIAL_APPLY in workload.tags:
         yield "the object that this partial manifest patches"
     if PATCHED in workload.tags:

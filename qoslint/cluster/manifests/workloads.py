@@ -316,7 +316,7 @@ def build_operator_workloads(
         if inner:
             field = f"{format_field_path(inner)} in {field}"
         if is_caused_by_placeholder(error):
-            yield _build_unknown_workload(obj, kind, tags, f"placeholder in {field}")
+            yield _build_unknown_workload(obj, kind, tags, f"a placeholder in {field}")
         else:
             yield _build_unknown_workload(
                 obj,

@@ -35,7 +35,7 @@ def test_undefined_limit_range_order_lists_each_outcome(repository):
 
 def test_explains_unknown_pod_and_rejected_workload(repository):
     text = explain_manifest(repository, make_pod('{requests: {memory: "${SIZE}"}}'))
-    assert "depends on placeholder in containers[0]" in text
+    assert "depends on a placeholder in containers[0]" in text
     text = explain_manifest(repository, """
         apiVersion: apps/v1
         kind: Deployment

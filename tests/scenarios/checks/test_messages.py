@@ -182,7 +182,7 @@ def test_limit_range_placeholder_makes_class_unknown(repository):
         name="a", item='default: {cpu: "${CPU}"}'
     )
     report, pods = check_pods(repository, text)
-    assert (pods["p"].status, pods["p"].reason) == ("unknown", "placeholder in LimitRange a")
+    assert (pods["p"].status, pods["p"].reason) == ("unknown", "a placeholder in LimitRange a")
     assert report.findings == ()
 
 

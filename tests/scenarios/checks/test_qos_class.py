@@ -177,7 +177,7 @@ UNKNOWN_CASES = {
     ),
     "a placeholder": (
         make_pod_expecting("Guaranteed", NO_CPU.replace("1Gi", '"${MEMORY}"')),
-        "it depends on unknown input (placeholder in containers[0].resources.limits.memory).",
+        "it depends on unknown input (a placeholder in containers[0].resources.limits.memory).",
     ),
     "a controller": (
         make_pod_expecting(

@@ -293,7 +293,7 @@ _DESCRIPTIONS: Mapping[GapCause, str] = {
     GapCause.OTHER_REVISION: "deployed from another Git revision",
     GapCause.ASSUMED_EMPTY: "missing file of a ConfigMap or Secret generator, treated as empty",
     GapCause.RAW_INPUT: "used by a chart or kustomization that did not render",
-    GapCause.NO_TARGET: "has requests, limits or priorities, but is part of no chart or overlay",
+    GapCause.NO_TARGET: "requests, limits or priorities outside any chart or overlay",
     GapCause.RUN_TEMPLATE: "a workflow or task template that gets its resources when it runs",
     GapCause.UNPAIRED: "Helm values for an unknown chart",
     GapCause.UNKNOWN_ADMISSION: "unknown whether the API server accepts the pod",

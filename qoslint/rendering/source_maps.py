@@ -34,6 +34,7 @@ from qoslint.renderers.records import (
 from qoslint.renderers.target import InlineManifest, RenderResult, RenderTarget
 from qoslint.rendering.checkout import Checkout
 from qoslint.source.document import Document, LocationQuery, parse_valid_documents
+from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.locations import FileSourceMap, locate_field, locate_queries
 
 
@@ -229,9 +230,14 @@ class OverlaySourceMap:
 
     def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:
         overlay, output = self.builds[source]
-        return kustomize_locations.locate_overlay_fields(
+        locations = kustomize_locations.locate_overlay_fields(
             self.checkout.directory, overlay, output, fields, self.renderer
         )
+        files = SourceFiles(self.checkout.read_text)
+        return [
+            _locate_in_string(field, location, files) or location
+            for field, location in zip(fields, locations, strict=True)
+        ]
 
     def guess_location(self, query: LocationQuery) -> Location:
         """Return the location of the field in the original resource, ignoring patches."""
@@ -248,6 +254,23 @@ class OverlaySourceMap:
         return Location(
             origin.file, *locate_field(authored, (*origin.root, *query.path), query.part)
         )
+
+
+def _locate_in_string(
+    query: LocationQuery, string: Location, files: SourceFiles
+) -> Location | None:
+    """Follow a field into the YAML in a string, such as the `values: |` of an Application."""
+    for length in range(1, len(query.path)):
+        text = get_at_path(query.data, query.path[:length])
+        if not isinstance(text, str):
+            continue
+        written = files.find_at(string.file, string.span.start)
+        if written is None or files.get_value(written) != text:  # A patch may replace the string.
+            return None
+        field = files.descend(written, query.path[length:])
+        if field and files.get_value(field) is not None:
+            return Location(field.file, files.locate(field))
+    return None
 
 
 def _find_chart_document(release: RenderResult | None, origin: ChartOrigin) -> Document | None:

@@ -140,7 +140,7 @@ EXCLUDABLE = {
         "c/patch.yaml": POD % ("web", "512Mi"),
     },
     "template of a chart": {**CHART, "charts/web/Chart.yaml": "name: web\ntype: library"},
-    "part of no chart or overlay": {"agent.yaml": "resources:\n  limits: {cpu: 1}"},
+    "outside any chart or overlay": {"agent.yaml": "resources:\n  limits: {cpu: 1}"},
     "only as data": {
         "app/kustomization.yaml": "configMapGenerator: [{name: a, files: [web.yaml]}]",
         "app/web.yaml": WEB,

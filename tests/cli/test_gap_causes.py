@@ -137,7 +137,7 @@ CASES = {
     GapCause.KUSTOMIZATION: Case(COMPONENT),
     GapCause.ONLY_DATA: Case(EXCLUDABLE["only as data"]),
     GapCause.PATCH: Case(COMPONENT, change={"c/patch.yaml": WEB}),
-    GapCause.NO_TARGET: Case(EXCLUDABLE["part of no chart or overlay"]),
+    GapCause.NO_TARGET: Case(EXCLUDABLE["outside any chart or overlay"]),
     GapCause.CHART_TEMPLATE: Case(EXCLUDABLE["template of a chart"]),
     GapCause.UNPAIRED: Case(EXCLUDABLE["for an unknown chart"]),
     GapCause.STANDALONE: Case(EXCLUDABLE["failed to render"]),

@@ -99,7 +99,7 @@ def test_printed_pairing_checks_values_that_name_no_environment(repository, qosl
 def test_one_option_removes_a_directory_but_nothing_that_is_checked(read_remedy, qoslint):
     files = {f"config/jobs/{name}/test.yaml": PROW_JOB for name in "abcdefgh"}
     files |= {"config/web.yaml": WEB, "config/extra.yaml": PROW_JOB}
-    options = shlex.split(read_remedy(files, "part of no chart or overlay"))
+    options = shlex.split(read_remedy(files, "outside any chart or overlay"))
     assert options == ["--exclude", "/config/extra.yaml", "--exclude", "/config/jobs/"]
     assert_complete(qoslint, *options)
     assert "2 pods" in qoslint("check", *options).stdout

@@ -73,3 +73,20 @@ def test_inline_values_and_a_config_map_of_one_build(
     [found] = findings(files, rule="QOS702")
     file, line = get_line(repository, found)
     assert (file, "5MB" in line) == (f"app/{expected}", True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("key", "rule"), [("resources", "QOS702"), ("resorces", "QOS711")])
+def test_values_text_of_an_application_in_a_kustomization(repository, findings, key, rule):
+    values = (
+        "  values: |",
+        "    other: 1",
+        "    app:",
+        f"      {key}: {{limits: {{memory: 5MB}}}}",
+    )
+    files = TestHelmParameters.CHART | {
+        "apps/kustomization.yaml": "resources: [a.yaml]",
+        "apps/a.yaml": application(URL, "HEAD", "path: web", "helm:", *values),
+    }
+    [found] = findings(files, rule=rule)
+    assert get_line(repository, found) == ("apps/a.yaml", values[-1].strip())

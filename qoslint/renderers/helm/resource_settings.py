@@ -86,5 +86,7 @@ def find_block(key: FieldPath) -> FieldPath:
             return key[:-depth]
     if len(key) < 2 or key[-2] not in RESOURCE_SECTIONS:
         return key
-    is_misspelled = len(key) > 2 and correct_typo(str(key[-3]), ["resources"])
-    return key[:-2] if is_misspelled else key[:-1]
+    for depth in range(2, min(_MAX_BLOCK_DEPTH + 1, len(key))):
+        if correct_typo(str(key[-depth - 1]), ["resources"]):
+            return key[:-depth]
+    return key[:-1]

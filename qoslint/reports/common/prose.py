@@ -144,7 +144,7 @@ def label_places(variants: Variants) -> tuple[str, dict[str, str]]:
         if variant is None:
             labels[name] = "(your cluster)" if name in environments else name
         elif variant:
-            labels[name] = f"(cluster unknown, {variant})" if has_clusters else variant
+            labels[name] = f"environment {variant}" if has_clusters else variant
         else:
             labels[name] = "(cluster unknown)" if has_clusters else "(no environment)"
     return "CLUSTER" if has_clusters else "ENVIRONMENT", labels

@@ -238,7 +238,7 @@ class RestoredLimit(NamedTuple):
     location: Location
     """The line of the default or, for a LimitRange, of the container."""
     deleted_from: str
-    """The file that had the limit."""
+    """The file that had the limit, or "" if the change deletes or renames that file too."""
 
 
 class NodeChange(NamedTuple):

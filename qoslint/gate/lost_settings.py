@@ -72,7 +72,8 @@ def find_lost_settings(
         if line is None:
             is_replaced = item.edit.after is None or old.file != new.file
             if is_replaced and _has_lower_default(item) and _is_deleted(item, old, base, head):
-                yield RestoredLimit(item.after, item.edit, new, old.file)
+                file = old.file if head.read_text(old.file) is not None else ""
+                yield RestoredLimit(item.after, item.edit, new, file)
         # The same line gives another value if it has a variable or an expression.
         elif (old.file, line) != (new.file, new.span.start.line):
             lost[item] = Location(old.file, get_line_span(head.read_text(old.file) or "", line))

@@ -87,7 +87,7 @@ def _report_restored_limit(restored: RestoredLimit) -> Problem:
 
 def _explain_removal(restored: RestoredLimit) -> str:
     """Say how to have no limit at all, which depends on where the default comes from."""
-    key, file = restored.location.values_key, restored.deleted_from
+    key, file = restored.location.values_key, restored.deleted_from or "the values of the release"
     if restored.edit.after is None:
         return (
             "A LimitRange gives this limit to every container in the namespace that has none, "

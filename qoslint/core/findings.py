@@ -130,7 +130,10 @@ class LossKind(Enum):
     OTHER_BRANCH = auto()
     """A template reads the Helm value only with other values, and another key is left unset."""
     UNSELECTED = auto()
-    """The same, but no other key is waiting for the value, as with a fallback or another size."""
+    """A template reads the Helm value only with other values, and no unset key could take it.
+
+    Examples are a fallback and another size.
+    """
     DROPPED = auto()
     """A patch that writes no setting removes it."""
     REPLACED = auto()

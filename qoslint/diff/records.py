@@ -220,7 +220,7 @@ class LostSettings(NamedTuple):
     edits: tuple[FieldChange, ...]
     """Memory limits come first."""
     location: Location
-    """The line of the first setting in the head revision."""
+    """The line of the first setting, or of `repeated_key`, in the head revision."""
     receiver: str = ""
     """Another container of the pod that gets one of the settings now, such as `container 'a'`."""
     unread_key: FieldPath = ()

@@ -94,7 +94,9 @@ def find_lost_settings(
             for item in items
             if sources[item].values_key not in ((), replacements[item].values_key)
         ]
-        repeated_key, location = _find_repeated_key(lost[items[0]], head, files)
+        repeated_key, location = "", lost[items[0]]
+        if not receiver and (repeated := _find_repeated_key(location, workload, head, files)):
+            repeated_key, location = repeated
         yield LostSettings(
             workload=workload,
             edits=tuple(item.edit for item in items),
@@ -106,25 +108,32 @@ def find_lost_settings(
 
 
 def _find_repeated_key(
-    setting: Location, head: ProjectState, files: ChangedFiles
-) -> tuple[str, Location]:
-    """Return the repeated key in an edited file that discards the patch or file of a setting.
+    setting: Location, evaluated: EvaluatedWorkload, head: ProjectState, files: ChangedFiles
+) -> tuple[str, Location] | None:
+    """Return the repeated key that discards the patch or the values file of a setting.
 
-    If there is no such key, the result is "" and the location of the setting.
+    The key must be in an edited file that builds the workload, or that declares its release.
     """
+    rendered = evaluated.workload.object.document.source.rendered
+    if rendered is None:
+        return None
+    declaration = rendered.declared_at.file if rendered.declared_at else ""
     line = split_lines(head.read_text(setting.file) or "")[setting.span.start.line - 1].strip()
-    for file in sorted(files.base_files):
-        text = head.read_text(file) or ""
-        if posixpath.basename(setting.file) not in text and file != setting.file:
-            continue
-        for document in parse_valid_documents(file, text):
+
+    def brings_in_setting(file: str, value: str) -> bool:
+        if file == setting.file:  # The patch is inline.
+            return line in value
+        if file == declaration:
+            return _may_name_file(value, setting.file)
+        return posixpath.normpath(posixpath.join(posixpath.dirname(file), value)) == setting.file
+
+    for file in sorted({*rendered.inputs, declaration}.intersection(files.base_files)):
+        for document in parse_valid_documents(file, head.read_text(file) or ""):
             for key in find_repeated_keys(document):
-                values = [value for _, value in key.list_discarded()]
-                is_inline = file == setting.file and any(line in value for value in values)
-                if is_inline or any(_may_name_file(value, setting.file) for value in values):
+                if any(brings_in_setting(file, value) for _, value in key.list_discarded()):
                     span, _ = locate_field(document, key.path, FieldPart.KEY)
                     return str(key.path[-1]), Location(file, span)
-    return "", setting
+    return None
 
 
 def _may_name_file(reference: str, file: str) -> bool:

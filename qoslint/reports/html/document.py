@@ -148,7 +148,7 @@ class ExplorerDocument(TypedDict):
     clusters: list[str]
     """The names, that with the most listed workloads first."""
     clusterLabels: dict[str, str]
-    """What the user calls each of them."""
+    """The label that the page shows for each cluster name."""
     workloads: list[ExplorerWorkload]
     nodes: list[ExplorerNode]
 

@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import itemgetter
 
 from qoslint.cluster.admission.wording import format_exact_bytes
-from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.gocompat.integers import MAX_INT64
 from qoslint.reports.common.console import Cell, Column, Table, styled
@@ -162,7 +162,8 @@ def _describe_growth(ranking: RankingJson) -> Iterator[str]:
         if row["evictedBefore"]["count"]:
             victims = _format_pods(row["evictedBefore"])
             if has_requests and (count := row["bystanders"]["count"]):
-                victims += f", including {format_count(count, 'pod')} within the request"
+                pronoun = "its" if count == 1 else "their"
+                victims += f", including {count} within {pronoun} request"
             growing.setdefault(victims, []).append(row["pod"])
     for victims, names in growing.items():
         subject = f"one of {join_truncated(names)}" if names[1:] else names[0]

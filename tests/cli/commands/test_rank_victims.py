@@ -47,7 +47,7 @@ def test_tied_pods_share_deciding_key(run_rank):
 class TestBystanders:
     def test_growing_pod_precedes_pods_within_request(self, run_rank):
         text = run_rank("--scenario", "requests").stdout
-        assert "within the request" not in text
+        assert ", including" not in text
         assert "If default/Pod/b grows, these can be evicted first: default/Pod/a." in text
         assert "These pods are always over their request: default/Pod/a." in text
 
@@ -99,7 +99,7 @@ class TestBystanders:
         text = run_rank(config=RANKING_CONFIG.replace(", daemons: {memory: 512Mi}", "")).stdout
         assert (
             "If default/Pod/b grows, these can be evicted first: default/Pod/a, default/Pod/c "
-            "and default/Pod/d, including 2 pods within the request."
+            "and default/Pod/d, including 2 within their request."
         ) in text
 
     def test_measured_usage_does_not_cap_growth(self, run_rank):

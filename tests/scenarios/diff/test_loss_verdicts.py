@@ -296,7 +296,15 @@ def test_a_warning_also_says_what_the_container_gets(check):
 FALLBACK = TEMPLATE.replace(
     ".Values.resources", "(.Values.resources | default .Values.all.resources)"
 )
+REPEATED = f"{KUSTOMIZE['prod/kustomization.yaml']}patches: []\n"
 DELIBERATE = {
+    "dropped patch, beside a repeated key of another overlay": (
+        KUSTOMIZE | {"dev/kustomization.yaml": REPEATED, "dev/size.yaml": PATCH},
+        {
+            "prod/kustomization.yaml": "resources: [../base]\n",
+            "dev/kustomization.yaml": f"# Reviewed\n{REPEATED}",
+        },
+    ),
     "new fallback": (
         HELM | {"web/templates/web.yaml": FALLBACK, "web/values.yaml": "all: {}\n"},
         {"web/prod.yaml": SIZED + indent("all", SMALL)},

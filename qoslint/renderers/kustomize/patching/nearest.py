@@ -59,7 +59,8 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
     wrong = [key for key, value in literal.items() if value != written[key]]
     edits = " and ".join(_describe_edit(key, written[key]) for key in wrong)
     if "name" in wrong and not _is_similar(literal["name"], written["name"], built["name"]):
-        return _list_other_objects(built["kind"], {i: texts[i] for i in ranked}, read_source)
+        kind = literal.get("kind", built["kind"])
+        return _list_other_objects(kind, {other: texts[other] for other in ranked}, read_source)
     if any(literal[key] != built[key] for key in wrong):  # It may be an unrelated workload.
         return f"{nearest}. If the patch is meant for it, {edits} in `target`."
     for key in (*(key for key in wanted if key not in literal), *_SELECTOR_FIELDS):
@@ -83,12 +84,14 @@ def _is_similar(wanted: str, *names: str) -> bool:
 def _list_other_objects(
     kind: str, texts: Mapping[int, str], read_source: Callable[[int], object]
 ) -> str:
-    """Name all objects of a kind. To choose one could give it the size of another workload."""
+    """List all objects of a kind. Suggesting only one could apply the patch to the wrong one."""
     names = []
     for index, text in texts.items():
         if (built := scan_built_id(text)).kind == kind:
             name = get_str(read_source(index), "metadata", "name") or built.name
             names.append(truncate(name, _MAX_LENGTH))
+    if not names:
+        return _NO_WORKLOAD
     return (
         f"No {kind} has a similar name; the build has {join_truncated(names)}. "
         "If the object was renamed, write its new name in `target`."

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import posixpath
 from collections.abc import Iterator, Sequence
+from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_size
@@ -101,7 +101,7 @@ def _is_in_shared_base(pod: PodExplanation, edit: EditJson) -> bool:
     overlay, file = pod["overlay"], edit["at"]["file"]
     if overlay is None or file not in overlay["sharedFiles"] or edit["helmValue"]:
         return False
-    return posixpath.dirname(file) != overlay["directory"]
+    return not PurePosixPath(file).is_relative_to(overlay["directory"])
 
 
 def _is_written(edit: EditJson) -> bool:

@@ -168,5 +168,5 @@ def test_pods_that_no_value_sizes_are_one_entry_that_asks_for_a_patch(project, s
     server.add_chart("web", "1.0.0", pack(files))
     project.write({"app.yaml": application(server.url, "1.0.0", "chart: web")})
     output = project.run("check", "--fetch").stdout
-    assert re.search(r"Pod \S+/a and 1 more\n  help: .* patch the output", output)
+    assert re.search(r"Pod \S+/a and 1 more\n  help: .* patch the rendered manifest", output)
     assert ": set the Helm value `app.resources`\n" in output

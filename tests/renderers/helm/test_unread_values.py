@@ -188,8 +188,8 @@ def test_suggestion_in_a_loop_and_one_finding_for_a_part(repository, check):
     repository.write(chart(template=template, values=values))
     assert list_messages(check()) == [
         "`resources.db` has no effect on release web, because no template reads it.",
-        "`jobs.backup.resource.requests` has no effect on release web; "
-        "did you mean `jobs.backup.resources.requests`?",
+        "`jobs.backup.resource` has no effect on release web; "
+        "did you mean `jobs.backup.resources`?",
     ]
 
 

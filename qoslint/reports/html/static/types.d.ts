@@ -84,6 +84,7 @@ interface ReportData {
   title: string;
   arguments: string;
   clusters: string[];
+  clusterLabels: Record<string, string>;
   workloads: Workload[];
   nodes: NodeProfile[];
   findings: Finding[];

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from difflib import SequenceMatcher, get_close_matches
+from difflib import SequenceMatcher
 from functools import partial
 
+from qoslint.core.errors import find_closest_match
 from qoslint.core.fields import Fields, get_str
 from qoslint.core.text import join_truncated, truncate
 from qoslint.renderers.kustomize.documents import scan_built_id
@@ -19,7 +20,6 @@ _RELEASE_KINDS = ("HelmRelease", "Application")
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
 _MAX_LENGTH = 80
 _MAX_OBJECTS = 2000
-_MIN_SIMILARITY = 0.6
 _NO_WORKLOAD = (
     "The build has no such workload. If a chart, an operator or another build deploys it, "
     "move the settings there."
@@ -75,8 +75,7 @@ def explain_miss(target: Fields, texts: Sequence[str], read_source: Callable[[in
 
 def _is_similar(wanted: str, *names: str) -> bool:
     """Return whether one of the names is misspelled in `wanted`, or differs by a part of it."""
-    wanted = wanted[:_MAX_LENGTH]
-    if get_close_matches(wanted, [name[:_MAX_LENGTH] for name in names], cutoff=_MIN_SIMILARITY):
+    if find_closest_match(wanted, names):
         return True
     return any(wanted in name or name in wanted for name in names)
 

@@ -75,6 +75,9 @@ def render_explanation(document: ExplainDocument, style: Style) -> str:
 
 def _allow_common_edits(pods: Sequence[PodExplanation]) -> Iterator[PodExplanation]:
     """Count a base as shared only with overlays that get other advice, or are not explained."""
+    if not any(pod["overlay"] and pod["overlay"]["sharedFiles"] for pod in pods):
+        yield from pods
+        return
     bodies = [render(_describe_pod({**pod, "overlay": None}, False), PLAIN_STYLE) for pod in pods]
     directories: dict[str, set[str]] = {}
     for pod, body in zip(pods, bodies, strict=True):

@@ -9,6 +9,7 @@ import re
 import shutil
 import sys
 import tempfile
+import textwrap
 import threading
 from contextlib import chdir, redirect_stderr, redirect_stdout
 from functools import partial
@@ -55,13 +56,25 @@ VALUES = [
 ]
 
 
+def nest_aliases() -> str:
+    """Return a mapping with strings inside strings, each of which aliases repeat 64 times."""
+    text = "limits: {memory: '${X}'}\n"
+    for _ in range(4):
+        copies = f"t: &t [{'*s, ' * 8}]\nu: [{'*t, ' * 8}]\n"
+        text = f"s: &s\n  patch: |\n{textwrap.indent(text, '    ')}{copies}"
+    return text
+
+
 def mutate(text: str, rng: random.Random) -> str:
-    """Replace a value or a block, or shorten, delete or move a line."""
+    """Replace a value or a block, add aliased strings, or shorten, delete or move a line."""
     lines = text.splitlines() or [""]
     index = rng.randrange(len(lines))
     line = lines.pop(index)
     parts = line.split(":")
-    if " = " in line and rng.random() < 0.8:  # Terraform
+    if rng.random() < 0.05:
+        indent = " " * (len(line) - len(line.lstrip()))
+        lines[index:index] = [*textwrap.indent(nest_aliases(), indent).splitlines(), line]
+    elif " = " in line and rng.random() < 0.8:  # Terraform
         lines.insert(index, f"{line.partition(' = ')[0]} = {rng.choice(VALUES)}")
     elif len(parts) > 1 and rng.random() < 0.8:
         indent = " " * (len(line) - len(line.lstrip(" -")) + 1)

@@ -154,6 +154,11 @@ class GapCause(StrEnum):
         "Check it out, and run qoslint without --since or --staged.",
     )
     NESTED_TOO_DEEP = "nested too deeply", "input", "Look for an object that deploys itself."
+    EXCESSIVE_ALIASES = (
+        "too many YAML aliases in a string",
+        "input",
+        "Write the values in that string without aliases, or move them to a file of their own.",
+    )
     RENDERING_DISABLED = "rendering is disabled", "input", "Choose another renderer than `none`."
     UNKNOWN_CLASS = "QoS class unknown", "pod", _SEE_UNKNOWN
     UNKNOWN_ADMISSION = (

@@ -49,6 +49,7 @@ from qoslint.gitops.objects import (
 )
 from qoslint.k8s.api.priority import SYSTEM_PRIORITY_CLASSES
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, Route
+from qoslint.source.embedded import StringReader
 from qoslint.source.paths import PathSet
 
 PATH = "path"
@@ -335,6 +336,7 @@ class ReferenceReader:
     def _iter_variable_references(self) -> Iterator[Reference]:
         plan = self.discovery.plan
         targets = {item.definition.id: item.definition for item in plan.targets if item.definition}
+        readers: defaultdict[str, StringReader] = defaultdict(StringReader)
         for document in self.discovery.documents:
             source, data = document.source, read_unsubstituted(document)
             if data is None:
@@ -343,7 +345,8 @@ class ReferenceReader:
             title = GitOpsObject(document, as_mapping(data), ()).title
             # Several Kustomizations may deploy one manifest, each under another name.
             label = target.name if "${" in title else truncate_label(title)
-            for name, path, is_supplied, is_assumed in iter_variable_uses(data, target):
+            uses = iter_variable_uses(data, target, readers[source.id])
+            for name, path, is_supplied, is_assumed in uses:
                 is_defined = name in (target.substitution.variables or ())
                 is_kept_in_git = is_defined and not target.substitution.is_complete
                 provider = Provider(target.declared_at.file, target.name) if is_supplied else None

@@ -277,7 +277,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
     return discovery._replace(
         plan=plan,
         invalid=(*_drop_reported_errors(discovery.invalid, failures), *failures, *batch.failures),
-        assumptions=(*batch.notices, *_iter_encryption_gaps(batch.results)),
+        assumptions=(*files.assumptions, *batch.notices, *_iter_encryption_gaps(batch.results)),
         values=(*batch.values, *files.values),
         releases=batch.releases,
         raw_inputs=frozenset(batch.raw_inputs),

@@ -9,7 +9,6 @@ file do not count. Neither do list indexes, because items move.
 
 from __future__ import annotations
 
-import textwrap
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
@@ -21,11 +20,9 @@ from qoslint.diff.records import KeyMove
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.renderers.parsing import has_setting, is_setting_path
 from qoslint.source.document import Document, InvalidDocument, Source, parse_documents
+from qoslint.source.embedded import MAX_NESTED_STRINGS, StringReader, TextRange, find_block
 from qoslint.source.locations import parse_root
 from qoslint.source.nodes import YamlNode
-
-_MAX_NESTED_TEXTS = 3
-"""The depth to which YAML in a string is read, such as the values in an inline patch."""
 
 
 class WrittenValue(NamedTuple):
@@ -63,45 +60,56 @@ def list_written_values(text: str) -> Sequence[WrittenValue] | None:
     """Return the scalars of a file, or None if it does not parse.
 
     A repeated key counts each time. An alias repeats the values of its anchor, with their lines,
-    and the loader has limited how often.
+    and the loader has limited how often. A literal block with a setting is read as YAML, but only
+    once, and only if its aliases fit in the budget of the file.
     """
-    return _list_in_text(text, _ROOT, _MAX_NESTED_TEXTS)
-
-
-def _list_in_text(text: str, parent: WrittenValue, depth: int) -> list[WrittenValue] | None:
-    """Read a text that starts on the line after that of `parent`."""
+    documents = list(parse_documents(Source("", "", text)))
+    if any(isinstance(document, InvalidDocument) for document in documents):
+        return None
+    reader = _ValueReader(text)
     values: list[WrittenValue] = []
-    for document in parse_documents(Source("", "", text)):
-        if isinstance(document, InvalidDocument):
-            return None
-        if not isinstance(document, Document):
-            continue
-        start = parent._replace(line=parent.line + document.line - 1)
-        for value in _iter_scalars(document.text, parse_root(document, None), start):
-            if depth and value.text.startswith("|") and has_setting(value.text):
-                content = textwrap.dedent(value.text.partition("\n")[2])
-                values += _list_in_text(content, value, depth - 1) or ()
-            else:
-                values.append(value)
+    for document in documents:
+        if isinstance(document, Document):
+            root = parse_root(document, None)
+            values += reader.iter_values(root, document.start, _ROOT, MAX_NESTED_STRINGS)
     return values
 
 
-def _iter_scalars(text: str, root: YamlNode, start: WrittenValue) -> Iterator[WrittenValue]:
-    lines = LineIndex(text)
-    pending = [(root, start.keys, start.key_lines)]
-    while pending:
-        node, keys, key_lines = pending.pop()
-        node = node.resolve_alias()
-        pending += [(item, keys, key_lines) for item in reversed(node.items)]
-        for entry in reversed(node.entries):
-            line = start.line + lines.position(entry.start).line
-            if entry.key is None:  # A merge key adds no level.
-                pending.append((entry.value, keys, key_lines))
+class _ValueReader:
+    """A reader of the scalars of one file, including those in its strings."""
+
+    def __init__(self, text: str) -> None:
+        self._text, self._lines = text, LineIndex(text)
+        self._strings = StringReader()
+        self._entered: set[TextRange] = set()
+
+    def iter_values(
+        self, root: YamlNode, offset: int, parent: WrittenValue, depth: int
+    ) -> Iterator[WrittenValue]:
+        """Yield the scalars of a document that starts at `offset`, below the keys of `parent`."""
+        pending = [(root, parent.keys, parent.key_lines)]
+        while pending:
+            node, keys, key_lines = pending.pop()
+            node = node.resolve_alias()
+            pending += [(item, keys, key_lines) for item in reversed(node.items)]
+            for entry in reversed(node.entries):
+                line = self._lines.position(offset + entry.start).line
+                if entry.key is None:  # A merge key adds no level.
+                    pending.append((entry.value, keys, key_lines))
+                else:
+                    pending.append((entry.value, (*keys, entry.key), (*key_lines, line)))
+            if node.items or node.entries:
+                continue
+            start, end = offset + node.start, offset + node.end
+            text = self._text[start:end].strip("\"'")
+            value = WrittenValue(keys, key_lines, text, self._lines.position(start).line)
+            block = find_block(self._text, start, end)
+            if depth and block and block not in self._entered and has_setting(text):
+                self._entered.add(block)
+                for inner_offset, fragment in self._strings.read(self._text, block):
+                    yield from self.iter_values(fragment.root, inner_offset, value, depth - 1)
             else:
-                pending.append((entry.value, (*keys, entry.key), (*key_lines, line)))
-        if not (node.items or node.entries):
-            line = start.line + lines.position(node.start).line
-            yield WrittenValue(keys, key_lines, text[node.start : node.end].strip("\"'"), line)
+                yield value
 
 
 class FileValues(NamedTuple):

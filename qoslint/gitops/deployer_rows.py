@@ -187,6 +187,6 @@ def _outline_spec(spec: TargetSpec) -> tuple[TargetSpec, object]:
 
 
 def _outline_layer(layer: ValuesLayer) -> ValuesLayer:
-    layer = layer._replace(text=compute_digest(layer.text, layer.omitted), omitted=())
+    layer = layer._replace(text=compute_digest(layer.text, layer.omitted), omitted=(), templates=())
     # The line in a rendered text changes with the preceding objects, and locates nothing.
     return layer._replace(document=_OMITTED_DOCUMENT, line=0) if layer.document else layer

@@ -29,6 +29,7 @@ from qoslint.source.worktree import SkipReason
 INVALID_OUTPUT_HELP = (
     "Fix the template or its values; `helm template --debug` prints the invalid output."
 )
+SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 MISSING_VERSION_HELP = "Use a version that exists, or publish it first."
 
 

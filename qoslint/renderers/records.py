@@ -13,7 +13,7 @@ from qoslint.core.span import FieldPath, FileLine
 from qoslint.remote.references import normalize_repo_url
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.parsing import ResourceId
-from qoslint.source.document import Document, RemoteDependency
+from qoslint.source.document import Document, LocationQuery, RemoteDependency
 from qoslint.source.remote import RemoteSource
 
 RendererMode: TypeAlias = Literal["auto", "embedded", "path", "none"]
@@ -39,6 +39,8 @@ class ValuesLayer(NamedTuple):
     """The keys in the values that the deployer removes before Helm reads them, such as nulls."""
     has_ignored_documents: bool = False
     """Whether the file has further YAML documents, which the deployer does not read."""
+    templates: tuple[LocationQuery, ...] = ()
+    """The fields that generated values may come from, as in an ApplicationSet. Later ones win."""
 
     @property
     def is_file(self) -> bool:
@@ -187,6 +189,15 @@ class PatchSetting(NamedTuple):
         return f"{'.'.join(self.field)} {self.value}"
 
 
+class PatchPart(NamedTuple):
+    """A field of a patch."""
+
+    line: FileLine | None
+    """Use it only if the `PatchResult` has a file. None if a deployer adds the patch."""
+    steps: FieldPath
+    """The path that leads from the string of an inline patch to the field."""
+
+
 class DroppedSettings(NamedTuple):
     """The settings that a patch removes from one part of an object, without saying so."""
 
@@ -196,8 +207,7 @@ class DroppedSettings(NamedTuple):
     """Such as `container 'app'`; "" for the pod or the object as a whole."""
     settings: tuple[PatchSetting, ...]
     advice: str
-    line: FileLine | None
-    """None if a deployer adds the patch."""
+    source: PatchPart
     identity: tuple[str, str, str]
     """The kind, namespace and name of the built object."""
     container: str
@@ -212,18 +222,17 @@ class DiscardingPatchKey(NamedTuple):
     path: FieldPath
     kind: LossKind
     discarded: tuple[tuple[FieldPath, str], ...]
-    line: FileLine | None
-    """None if a deployer adds the patch."""
+    source: PatchPart
 
 
 class OverriddenSetting(NamedTuple):
     """A setting of a patch that a later patch overrides in every object of a build."""
 
     setting: PatchSetting
-    line: FileLine | None
+    source: PatchPart
     value: str
     """What the objects get instead."""
-    winning_line: FileLine | None
+    winning_source: PatchPart
     winning_field: FieldPath
     """The list and the index of the later patch, for a deployer's patch without a line."""
 
@@ -265,16 +274,7 @@ class PatchResult(NamedTuple):
 
     def at_stage(self, stage: int) -> PatchResult:
         """Attribute the patch to an entry of the deployer's `patch_fields`."""
-        dropped = tuple(item._replace(line=None) for item in self.dropped)
-        discarding = tuple(item._replace(line=None) for item in self.discarding)
-        overridden = tuple(item._replace(line=None, winning_line=None) for item in self.overridden)
-        return self._replace(
-            file="",
-            field=(stage, *self.field),
-            dropped=dropped,
-            discarding=discarding,
-            overridden=overridden,
-        )
+        return self._replace(file="", field=(stage, *self.field))
 
 
 register_types(
@@ -282,6 +282,7 @@ register_types(
     DroppedSettings,
     FileLine,
     OverriddenSetting,
+    PatchPart,
     PatchResult,
     PatchSetting,
     DiscardingPatchKey,

@@ -182,10 +182,11 @@ class RenderTarget(TargetDeclaration):
         return self.declaration or FileLine(self.file, self.line)
 
     @property
-    def values_documents(self) -> list[Document]:
-        """The documents that hold its Helm values, and are the output of another target."""
+    def values_documents(self) -> list[Document | InvalidDocument]:
+        """The documents that hold its Helm values, if those are rendered or generated."""
         layers = self.spec.layers if isinstance(self.spec, ChartSpec) else ()
-        return [layer.document for layer in layers if layer.document]
+        templates = [item.document for layer in layers for item in layer.templates[:1]]
+        return [*(layer.document for layer in layers if layer.document), *templates]
 
     @property
     def route(self) -> Route:
@@ -274,6 +275,8 @@ class UnresolvedTarget(TargetDeclaration):
     """For an ApplicationSet that cannot be evaluated, globs for the paths that it deploys."""
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
+    field_line: int = 0
+    """If `field` is a string of YAML that does not parse, the line of the error in that string."""
     needs_program: bool = False
     """Whether resolving it, or fetching `remote`, takes a program that needs --allow-exec."""
     revision: str = ""

@@ -29,7 +29,7 @@ from qoslint.renderers.errors import (
 from qoslint.renderers.helm.error_keys import find_named_key
 from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.renderers.helm.values import merge_layers
-from qoslint.renderers.parsing import INVALID_OUTPUT_HELP, KindFilter
+from qoslint.renderers.parsing import INVALID_OUTPUT_HELP, SYNTAX_HELP, KindFilter
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.secrets import list_placeholder_names
 from qoslint.renderers.target import (
@@ -43,6 +43,7 @@ from qoslint.renderers.target import (
 from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.renderers import Renderers
 from qoslint.rendering.source_maps import follow_layer
+from qoslint.rendering.syntax_errors import locate_string_line, locate_syntax_error
 from qoslint.rendering.unavailable_inputs import blame_unavailable_input
 from qoslint.source.availability import UnavailablePath, explain_unavailable
 from qoslint.source.document import (
@@ -54,7 +55,7 @@ from qoslint.source.document import (
     SourceMap,
 )
 from qoslint.source.loader import AliasBudget
-from qoslint.source.locations import FileSourceMap, locate_query
+from qoslint.source.locations import FileSourceMap, locate_queries, locate_query
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.remote import MOUNT_ROOT, is_mounted, split_mount, strip_mounts
 from qoslint.source.worktree import WorkTree
@@ -167,10 +168,16 @@ class RenderContext(NamedTuple):
     def report_unresolved(self, targets: Sequence[UnresolvedTarget]) -> Iterator[InvalidDocument]:
         """Represent each unresolved target as an invalid document, at the line to edit."""
         fields = [*dict.fromkeys(target.field for target in targets if target.field)]
-        traced = dict(zip(fields, self.source_map.locate(fields), strict=True))
+        traced = locate_queries(fields)
         for target in targets:
             location = FileLine(target.file, target.line)
-            if target.field and (origin := traced[target.field]).exact:
+            if target.field and target.field_line:
+                text = str(get_at_path(target.field.data, target.field.path))
+                line = locate_string_line(
+                    target.field, text, target.field_line, self.checkout.read_text
+                )
+                location = line or location
+            elif target.field and (origin := traced[target.field]).exact:
                 location = FileLine(origin.file, origin.span.start.line)
             yield self._report_unresolved(target, location)
 
@@ -246,6 +253,10 @@ class RenderContext(NamedTuple):
             elif target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
             key_advice, key_line = self._locate_named_key(target, error)
+            missing_file = error.missing_file
+            if broken := locate_syntax_error(target, error, self.checkout):
+                key_line, message, missing_file = broken.line, strip_mounts(broken.message), ""
+                key_advice = SYNTAX_HELP
             files = {location.file, key_line.file} if key_line else {location.file}
             invalid = self._build_invalid_document(
                 target, message, key_line or location, reason, tuple(sorted(files))
@@ -256,7 +267,7 @@ class RenderContext(NamedTuple):
                 wording=error.advice.wording if error.advice else "",
                 remote=remote,
                 depends_on_values=error.cause is not None,
-                missing_file=error.missing_file,
+                missing_file=missing_file,
                 evidence=evidence,
             )
 

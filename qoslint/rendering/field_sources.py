@@ -35,7 +35,7 @@ from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.location_cache import CachedSourceMap
 from qoslint.rendering.patches import OverlayPatches
-from qoslint.rendering.source_maps import find_copied_layer
+from qoslint.rendering.source_maps import find_copied_layer, follow_layer
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, parse_if_text
 from qoslint.source.edit.fields import SourceField, SourceFiles
 from qoslint.source.locations import locate_queries
@@ -77,10 +77,8 @@ class FieldSources:
         sources: dict[LocationQuery, list[SourceField]] = {}
         rendered = []
         for query in dict.fromkeys(queries):
-            document = query.document
-            if isinstance(document, Document) and document.source.rendered is None:
-                root = self._files.find_document(document.source.path, document.line)
-                sources[query] = _list_found(self._files.descend(root, query.path))
+            if query.document.source.rendered is None:
+                sources[query] = _list_found(_find_in_file(self._files, query))
             else:
                 rendered.append(query)
         in_charts = self._translate_to_charts(rendered)
@@ -234,13 +232,9 @@ class FieldSources:
         for query, own in steps.items():
             for step in own:
                 fields = outer[step] if isinstance(step, LocationQuery) else _list_found(step)
-                sources[query] += (field for field in fields if not self._has_variable(field))
+                # An amount must not replace a variable or the parameter of a generator.
+                sources[query] += (item for item in fields if not self._files.is_computed(item))
         return sources
-
-    def _has_variable(self, field: SourceField) -> bool:
-        """Return whether Flux fills in the field. An amount must not replace the variable."""
-        value = self._files.get_value(field)
-        return isinstance(value, str) and "${" in value
 
     def _find_existing(self, query: LocationQuery, location: Location) -> SourceField | None:
         """Return the field at a location, if the rendered value is written there verbatim."""
@@ -410,14 +404,21 @@ def enter_layer(
     files: SourceFiles, layer: ValuesLayer, key: FieldPath
 ) -> SourceField | LocationQuery | None:
     """Return the field of a key in a layer or, for a rendered layer, a query for the key."""
-    if layer.is_generated:
-        start = get_line_span(files.read_text(layer.file), layer.line).start
-        template = files.find_at(layer.file, start)
-        return template and files.descend(template, key)
     layer = find_copied_layer(layer, files.read_text)
-    if layer.document:
-        return LocationQuery(layer.document, (*layer.path, *key))
-    return files.descend(files.find_document(layer.file, layer.line), (*layer.path, *key))
+    if not (layer.document or layer.is_generated):
+        return files.descend(files.find_document(layer.file, layer.line), (*layer.path, *key))
+    step = follow_layer(layer, key, files.read_text)
+    if isinstance(step, Location):
+        return None
+    return step if step.document.source.rendered else _find_in_file(files, step)
+
+
+def _find_in_file(files: SourceFiles, query: LocationQuery) -> SourceField | None:
+    """Return a field of a document that is not rendered."""
+    document = query.document
+    if not isinstance(document, Document):
+        return None
+    return files.descend(files.find_document(document.source.path, document.line), query.path)
 
 
 def get_document_target(document: Document | InvalidDocument) -> RenderTarget | None:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from qoslint.core.doubts import DoubtKind
-from qoslint.core.findings import Location, SourceTextLookup
+from qoslint.core.findings import Location
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.serialization import compute_digest
@@ -27,8 +27,9 @@ from qoslint.renderers.errors import RenderError, RendererUnavailableError
 from qoslint.renderers.kustomize import documents
 from qoslint.renderers.kustomize.build import build_overlay
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer
-from qoslint.renderers.kustomize.sourcemap.inline_patches import find_patch_line
+from qoslint.renderers.kustomize.sourcemap.inline_patches import find_patch_field
 from qoslint.renderers.kustomize.sourcemap.locations import translate_chart_field
+from qoslint.renderers.kustomize.syntax_errors import DUPLICATE_KEY
 from qoslint.renderers.parsing import ParsedFile, has_joined_workload, parse_source
 from qoslint.renderers.records import BuiltOverlay, ChartSpec, Overlay
 from qoslint.renderers.target import (
@@ -40,6 +41,7 @@ from qoslint.renderers.target import (
     RenderTarget,
 )
 from qoslint.rendering.context import RenderContext
+from qoslint.rendering.source_maps import locate_deployer_field
 from qoslint.source.document import (
     Document,
     InvalidDocument,
@@ -50,7 +52,6 @@ from qoslint.source.document import (
     parse_valid_documents,
     try_load_yaml,
 )
-from qoslint.source.locations import locate_query
 from qoslint.source.stream import split_documents
 
 _VARIABLE = re.compile(r"(?<!\$)\$\{(\w+)\}")
@@ -286,13 +287,12 @@ def _apply_post_renderer(
         output = _kustomize_documents(stream, target.post_renderers[stage], renderer)
     except RenderError as error:
         message = f"post renderer failed: {error.message}"
-        raise RenderError(message, *target.declared_at) from error
+        advice = error.advice if DUPLICATE_KEY.search(message) else None
+        raise RenderError(message, *target.declared_at, advice=advice) from error
     file, line = target.declared_at
     declaration = Location(file, get_line_span(context.checkout.read_text(file) or "", line))
     field = target.patch_fields[stage] if stage < len(target.patch_fields) else None
-    return PostRenderSourceMap(
-        stream, source_map, output, declaration, field, context.checkout.read_text
-    )
+    return PostRenderSourceMap(stream, source_map, output, declaration, field)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -307,7 +307,6 @@ class PostRenderSourceMap:
     """The release, for a changed field that no patch is seen to set."""
     field: LocationQuery | None
     """The post renderer in the release."""
-    read_text: SourceTextLookup
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field."""
@@ -335,11 +334,11 @@ class PostRenderSourceMap:
         """Locate a field in the text of its patch, which a parent may have rendered."""
         if self.field is None:
             return self.declaration
-        found = find_patch_line(get_at_path(self.field.data, self.field.path), query)
+        found = find_patch_field(get_at_path(self.field.data, self.field.path), query)
         if found is None:
             return replace(self.declaration, exact=False)
-        patch = locate_query(self.field._replace(path=(*self.field.path, *found.patch)))
-        return found.narrow(patch, self.read_text(patch.file) or "")
+        location = locate_deployer_field(self.field, found.path, query.part)
+        return replace(location, exact=location.exact and found.is_exact)
 
 
 def _kustomize_documents(

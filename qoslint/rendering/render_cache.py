@@ -129,6 +129,7 @@ def _iter_values_files(chart: ChartSpec) -> Iterable[str]:
 
 def _identify_layer(layer: ValuesLayer) -> ValuesLayer:
     """Return a layer without the origin of rendered values; see `RenderKey.origin`."""
+    layer = layer._replace(templates=())
     return layer._replace(file="", line=0, document=None) if layer.document else layer
 
 

@@ -78,7 +78,7 @@ def _build_overlays(
             yield candidate
         else:
             prepared.append(candidate)
-    source_map = OverlaySourceMap(context.checkout, renderer, {})
+    source_map = OverlaySourceMap(context.checkout, renderer, {}, {})
     # Clusters often deploy the same directory, and differ only in their Flux variables.
     builds = context.checkout.builds
     keys = [repr(job.overlay._replace(addition_origins={})) for job in prepared]
@@ -157,6 +157,7 @@ def _parse_overlay_output(
     context: RenderContext,
 ) -> RenderResult:
     source_map.builds[prepared.target.id] = prepared.overlay, built
+    source_map.targets[prepared.target.id] = prepared.target
     skipped = tuple(
         Notice(item.message, item.file, item.line, kind=NoticeKind.ASSUMPTION)
         for item in prepared.omissions

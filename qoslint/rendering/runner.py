@@ -173,9 +173,7 @@ class RenderRunner:
             digest = compute_cache_key(target, self.context)
         if digest is None:
             return RenderKey(str(next(self._key_counter)), is_cacheable=False)
-        sources: list[Document | InvalidDocument] = [*target.values_documents]
-        if target.post_renderers:
-            sources += [field.document for field in target.patch_fields[:1]]
+        sources = [*target.values_documents, *(item.document for item in target.patch_fields[:1])]
         documents = [self._identify_document(item) for item in sources]
         origin = hashlib.sha256(json.dumps(documents).encode()).hexdigest() if documents else ""
         return RenderKey(digest, is_cacheable=True, origin=origin)

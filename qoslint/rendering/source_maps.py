@@ -22,6 +22,7 @@ from qoslint.renderers.kustomize.documents import read_checkout_file
 from qoslint.renderers.kustomize.origins import match_identities
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer
 from qoslint.renderers.kustomize.sourcemap import locations as kustomize_locations
+from qoslint.renderers.kustomize.sourcemap.leaves import ADDITIONS_FILE
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.renderers.records import (
     BuiltOverlay,
@@ -32,11 +33,17 @@ from qoslint.renderers.records import (
     RenderedTemplate,
     ValuesLayer,
 )
+from qoslint.renderers.secrets import read_data_entries
 from qoslint.renderers.target import InlineManifest, RenderResult, RenderTarget
 from qoslint.rendering.checkout import Checkout
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, parse_valid_documents
-from qoslint.source.edit.fields import SourceFiles
-from qoslint.source.locations import FileSourceMap, locate_field, locate_queries
+from qoslint.source.locations import (
+    guess_query,
+    locate_field,
+    locate_queries,
+    locate_query,
+    read_field_text,
+)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -53,15 +60,9 @@ class InlineSourceMap:
 
     def guess_location(self, query: LocationQuery) -> Location:
         """Return the location of one field, marked inexact because templates are shared."""
-        source = self.document.source
-        outer = (
-            source.rendered.source_map
-            if source.rendered
-            else FileSourceMap({source.id: source.path})
-        )
         manifest = self.manifests[query.document.source.id]
         path = (*manifest.template, *query.path[len(manifest.root) :])
-        location = outer.guess_location(LocationQuery(self.document, path, query.part))
+        location = guess_query(LocationQuery(self.document, path, query.part))
         return replace(location, exact=False)
 
 
@@ -155,24 +156,58 @@ def follow_layer(
     layer: ValuesLayer, key: FieldPath, read_text: SourceTextLookup
 ) -> Location | LocationQuery:
     """Return the location of a key in a layer or, for a rendered layer, a query for the key."""
+    layer = find_copied_layer(layer, read_text)
+    if layer.templates:
+        return _find_template(layer, key)
     if layer.is_generated:
         span = get_line_span(read_text(layer.file) or "", layer.line)
         return Location(layer.file, span, exact=False)
-    layer = find_copied_layer(layer, read_text)
     if layer.document:
         return LocationQuery(layer.document, (*layer.path, *key))
     return locate_key_in_layers([layer], key, FieldPart.ENTRY)[1]
 
 
+def _find_template(layer: ValuesLayer, key: FieldPath) -> LocationQuery:
+    """Return a key of generated values in the template that writes its value, or at least the key.
+
+    A later template overrides the others, but only if its conditions hold.
+    """
+    queries = [item._replace(path=(*item.path, *key)) for item in layer.templates]
+    if len(queries) == 1:
+        return queries[0]
+    value = str(get_at_path(merge_layers([layer]), key))
+    written = {query: read_field_text(query) for query in queries}
+    literal = [query for query in queries if written[query] == value]
+    return literal[-1] if literal else next(filter(written.get, queries), queries[0])
+
+
+def locate_deployer_field(owner: LocationQuery, path: FieldPath, part: FieldPart) -> Location:
+    """Return the location of a field below `owner`, such as a patch of an Application."""
+    location = locate_query(LocationQuery(owner.document, (*owner.path, *path), part))
+    if location.remote_file:  # The line of the reference must not be cached.
+        return Location(location.remote_file, FILE_START, exact=False)
+    return replace(location, values_key=())  # Such a key belongs to the chart of the deployer.
+
+
 def find_copied_layer(layer: ValuesLayer, read_text: SourceTextLookup) -> ValuesLayer:
-    """Return the values file that a ConfigMap generator copied into a layer, or else the layer."""
-    if layer.document and (rendered := layer.document.source.rendered):
-        values = get_at_path(_read_as_built(layer.document), layer.path)
-        if values and isinstance(values, str):
-            for file in rendered.inputs:
-                if read_text(file) == values:
-                    return ValuesLayer(file, mask_variables(values))
+    """Return the values file that a generator copied into a layer, or else the layer."""
+    fields = [LocationQuery(layer.document, layer.path)] if layer.document else layer.templates
+    for field in fields:
+        if file := find_copied_file(field, read_text):
+            return ValuesLayer(file, mask_variables(read_text(file) or ""))
     return layer
+
+
+def find_copied_file(field: LocationQuery, read_text: SourceTextLookup) -> str | None:
+    """Return the input file whose text a field of a generated ConfigMap or Secret has, or None."""
+    rendered = field.document.source.rendered
+    data = _read_as_built(field.document) if rendered else None
+    text = get_at_path(data, field.path)
+    if field.path[:1] == ("data",):
+        text = read_data_entries(data).get(str(field.path[-1]), text)
+    if not (rendered and text and isinstance(text, str)):
+        return None
+    return next((file for file in rendered.inputs if read_text(file) == text), None)
 
 
 def _read_as_built(document: Document | InvalidDocument) -> object:
@@ -190,6 +225,8 @@ class OverlaySourceMap:
     renderer: KustomizeRenderer
     builds: dict[str, tuple[Overlay, BuiltOverlay]]
     """Builds by source id."""
+    targets: dict[str, RenderTarget]
+    """The target of each build."""
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field. This may run Kustomize again."""
@@ -198,7 +235,21 @@ class OverlaySourceMap:
         iterators = {
             key: iter(locations) for key, locations in zip(by_source, located, strict=True)
         }
-        return [next(iterators[query.document.source.id]) for query in queries]
+        return [
+            self._follow_addition(query, next(iterators[query.document.source.id]))
+            for query in queries
+        ]
+
+    def _follow_addition(self, query: LocationQuery, location: Location) -> Location:
+        """Follow a field that the deployer's patch sets to the source of that patch."""
+        if location.file != ADDITIONS_FILE:
+            return location
+        target = self.targets[query.document.source.id]
+        if not target.patch_fields:
+            return Location(target.file, FILE_START, exact=False)
+        found = locate_deployer_field(target.patch_fields[0], location.values_key, query.part)
+        exact = location.exact and found.exact
+        return replace(location, file=found.file, span=found.span, exact=exact, values_key=())
 
     def translate_to_charts(
         self,
@@ -238,14 +289,9 @@ class OverlaySourceMap:
 
     def _locate_in_build(self, source: str, fields: Sequence[LocationQuery]) -> Sequence[Location]:
         overlay, output = self.builds[source]
-        locations = kustomize_locations.locate_overlay_fields(
+        return kustomize_locations.locate_overlay_fields(
             self.checkout.directory, overlay, output, fields, self.renderer
         )
-        files = SourceFiles(self.checkout.read_text)
-        return [
-            _locate_in_string(field, location, files) or location
-            for field, location in zip(fields, locations, strict=True)
-        ]
 
     def guess_location(self, query: LocationQuery) -> Location:
         """Return the location of the field in the original resource, ignoring patches."""
@@ -262,23 +308,6 @@ class OverlaySourceMap:
         return Location(
             origin.file, *locate_field(authored, (*origin.root, *query.path), query.part)
         )
-
-
-def _locate_in_string(
-    query: LocationQuery, string: Location, files: SourceFiles
-) -> Location | None:
-    """Follow a field into the YAML in a string, such as the `values: |` of an Application."""
-    for length in range(1, len(query.path)):
-        if not isinstance(get_at_path(query.data, query.path[:length]), str):
-            continue
-        text = get_at_path(_read_as_built(query.document), query.path[:length])
-        written = files.find_at(string.file, string.span.start)
-        if written is None or files.get_value(written) != text:  # A patch may replace the string.
-            return None
-        field = files.descend(written, query.path[length:])
-        if field and files.get_value(field) is not None:
-            return Location(field.file, files.locate(field))
-    return None
 
 
 def _find_chart_document(release: RenderResult | None, origin: ChartOrigin) -> Document | None:

@@ -12,9 +12,8 @@ from qoslint.core.findings import FieldPart, FieldRef, Location, LossKind, LostV
 from qoslint.core.progress import stage
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
-from qoslint.source.json_text import mask_surrogates
-from qoslint.source.loader import YamlError, read_events
-from qoslint.source.nodes import MappingEntry, YamlNode, get_effective_entries, read_nodes
+from qoslint.source.embedded import Fragment, find_string_content, parse_fragment, select_document
+from qoslint.source.nodes import MappingEntry, YamlNode, get_effective_entries, parse_nodes
 
 _OTHER_SECTION: Mapping[str | int, str] = {"requests": "limits", "limits": "requests"}
 
@@ -39,28 +38,39 @@ def locate_fields(
     """Return (span, exact) for each field, with line numbers relative to the file.
 
     A missing field maps to the key of its nearest ancestor and is not exact. For a list item, its
-    `name` entry or first key serves as the key.
+    `name` entry or first key serves as the key. A path may continue into the YAML in a string; see
+    `source.embedded`. If that is not possible, the span is the whole entry of the string.
     """
-    fields = list(fields)
-    paths = [path for path, _ in fields]
-    return _find_spans(document, parse_root(document, paths), fields)
+    fields, text = list(fields), document.text
+    root, lines = parse_nodes(text, [path for path, _ in fields]), LineIndex(text)
+    found = (_find_offsets(text, root, path, part) for path, part in fields)
+    return [_convert_offsets(offsets, lines, document.line) for offsets in found]
 
 
 def find_field_line(document: Document, path: FieldPath) -> int:
     """Return the line of a field. Consecutive calls for one document parse it only once."""
-    return locate_in_text(document.text, document.line, path, FieldPart.ENTRY).start.line
+    return locate_in_text(document.text, document.line, path, FieldPart.ENTRY)[0].start.line
 
 
 @lru_cache(maxsize=8192)  # Every render round and revision looks up the same GitOps objects.
-def locate_in_text(text: str, line: int, path: FieldPath, part: FieldPart) -> Span:
-    """Return the span of a field in a document that starts at `line`. Recent parses are reused."""
+def locate_in_text(text: str, line: int, path: FieldPath, part: FieldPart) -> tuple[Span, bool]:
+    """Like `locate_field`, for a document that starts at `line`. Recent parses are reused."""
     root, lines = _parse_fully(text)
-    return _find_span(root, path, part, lines, line - 1)[0]
+    return _convert_offsets(_find_offsets(text, root, path, part), lines, line)
+
+
+def read_field_text(field: LocationQuery) -> str:
+    """Return a value as its own document writes it, without quotes, or "" if it is not there."""
+    text = field.document.text if isinstance(field.document, Document) else ""
+    start, end, missing_steps = _find_offsets(
+        text, _parse_fully(text)[0], field.path, FieldPart.VALUE
+    )
+    return "" if missing_steps else text[start:end].strip("\"'")
 
 
 @lru_cache(maxsize=8)
 def _parse_fully(text: str) -> tuple[YamlNode, LineIndex]:
-    return _parse_text(text, None), LineIndex(text)
+    return parse_nodes(text, None), LineIndex(text)
 
 
 class RepeatedKey(NamedTuple):
@@ -130,47 +140,56 @@ def _iter_scalars(text: str, node: YamlNode, path: FieldPath) -> Iterator[tuple[
 
 def parse_root(document: Document, paths: Iterable[FieldPath] | None) -> YamlNode:
     """Return a syntax tree of the document that covers `paths`."""
-    return _parse_text(document.text, paths)
+    return parse_nodes(document.text, paths)
 
 
-def _parse_text(text: str, paths: Iterable[FieldPath] | None) -> YamlNode:
-    masked = text
-    if text.lstrip()[:1] in ("{", "["):
-        # Only JSON has escaped surrogates.
-        masked = mask_surrogates(text)
-    try:
-        return read_events(masked, lambda next_event: read_nodes(text, next_event, paths))
-    except YamlError:
-        # Valid JSON that the YAML parser rejects, such as keys over 1024 characters.
-        return YamlNode(0, 0)
+class _Offsets(NamedTuple):
+    """The text that stands for a field, and how many steps of the field's path are not there."""
+
+    start: int
+    end: int
+    missing_steps: int
 
 
-def _find_spans(
-    document: Document, root: YamlNode, fields: Iterable[tuple[FieldPath, FieldPart]]
-) -> list[tuple[Span, bool]]:
-    lines = LineIndex(document.text)
-    return [_find_span(root, path, part, lines, document.line - 1) for path, part in fields]
+def _find_offsets(text: str, root: YamlNode, path: FieldPath, part: FieldPart) -> _Offsets:
+    field = _FieldNode(None, root)
+    for depth, step in enumerate(path):
+        node = field.value.resolve_alias()
+        if child := _get_child(node, step):
+            field = child
+            continue
+        is_string = text.startswith(("|", ">", '"', "'"), node.start) and not node.entries
+        if is_string and (inner := _find_in_string(text, node, path[depth:], part)):
+            return inner
+        # A string may have the field, so an edit to any of its lines concerns the field.
+        nearest = _get_offsets(field, FieldPart.ENTRY if is_string else FieldPart.KEY)
+        return _Offsets(*nearest, len(path) - depth)
+    return _Offsets(*_get_offsets(field, part), 0)
 
 
-def _find_span(
-    root: YamlNode, path: FieldPath, part: FieldPart, lines: LineIndex, line_offset: int
-) -> tuple[Span, bool]:
-    chain = [_FieldNode(None, root)]
-    for step in path:
-        child = _get_child(chain[-1].value.resolve_alias(), step)
-        if child is None:
-            break
-        chain.append(child)
-    exact = len(chain) > len(path)
-    start, end = _get_offsets(chain[-1], part if exact else FieldPart.KEY)
-    return Span(
-        _get_file_position(lines, start, line_offset), _get_file_position(lines, end, line_offset)
-    ), exact
+def _find_in_string(text: str, node: YamlNode, path: FieldPath, part: FieldPart) -> _Offsets | None:
+    """Continue a path in the YAML of a string. Return None if that has no step of the path."""
+    content = find_string_content(text, node)
+    selected = content and select_document(text, content, path)
+    if not selected:
+        return None
+    (start, end), path = selected
+    fragment = parse_fragment(text[start:end])
+    if not isinstance(fragment, Fragment):
+        return None
+    inner = _find_offsets(fragment.text, fragment.root, path, part)
+    if path and inner.missing_steps == len(path):
+        return None
+    return inner._replace(start=start + inner.start, end=start + inner.end)
 
 
-def _get_file_position(lines: LineIndex, index: int, line_offset: int) -> Position:
-    line, column = lines.position(index)
-    return Position(line + line_offset, column)
+def _convert_offsets(offsets: _Offsets, lines: LineIndex, first_line: int) -> tuple[Span, bool]:
+    start, end = lines.position(offsets.start), lines.position(offsets.end)
+    span = Span(
+        Position(start.line + first_line - 1, start.column),
+        Position(end.line + first_line - 1, end.column),
+    )
+    return span, not offsets.missing_steps
 
 
 def _get_child(node: YamlNode, step: str | int) -> _FieldNode | None:
@@ -272,6 +291,12 @@ def locate_refs(refs: Iterable[FieldRef], documents: DocumentIndex) -> dict[Fiel
 def locate_query(query: LocationQuery) -> Location:
     """Return the location to edit for one field. This may render its document again."""
     return locate_queries([query])[query]
+
+
+def guess_query(query: LocationQuery) -> Location:
+    """Return the most likely location of one field, without rendering its document again."""
+    rendered = query.document.source.rendered
+    return rendered.source_map.guess_location(query) if rendered else locate_query(query)
 
 
 def locate_queries(queries: Iterable[LocationQuery]) -> dict[LocationQuery, Location]:

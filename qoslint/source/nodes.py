@@ -22,7 +22,7 @@ from ruamel.yaml.events import (
 
 from qoslint.core.span import FieldPath
 from qoslint.source import json_text
-from qoslint.source.loader import NextEvent, is_merge_key
+from qoslint.source.loader import NextEvent, YamlError, is_merge_key, read_events
 from qoslint.source.scalars import (
     ScalarError,
     format_json_key,
@@ -79,6 +79,19 @@ _ANCHOR = re.compile(r"&[^\s,\[\]{}]++")
 _PATH_END = -1
 
 _PathTrie: TypeAlias = dict[str | int, "_PathTrie"]
+
+
+def parse_nodes(text: str, paths: Iterable[FieldPath] | None) -> YamlNode:
+    """Return a syntax tree that covers `paths` (None: all), for a text that the loader accepts."""
+    masked = text
+    if text.lstrip()[:1] in ("{", "["):
+        # Only JSON has escaped surrogates.
+        masked = json_text.mask_surrogates(text)
+    try:
+        return read_events(masked, lambda next_event: read_nodes(text, next_event, paths))
+    except YamlError:
+        # Valid JSON that the YAML parser rejects, such as keys over 1024 characters.
+        return YamlNode(0, 0)
 
 
 def read_nodes(text: str, next_event: NextEvent, paths: Iterable[FieldPath] | None) -> YamlNode:

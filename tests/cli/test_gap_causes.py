@@ -117,6 +117,12 @@ CASES = {
     GapCause.NESTED_TOO_DEEP: Case(
         {**CHART, TEMPLATE: application("charts/web", name='"{{ .Release.Name }}a"')}
     ),
+    GapCause.EXCESSIVE_ALIASES: Case(
+        {
+            **CHART,
+            "charts/web/values.yaml": "a: |\n  limits: &a {cpu: 1}\n  b: [" + "*a, " * 5000 + "]",
+        }
+    ),
     GapCause.RENDERING_DISABLED: Case({"a.yaml": DEPLOYER}, "--renderer none"),
     GapCause.UNKNOWN_CLASS: Case(CONFIGURABLE["QoS class unknown"]),
     GapCause.UNKNOWN_ADMISSION: Case(

@@ -13,6 +13,7 @@ from qoslint.renderers.errors import EMPTY_KUSTOMIZATION
 from qoslint.renderers.parsing import (
     INVALID_OUTPUT_HELP,
     MISSING_VERSION_HELP,
+    SYNTAX_HELP,
 )
 from qoslint.source.document import InvalidDocument
 from qoslint.source.paths import is_under_templates
@@ -24,7 +25,6 @@ _OVERLAY_HELP = (
     "If you do not use the overlay, skip its kustomization file with `--exclude`."
 )
 _HEADING = "qoslint cannot parse or render these files."
-_SYNTAX_HELP = "Check the indentation, quotes and brackets on this line and the lines above it."
 
 
 def check_document(document: InvalidDocument) -> Iterator[Problem]:
@@ -39,7 +39,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         is_template = document.source.rendered and is_under_templates(document.source.name)
         subject = "the output of this template" if is_template else "this document"
         message = f"Cannot parse {subject}: {message}"
-        advice = INVALID_OUTPUT_HELP if is_template else _SYNTAX_HELP
+        advice = INVALID_OUTPUT_HELP if is_template else SYNTAX_HELP
     elif document.reason is GapCause.NO_RENDERER:
         advice, group_key = "Run `qoslint doctor` to see the available renderers.", message
     else:
@@ -76,7 +76,7 @@ def _get_help(failure: InvalidDocument) -> str:
     if failure.span == FILE_START:
         return "The error names no line. Look for the cause in this file and the files it reads."
     if failure.evidence.fault is Fault.BROKEN_INPUT and failure.file != failure.source.path:
-        return _SYNTAX_HELP
+        return SYNTAX_HELP
     is_deployed = failure.source.rendered and failure.source.rendered.declared_by
     if posixpath.basename(failure.source.path) in KUSTOMIZATION_FILE_NAMES and not is_deployed:
         return _OVERLAY_HELP

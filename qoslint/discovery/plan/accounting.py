@@ -17,14 +17,15 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.gaps import GapCause
+from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.serialization import compute_digest
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
 from qoslint.discovery.inference.other_tools import is_other_format
 from qoslint.discovery.layout import CHART_TESTS, RepositoryLayout
@@ -41,6 +42,7 @@ from qoslint.renderers.parsing import (
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderResult
 from qoslint.source.document import Route, has_ignored_content, parse_valid_documents
+from qoslint.source.embedded import has_excessive_strings
 from qoslint.source.encoding import read_text
 from qoslint.source.path_roles import (
     EXCLUDED_ROLES,
@@ -225,6 +227,22 @@ class FileAccounts:
         # GitOps deploys only manifests, so a skipped or unlisted values file is still a gap.
         is_skipped = any(file in result.unread for result in self.batch.results)
         return not is_skipped and self.layout.kustomizations.keys().isdisjoint(iter_parents(file))
+
+
+def report_excessive_strings(
+    tree: RecordingTree, batch: RenderBatch, files: Container[str]
+) -> Iterator[Gap]:
+    """Yield a gap for each input among `files` that has a string with too many aliases to read."""
+    inputs = {file for status in batch.statuses for file in (*status.files, *status.inputs)}
+    is_excessive = partial(has_excessive_strings, is_read=has_setting)
+    own = sorted(file for file in inputs if file in files)
+    for file in tree.search_texts("aliases in strings", own, is_excessive):
+        message = (
+            f"The YAML aliases in a string of {file} expand to too many values, so the requests "
+            "and limits in that string are not checked."
+        )
+        digest = compute_digest(read_text(tree, file))
+        yield Gap(GapCause.EXCESSIVE_ALIASES, file, file, message=message, digest=digest)
 
 
 def is_yaml_template(file: str) -> bool:

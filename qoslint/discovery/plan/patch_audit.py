@@ -21,7 +21,7 @@ from qoslint.discovery.result import DiscardingKey, OverriddenValue, PatchAudit,
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.argocd.clusters import has_placeholder_word
 from qoslint.renderers.kustomize.kustomization import PATCH_FIELDS
-from qoslint.renderers.records import Overlay, OverriddenSetting, PatchResult
+from qoslint.renderers.records import Overlay, OverriddenSetting, PatchPart, PatchResult
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.runner import RenderRunner
 from qoslint.source.document import LocationQuery, parse_valid_documents
@@ -59,11 +59,11 @@ class PatchAuditor:
         for status in selected:
             for patch in status.patches:
                 for dropped in patch.dropped:
-                    location = self._locate_part(status, patch, dropped.line)
+                    location = self._locate_part(status, patch, dropped.source)
                     dropping.append(PatchUse(status, patch, location, dropped))
-                for path, kind, discarded, line in patch.discarding:
+                for path, kind, discarded, part in patch.discarding:
                     lost = LostValues(kind, frozenset(discarded))
-                    location = self._locate_part(status, patch, line)
+                    location = self._locate_part(status, patch, part)
                     discarding.append(DiscardingKey(status, path, lost, location))
                 selects = patch.selects or self._selects_anywhere(status, patch)
                 if not selects:
@@ -89,11 +89,11 @@ class PatchAuditor:
                 if not patch.overridden or _is_in_base(status, patch):
                     continue
                 for item in patch.overridden:
-                    location = self._locate_part(status, patch, item.line)
-                    if is_edited(location.file) and self._is_always_overridden(item):
-                        stage = 0 if patch.file else patch.field[0]
-                        later = patch._replace(file="", field=(stage, *item.winning_field))
-                        winner = self._locate_part(status, later, item.winning_line)
+                    location = self._locate_part(status, patch, item.source)
+                    if not is_edited(location.file):
+                        continue
+                    if not patch.file or self._is_always_overridden(item):
+                        winner = self._locate_winner(status, patch, item)
                         key, value = item.setting
                         yield OverriddenValue(status, key, value, location, item.value, winner)
 
@@ -110,17 +110,27 @@ class PatchAuditor:
 
     def _is_always_overridden(self, setting: OverriddenSetting) -> bool:
         """Return whether no other build that reads the file of a patch gets the setting."""
+        line = setting.source.line
         for status in self._targets:
-            if setting.line and setting.line.file in status.inputs:
-                lines = [item.line for other in status.patches for item in other.overridden]
-                if setting.line not in lines:
+            if line and line.file in status.inputs:
+                lines = [item.source.line for other in status.patches for item in other.overridden]
+                if line not in lines:
                     return False
         return True
 
-    def _locate_part(
-        self, status: TargetStatus, patch: PatchResult, line: FileLine | None
+    def _locate_winner(
+        self, status: TargetStatus, patch: PatchResult, setting: OverriddenSetting
     ) -> Location:
-        return self._locate_line(line) if line else self._locate(status, patch, "patch")
+        line, steps = setting.winning_source
+        if patch.file and line:
+            return self._locate_line(line)
+        later = _User(status, (0 if patch.file else patch.field[0], *setting.winning_field))
+        return self._locate_declared([later], ("patch", *steps))[0]
+
+    def _locate_part(self, status: TargetStatus, patch: PatchResult, part: PatchPart) -> Location:
+        if patch.file and part.line:
+            return self._locate_line(part.line)
+        return self._locate_declared([_User(status, patch.field)], ("patch", *part.steps))[0]
 
     def _selects_anywhere(self, status: TargetStatus, patch: PatchResult) -> bool | None:
         """Return whether a patch selects an object in any build, or None if that is not known."""
@@ -186,7 +196,7 @@ class PatchAuditor:
                 elif entry == own_entry or is_neighbor:
                     candidates.append(_User(item, field))
         if candidates:
-            own_line, *lines = self._locate_declared([own, *candidates], "patch")
+            own_line, *lines = self._locate_declared([own, *candidates], ("patch",))
             yield from (i for i, line in zip(candidates, lines, strict=True) if line == own_line)
         for item in self._targets:  # The same object, or its template, may lack a source elsewhere.
             is_same = item.name == status.name or item.declared_by == status.declared_by
@@ -198,7 +208,7 @@ class PatchAuditor:
         statuses = self._complete([*filter(_has_deployer_patches, self._targets)])
         return [(item, item.definition) for item in statuses if item.definition]
 
-    def _locate_declared(self, users: Sequence[_User], key: str) -> list[Location]:
+    def _locate_declared(self, users: Sequence[_User], key: FieldPath) -> list[Location]:
         """Locate a key of the patches that deployers add. This may render the deployers again."""
         steps: list[LocationQuery | Location] = []
         for status, (stage, *field) in users:
@@ -207,7 +217,7 @@ class PatchAuditor:
             if int(stage) < len(target.patch_fields):
                 owner = target.patch_fields[int(stage)]
                 steps.append(
-                    LocationQuery(owner.document, (*owner.path, *field, key), FieldPart.KEY)
+                    LocationQuery(owner.document, (*owner.path, *field, *key), FieldPart.KEY)
                 )
             else:
                 steps.append(self._locate_line(target.declared_at))
@@ -220,7 +230,7 @@ class PatchAuditor:
 
     def _locate(self, status: TargetStatus, patch: PatchResult, key: str) -> Location:
         if not patch.file:
-            return self._locate_declared([_User(status, patch.field)], key)[0]
+            return self._locate_declared([_User(status, patch.field)], (key,))[0]
         document = self._checkout.load_kustomization(posixpath.dirname(patch.file))
         field = patch.field
         if isinstance(field[0], int):  # The file has transformers.

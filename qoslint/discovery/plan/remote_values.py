@@ -11,8 +11,9 @@ from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.renderers.helm.values import merge_layers
 from qoslint.renderers.records import ValuesLayer, list_values_files
 from qoslint.renderers.target import UnresolvedTarget
-from qoslint.rendering.source_maps import find_copied_layer
+from qoslint.rendering.source_maps import find_copied_layer, follow_layer
 from qoslint.source.document import Document, LocationQuery, RenderInfo, Source
+from qoslint.source.locations import guess_query
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -28,13 +29,13 @@ class ValuesSourceMap:
 
     def guess_location(self, query: LocationQuery) -> Location:
         """Return the location of one key."""
-        layer, location = locate_key_in_layers(self.layers, query.path, query.part)
-        if layer.document is None or layer.document.source.rendered is None:
-            return location
-        if (copied := find_copied_layer(layer, self.read_text)).is_file:
-            return locate_key_in_layers([copied], query.path, query.part)[1]
-        outer_query = LocationQuery(layer.document, (*layer.path, *query.path), query.part)
-        return layer.document.source.rendered.source_map.guess_location(outer_query)
+        layer, _ = locate_key_in_layers(self.layers, query.path, query.part)
+        layer = find_copied_layer(layer, self.read_text)
+        if not (layer.document or layer.templates):
+            return locate_key_in_layers([layer], query.path, query.part)[1]
+        step = follow_layer(layer, query.path, self.read_text)
+        assert isinstance(step, LocationQuery), "the values are in another object"
+        return guess_query(step._replace(part=query.part))
 
 
 def build_values_documents(

@@ -35,6 +35,7 @@ from qoslint.source.document import (
     parse_if_text,
     parse_valid_documents,
 )
+from qoslint.source.embedded import StringReader
 from qoslint.source.locations import find_repeated_keys, locate_field, locate_query
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import join_path
@@ -87,7 +88,7 @@ def _iter_repeated_lists(
     target: TargetStatus, document: Document, read_text: SourceTextLookup
 ) -> Iterator[DiscardingKey]:
     """Yield the repeated keys that discard a file or an inline patch with a setting."""
-    file = document.source.path
+    file, strings = document.source.path, StringReader()
     directories = [posixpath.dirname(file)]
     if target.definition:
         directories.append(target.definition.directory)
@@ -102,7 +103,7 @@ def _iter_repeated_lists(
             paths.add(join_path("", re.sub(r"^(?:\$[\w-]+)?/", "", entry)))
             texts = [read_text(path) for path in paths.difference(target.inputs)]
             for text in (parse_if_text(entry) if entry.startswith(("|", ">")) else entry, *texts):
-                settings.update(iter_settings_in_text(as_str(text)))
+                settings.update(iter_settings_in_text(as_str(text), strings))
         if settings:
             span, _ = locate_field(document, key.path, FieldPart.KEY)
             lost = LostValues(LossKind.REPEATED_KEY, frozenset(settings))

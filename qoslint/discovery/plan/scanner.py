@@ -49,6 +49,7 @@ from qoslint.discovery.plan.accounting import (
     format_shadowing_advice,
     is_documentation_template,
     may_be_values,
+    report_excessive_strings,
 )
 from qoslint.discovery.plan.plain_files import NEVER_PARSED, PlainFiles, may_affect_pods
 from qoslint.discovery.plan.skipped_values import list_skipped_values, read_skipped_values
@@ -237,6 +238,7 @@ class Scanner:
         return discovery._replace(
             possible_values={file: enclosing.get(file) for file in values},
             advice=advice,
+            assumptions=tuple(report_excessive_strings(tree, batch, self._plain.by_path)),
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,

@@ -73,6 +73,8 @@ class Application(NamedTuple):
     """The path of the Application's fields in `object`."""
     is_exact: bool = True
     """Whether Argo CD is known to use the fields in `data`, apart from any placeholders."""
+    overrides: tuple[FieldPath, ...] = ()
+    """The further templates in `object` that take precedence over that at `root`, in order."""
 
     @property
     def name(self) -> str:
@@ -93,7 +95,11 @@ class Application(NamedTuple):
         file, line = self.object.locate(*self.root, *path)
         # The controller copies a template without its nulls (applicationset/utils deeplyReplace).
         nulls = list_null_fields(value)
-        return ValuesLayer(file, content, (), line, is_generated=True, omitted=nulls)
+        roots = (self.root, *self.overrides)
+        templates = tuple(self.object.build_query(*root, *path) for root in roots)
+        return ValuesLayer(
+            file, content, (), line, is_generated=True, omitted=nulls, templates=templates
+        )
 
 
 class ApplicationSource(NamedTuple):

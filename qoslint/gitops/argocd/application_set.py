@@ -251,11 +251,16 @@ class Expander:
         # A single placeholder stands for a real cluster. Any of several may not exist.
         assumed = list(context.assumed)
         has_one_cluster = len(assumed) == 1 and assumed[0].startswith(PLACEHOLDER_NAME)
+        own_template = ("spec", "generators", number, get_generator_kind(generator), "template")
+        paths: tuple[FieldPath, ...] = own_template, ("spec", "templatePatch")
+        overrides = tuple(path for path in paths if get_at_path(obj.data, path))
         applications = []
         for item in output.applications:
             owner = assumed_owner if item.is_assumed else obj
             exists = has_one_cluster or not item.is_assumed
-            applications.append(Application(owner, item.data, _TEMPLATE_PATH, is_exact and exists))
+            applications.append(
+                Application(owner, item.data, _TEMPLATE_PATH, is_exact and exists, overrides)
+            )
         return applications
 
     def _generate(self, generator: Fields, context: GeneratorContext) -> GeneratorOutput:

@@ -171,7 +171,10 @@ def _build_entry_layer(data_object: DataObject, name: str) -> ValuesLayer:
     if name in data_object.paths:
         return data_object.object.build_layer(*data_object.paths[name])
     file, line = data_object.object.locate("data", name)
-    return ValuesLayer(file, data_object.entries[name], (), line, is_generated=True)
+    encoded = (data_object.object.build_query("data", name),)
+    return ValuesLayer(
+        file, data_object.entries[name], (), line, is_generated=True, templates=encoded
+    )
 
 
 def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: int) -> Fields:
@@ -180,7 +183,11 @@ def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: i
         return as_mapping(load_yaml(text))
     except YamlError as error:
         message = f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}"
-        obj.fail(message, "spec", "valuesFrom", number, doubts=find_variable_doubts(text))
+        doubts = find_variable_doubts(text)
+        failure = obj.build_error(message, "spec", "valuesFrom", number, doubts=doubts)
+        field = data_object.object.build_query(*data_object.paths.get(name, ("data", name)))
+        failure = replace(failure, field=field, field_line=error.position.line)
+        raise UnresolvedTargetError(failure) from error
 
 
 def _build_parameter(target_path: str, value: str, literal: bool) -> HelmParameter:

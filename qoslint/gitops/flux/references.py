@@ -217,7 +217,7 @@ def find_data_object(
 
 def _is_spelled_true_or_false(obj: GitOpsObject, *path: str) -> bool:
     text, lines = obj.document.text, LineIndex(obj.document.text)
-    start, end = locate_in_text(text, 1, (*obj.root, *path), FieldPart.VALUE)
+    (start, end), _ = locate_in_text(text, 1, (*obj.root, *path), FieldPart.VALUE)
     return text[lines.index(start) : lines.index(end)].lower() in ("true", "false")
 
 

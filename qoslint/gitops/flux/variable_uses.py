@@ -22,6 +22,7 @@ from qoslint.gitops.flux.substitution import is_substitution_disabled
 from qoslint.renderers.kustomize.documents import split_build_output
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Document, parse_if_text
+from qoslint.source.embedded import StringReader
 
 _EXPRESSION = re.compile(r"(?<!\$)\$\{(?P<name>\w++)(?P<default>=|:[-=?+])?[^}\n]{0,999}\}")
 _RESOURCE_LISTS = frozenset(
@@ -79,10 +80,12 @@ def _split_texts(output: str) -> tuple[str, ...]:
     return tuple(item.text for item in split_build_output(output))
 
 
-def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableUse]:
+def iter_variable_uses(
+    data: object, target: RenderTarget, strings: StringReader
+) -> Iterator[VariableUse]:
     """Yield the variables in the quantities and classes of an object that `target` builds."""
     variables = None if is_substitution_disabled(data) else target.substitution.variables
-    for path, text in _iter_settings(data, ()):
+    for path, text in _iter_settings(data, (), strings):
         for match in _EXPRESSION.finditer(text):
             name, has_default = match["name"], bool(match["default"])
             is_in_git = name in (variables or ()) or has_default
@@ -91,16 +94,19 @@ def iter_variable_uses(data: object, target: RenderTarget) -> Iterator[VariableU
             yield VariableUse(name, path, is_supplied, is_assumed=is_supplied and not is_in_git)
 
 
-def _iter_settings(value: object, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
+def _iter_settings(
+    value: object, path: FieldPath, strings: StringReader
+) -> Iterator[tuple[FieldPath, str]]:
     """Yield the quantities and classes that have an expression, even in Helm values or a patch."""
     if isinstance(value, dict | list):
         for key, item in iter_children(value):
-            yield from _iter_settings(item, (*path, key))
+            yield from _iter_settings(item, (*path, key), strings)
     elif isinstance(value, str) and "${" in value:
         parent, key = map(str, ("", "", *path)[-2:])
         is_quantity = parent in _RESOURCE_LISTS and _RESOURCE.search(key)
         if is_quantity or key.lower().endswith(_CLASS_FIELDS):
             yield path, value
         elif "\n" in value and len(path) < _MAX_DEPTH:
-            for _, text in _iter_settings(as_mapping(parse_if_text(value)), path):
-                yield path, text
+            for _, document in strings.read(value):
+                for _, text in _iter_settings(as_mapping(document.data), path, strings):
+                    yield path, text

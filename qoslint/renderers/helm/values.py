@@ -8,12 +8,13 @@ from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping, get_field, map_leaves
 from qoslint.core.findings import FieldPart
-from qoslint.core.span import FieldPath, LineIndex, get_at_path, omit_fields
+from qoslint.core.span import FieldPath, get_at_path, omit_fields
 from qoslint.renderers.errors import BrokenFileError, RenderError
 from qoslint.renderers.helm import strvals
 from qoslint.renderers.helm.charts import ChartDependency, ChartTree
 from qoslint.renderers.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached
+from qoslint.source.embedded import find_string_line
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_in_text
 from qoslint.source.stream import DocumentChunk, split_documents
@@ -116,11 +117,10 @@ def _parse_yaml(text: str, layer: ValuesLayer, path: FieldPath = ()) -> object:
         return load_yaml_cached(text)
     except YamlError as error:
         line = layer.line + error.position.line - 1
-        if path:  # The lines of a block scalar follow its key.
-            line = locate_in_text(layer.text, layer.line, path, FieldPart.KEY).start.line
-            key_line = LineIndex(layer.text).line(line - layer.line + 1)
-            if "|" in key_line:
-                line += error.position.line
+        if path:
+            key, _ = locate_in_text(layer.text, 1, path, FieldPart.KEY)
+            number = find_string_line(layer.text, key.start.line, text, error.position.line)
+            line = layer.line + number - 1
         raise BrokenFileError(f"cannot parse values: {error.message}", layer.file, line) from error
 
 

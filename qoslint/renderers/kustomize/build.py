@@ -94,8 +94,14 @@ from qoslint.renderers.kustomize.sandbox import (
     reject_alias_bombs,
     reject_symlinks,
 )
+from qoslint.renderers.kustomize.syntax_errors import (
+    DUPLICATE_KEY,
+    find_broken_line,
+    find_syntax_error,
+    is_yaml_error,
+)
 from qoslint.renderers.records import BuiltOverlay, ChartOrigin, ChartSpec, DocumentOrigin, Overlay
-from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.paths import join_path
 from qoslint.source.stream import split_documents
 
@@ -129,7 +135,6 @@ _QUOTED_HELM_COMMAND = re.compile(r"\s*: unable to run: '.*", re.DOTALL)
 _ACCUMULATION_CONTEXT = re.compile(r"(?:accumulating resources: )+")
 _WORD = re.compile(r"[^\s'\"\[\]():=,`]+")
 _SYNTAX_ERROR = re.compile(r"yaml: (?:line (\d{1,9}): )?.* in File: (\S+)")
-_DUPLICATE_KEY = re.compile(r'mapping key "(.{0,300}?)" already defined')
 _REPEATED_KEY_ADVICE = Advice(
     "",
     "This key is written twice in one mapping. If one of them belongs elsewhere, such as in a "
@@ -190,7 +195,7 @@ def _parse_build_error(
         fault=_classify_error(own_words),
         doubts=doubts,
         missing_file=missing[1] if missing else "",
-        advice=_REPEATED_KEY_ADVICE if _DUPLICATE_KEY.search(own_words) else None,
+        advice=_REPEATED_KEY_ADVICE if DUPLICATE_KEY.search(own_words) else None,
     )
 
 
@@ -267,43 +272,22 @@ def _locate_syntax_error(stderr: str, checkout: Path, file: str) -> tuple[str, i
     if content is None:
         return None
     # Kustomize counts lines from the start of the document, and does not say which one it is.
-    line = _find_invalid_line(resource, content) or int(reported_line or 0)
+    broken = find_syntax_error(content)
+    line = broken.number if broken else int(reported_line or 0)
     last_line = content.rstrip().count("\n") + 1
     return resource, min(line, last_line)
 
 
 def _locate_invalid_input(stderr: str, sandbox: BuildSandbox) -> tuple[str, int] | None:
     """Locate a YAML error for which Kustomize gives no position, by parsing the inputs."""
-    if "yaml: " not in stderr and "unable to parse" not in stderr:
+    if not is_yaml_error(stderr):
         return None
-    duplicate = _DUPLICATE_KEY.search(stderr)
     files = [file for file, role in sandbox.inputs.files.items() if role not in UNPARSED_ROLES]
     names = {posixpath.basename(word) for word in _WORD.findall(stderr)}
     named = [file for file in files if posixpath.basename(file) in names]
     for file in named or files:
-        content = read_checkout_file(sandbox.checkout, file) or ""
-        if duplicate:
-            line = _find_duplicate_line(file, content, duplicate[1])
-        else:
-            line = _find_invalid_line(file, content)
-        if line:
-            return file, line
-    return None
-
-
-def _find_duplicate_line(file: str, content: str, key: str) -> int | None:
-    for document in parse_valid_documents(file, content):
-        for notice in document.notices:
-            # The parser also warns about overriding a merged key, which Kustomize accepts.
-            if notice.duplicate_key == key and "<<:" not in document.text:
-                return notice.span.start.line
-    return None
-
-
-def _find_invalid_line(file: str, content: str) -> int | None:
-    for document in parse_all_documents(file, content):
-        if isinstance(document, InvalidDocument):
-            return document.span.start.line
+        if broken := find_broken_line(stderr, read_checkout_file(sandbox.checkout, file) or ""):
+            return file, broken.number
     return None
 
 

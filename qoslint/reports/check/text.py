@@ -237,7 +237,8 @@ def _format_finding(
     affected = sanitize_text(describe_other_objects(finding, is_shortened=style.verbosity <= 0))
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
-    remark = "" if location.exact else f" {_describe_inexact_line(finding.field)}"
+    is_shown = location.exact or _shows_key(finding, lines)
+    remark = "" if is_shown else f" {_describe_inexact_line(finding.field)}"
     if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
     yield from (f"  - {sanitize_text(line)}" for line in finding.details)
@@ -251,6 +252,13 @@ def _format_finding(
             yield from _format_source(note.location, lines, style, "note")
     if omitted := len(finding.related) - len(related):
         yield f"  To see {format_count(omitted, 'more location')}, add -v."
+
+
+def _shows_key(finding: Finding, lines: LineLookup) -> bool:
+    """Return whether an inexact location has the field's key, as a whole string of YAML does."""
+    key, location = finding.field.rpartition(".")[2], finding.location
+    numbers = range(location.span.start.line, location.span.end.line + 1)
+    return bool(key) and any(key in lines(location.file).line(number) for number in numbers)
 
 
 def _describe_inexact_line(field: str) -> str:

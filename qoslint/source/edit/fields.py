@@ -15,7 +15,6 @@ from __future__ import annotations
 import bisect
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from typing import NamedTuple, TypeAlias
@@ -23,7 +22,7 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.fields import as_list
 from qoslint.core.findings import EditValue, Location
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
-from qoslint.source.document import Document, Source, load_yaml
+from qoslint.source.document import load_yaml
 from qoslint.source.edit.changes import (
     ChangeTree,
     NewValue,
@@ -35,12 +34,11 @@ from qoslint.source.edit.changes import (
 )
 from qoslint.source.edit.replacements import apply_splices
 from qoslint.source.edit.splices import Splice, format_block, plan_splices
+from qoslint.source.embedded import Fragment, find_block, parse_fragment, split_string
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.loader import YamlError
-from qoslint.source.locations import parse_root
 from qoslint.source.nodes import YamlNode, get_effective_entries
 from qoslint.source.stream import split_documents
-from qoslint.source.templates import blank_statements, mask_expressions
 
 _DASH = re.compile(r"-[ \t]+")
 
@@ -75,13 +73,11 @@ class SourceField:
 
 
 class _Fragment:
-    """A document of a file, or the lines of a literal block with their indentation."""
+    """A document of a file or of a literal block, in which fields can be found and set."""
 
-    def __init__(self, text: str, statements: Sequence[int] = ()) -> None:
-        self.text = text
-        self.statements = statements
-        self.data = load_yaml(text)
-        self.root = parse_root(Document(Source("", "", text), 0, 1, self.data), None)
+    def __init__(self, parsed: Fragment) -> None:
+        self.text, self.statements = parsed.text, parsed.statements
+        self.data, self.root = parsed.data, parsed.root
 
     @cached_property
     def paths(self) -> dict[int, FieldPath]:
@@ -229,8 +225,8 @@ class SourceFiles:
             return None
         node, path, remaining = fragment.follow((*parent.path, *steps))
         if remaining:
-            if block := self._enter_block(parent, node):
-                return self.descend(block, remaining)
+            if blocks := self._list_block_documents(parent, node):
+                return self.descend(blocks[0], remaining)
             collection = list if isinstance(remaining[0], NewItem) else dict
             can_hold = isinstance(get_at_path(fragment.data, path), collection | None)
             if not can_hold or any(isinstance(step, int) for step in remaining):
@@ -238,17 +234,26 @@ class SourceFiles:
         return replace(parent, path=(*path, *remaining))
 
     def enter_block(self, field: SourceField) -> SourceField | None:
-        """Return the root of the YAML in a literal block scalar, or None for any other field."""
+        """Return the root of the only document in a literal block, or None for any other field."""
         fragment = self._parse(field.file, field.start, field.end)
         if fragment is None or field.path is None:
             return None
         node, _, remaining = fragment.follow(field.path)
-        return None if remaining else self._enter_block(field, node)
+        blocks = [] if remaining else self._list_block_documents(field, node)
+        return blocks[0] if len(blocks) == 1 else None
 
     def get_value(self, field: SourceField) -> object:
         """Return the value of a field, or None if it does not exist."""
         fragment, keys = self._parse(field.file, field.start, field.end), field.keys
         return get_at_path(fragment.data, keys) if fragment and keys is not None else None
+
+    def is_computed(self, field: SourceField) -> bool:
+        """Return whether a Flux variable or the expression of a template fills in a scalar."""
+        if not isinstance(self.get_value(field), str):
+            return False
+        start, end = map(self._index_lines(field.file).index, self.locate(field))
+        written = self.read_text(field.file)[start:end]
+        return "${" in written or "{{" in written
 
     def locate(self, field: SourceField) -> Span:
         """Return the span of an existing field's key and value."""
@@ -294,26 +299,20 @@ class SourceFiles:
         node = fragment.root
         while child := _find_child_at(node, offset - root.start):
             node = child
-        if (block := self._enter_block(root, node)) and offset >= block.start:
-            return self._find_offset(block, offset)
+        for block in self._list_block_documents(root, node):
+            if block.start <= offset < block.end:
+                return self._find_offset(block, offset)
         return replace(root, path=fragment.paths[id(node)])
 
-    def _enter_block(self, parent: SourceField, node: YamlNode) -> SourceField | None:
+    def _list_block_documents(self, parent: SourceField, node: YamlNode) -> list[SourceField]:
         text = self.read_text(parent.file)
-        start, end = parent.start + node.start, parent.start + node.end
-        header_end = text.find("\n", start, end)
-        if not text.startswith("|", start) or header_end < 0:
-            return None
-        return SourceField(parent.file, header_end + 1, end, ())
+        block = find_block(text, parent.start + node.start, parent.start + node.end)
+        documents = split_string(text, block) if block else ()
+        return [SourceField(parent.file, start, end, ()) for start, end in documents]
 
     def _parse_range(self, file: str, start: int, end: int) -> _Fragment | None:
-        text = self.read_text(file)[start:end]
-        with suppress(YamlError):
-            return _Fragment(text)
-        template, statements = blank_statements(text)
-        with suppress(YamlError):
-            return _Fragment(mask_expressions(template), statements)
-        return None
+        parsed = parse_fragment(self.read_text(file)[start:end])
+        return _Fragment(parsed) if isinstance(parsed, Fragment) else None
 
 
 def _find_child(node: YamlNode, step: str | int) -> YamlNode | None:

@@ -7,13 +7,22 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.span import FILE_START, FieldPath, Position, Span, get_at_path, omit_fields
+from qoslint.core.span import (
+    FILE_START,
+    FieldPath,
+    LineIndex,
+    Position,
+    Span,
+    get_at_path,
+    omit_fields,
+)
 from qoslint.renderers.helm import strvals
 from qoslint.renderers.helm.charts import ChartTree, parse_dependencies
 from qoslint.renderers.helm.preparation import PreparedChart
 from qoslint.renderers.helm.values import split_layers
 from qoslint.renderers.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached, parse_if_text
+from qoslint.source.embedded import find_block
 from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_in_text
 
@@ -141,32 +150,14 @@ def _search_layer(layer: ValuesLayer, key: FieldPath, highlight: _Highlight) -> 
         return _KeyMatch(0, _locate_file_start(layer.file))
     layer_depth = _count_existing_steps(value, layer.path)
     if layer_depth < len(layer.path):
-        parent = locate_in_text(layer.text, layer.line, layer.path[:layer_depth], FieldPart.KEY)
+        parent, _ = locate_in_text(layer.text, layer.line, layer.path[:layer_depth], FieldPart.KEY)
         return _KeyMatch(0, Location(layer.file, parent, exact=False))
-    layer_values = get_at_path(value, layer.path)
-    if isinstance(layer_values, str):
-        return _search_embedded_yaml(layer, layer_values, key, highlight)
-    layer_values = omit_fields(layer_values, layer.omitted)
+    layer_values = omit_fields(parse_if_text(get_at_path(value, layer.path)), layer.omitted)
     depth = _count_existing_steps(layer_values, key)
     path = (*layer.path, *key[:depth])
-    span = _locate_substring(layer, path, get_at_path(value, path), highlight.substring)
-    span = span or locate_in_text(layer.text, layer.line, path, _select_part(highlight, key, depth))
-    return _KeyMatch(depth, Location(layer.file, span), _is_final(layer_values, key[:depth]))
-
-
-def _search_embedded_yaml(
-    layer: ValuesLayer, text: str, key: FieldPath, highlight: _Highlight
-) -> _KeyMatch:
-    """Search YAML inside a string, such as an Application's `values: |`."""
-    value = parse_if_text(text)
-    depth = _count_existing_steps(value, key)
-    is_final = _is_final(value, key[:depth])
-    key_span = locate_in_text(layer.text, layer.line, layer.path, FieldPart.KEY)
-    inner_span = locate_in_text(text, 1, key[:depth], _select_part(highlight, key, depth))
-    span = _map_block_span(layer, text, inner_span) if depth else None
-    if span is None:
-        return _KeyMatch(depth, Location(layer.file, key_span, exact=False), is_final)
-    return _KeyMatch(depth, Location(layer.file, span), is_final)
+    span, exact = locate_in_text(layer.text, layer.line, path, _select_part(highlight, key, depth))
+    span = _locate_substring(layer, path, highlight.substring) or span
+    return _KeyMatch(depth, Location(layer.file, span, exact), _is_final(layer_values, key[:depth]))
 
 
 def _select_part(highlight: _Highlight, key: FieldPath, depth: int) -> FieldPart:
@@ -174,39 +165,19 @@ def _select_part(highlight: _Highlight, key: FieldPath, depth: int) -> FieldPart
     return highlight.part if depth == len(key) else FieldPart.KEY
 
 
-def _locate_substring(layer: ValuesLayer, path: FieldPath, value: object, text: str) -> Span | None:
-    """Return the span of `text` in a literal block scalar."""
-    if not text or not isinstance(value, str):
+def _locate_substring(layer: ValuesLayer, path: FieldPath, text: str) -> Span | None:
+    """Return the span of `text` in a value that is a literal block, or None."""
+    if not text or "\n" in text or "|" not in layer.text:
         return None
-    lines = enumerate(value.split("\n"), 1)
-    match = next(((number, line) for number, line in lines if text in line), None)
-    if match is None or "\n" not in value:
+    lines = LineIndex(layer.text)
+    value, _ = locate_in_text(layer.text, 1, path, FieldPart.VALUE)
+    block = find_block(layer.text, *map(lines.index, value))
+    offset = layer.text.find(text, *block) if block else -1
+    if offset < 0:
         return None
-    column = match[1].index(text) + 1
-    span = Span(Position(match[0], column), Position(match[0], column + len(text)))
-    return _map_block_span(layer._replace(path=path), value, span)
-
-
-def _map_block_span(layer: ValuesLayer, text: str, span: Span) -> Span | None:
-    """Map a span in a literal block scalar to the file. Return None for other styles."""
-    start = (
-        locate_in_text(layer.text, layer.line, layer.path, FieldPart.KEY).start.line - layer.line
-    )
-    lines = [line.rstrip("\r") for line in layer.text.split("\n")]
-    block_lines = text.split("\n")
-    first = next((index for index in range(start + 1, len(lines)) if lines[index].strip()), 0)
-    if not first or not block_lines[0].strip():
-        return None
-    indent = len(lines[first]) - len(block_lines[0])
-    index = first + span.start.line - 1
-    if index >= len(lines) or lines[index][indent:] != block_lines[span.start.line - 1]:
-        return None
-    return Span(
-        *(
-            Position(position.line + first + layer.line - 1, position.column + indent)
-            for position in span
-        )
-    )
+    line, column = lines.position(offset)
+    line += layer.line - 1
+    return Span(Position(line, column), Position(line, column + len(text)))
 
 
 def _is_final(value: object, path: FieldPath) -> bool:

@@ -116,9 +116,9 @@ class OverrideSearch:
                     continue
                 self._overridden[number, field] = OverriddenSetting(
                     setting=build_setting(path, value),
-                    line=locate_patch_field(applied[number], field),
+                    source=locate_patch_field(applied[number], field),
                     value=str(final),
-                    winning_line=locate_patch_field(applied[winner], winning_field),
+                    winning_source=locate_patch_field(applied[winner], winning_field),
                     winning_field=applied[winner].field,
                 )
 

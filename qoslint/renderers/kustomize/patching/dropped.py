@@ -35,27 +35,28 @@ from qoslint.renderers.kustomize.patching.writes import (
 )
 from qoslint.renderers.kustomize.sourcemap.leaves import InputDocument, locate_input_field
 from qoslint.renderers.parsing import get_resource_id
-from qoslint.renderers.records import DroppedSettings, PatchSetting
+from qoslint.renderers.records import DroppedSettings, PatchPart, PatchSetting
+from qoslint.source.embedded import StringReader, build_string_path
 
 _CONTAINER_LISTS = ("containers", "initContainers")
 _MAX_LENGTH = 80
 
 
 def iter_dropped_settings(
-    source: object, built: object, applied: Mapping[int, Patch]
+    source: object, built: object, applied: Mapping[int, Patch], strings: StringReader
 ) -> Iterator[tuple[int, DroppedSettings]]:
     """Yield what an object loses between its manifest and the output, by the number of the patch.
 
     `applied` has the patches that selected the object, in order.
     """
-    settings = dict(iter_all_settings(source))
+    settings = dict(iter_all_settings(source, (), strings))
     culprits: dict[NamedPath, tuple[int, Write]] = {}
     replacing = {Effect.REPLACE}
     if is_custom_resource(built):
         replacing.add(Effect.REPLACE_IF_CUSTOM)
     for number, patch in applied.items():
         for write in list_writes(patch, source, built):
-            written = dict(iter_all_settings(write.value, write.path))
+            written = dict(iter_all_settings(write.value, write.path, strings))
             for path in [path for path in settings if path[: len(write.path)] == write.path]:
                 if write.effect is Effect.REMOVE:
                     del settings[path]
@@ -67,7 +68,8 @@ def iter_dropped_settings(
 
     lost: dict[tuple[int, NamedPath, NamedPath], list[PatchSetting]] = defaultdict(list)
     writes = {}
-    remaining = {_identify_setting(path) for path, _ in iter_all_settings(built) if culprits}
+    kept = iter_all_settings(built, (), strings) if culprits else ()
+    remaining = {_identify_setting(path) for path, _ in kept}
     for path, (number, write) in culprits.items():
         is_gone = get_named_field(built, path) is None and _identify_setting(path) not in remaining
         if is_gone and _is_accidental(path, write, source, built):
@@ -171,13 +173,14 @@ def _advise(owner: NamedPath, write: Write, built: object) -> str:
     return f"{advice} Repeat the container here, or use a JSON patch for the fields that change."
 
 
-def locate_patch_field(patch: Patch, field: FieldPath) -> FileLine | None:
-    """Return the line of a field of a patch, or None if a deployer adds the patch."""
+def locate_patch_field(patch: Patch, field: FieldPath) -> PatchPart:
+    """Return where a patch has a field."""
     assert patch.document is not None
     source = InputDocument(patch.document)
+    steps = build_string_path(patch.document.source.text, patch.document.number, field)
     if not source.file:
         if patch.owner is None:
-            return None
+            return PatchPart(None, steps)
         source = InputDocument(patch.document, (InputDocument(patch.owner), patch.text_field))
     location = locate_input_field(source, field, FieldPart.KEY)
-    return FileLine(location.file, location.span.start.line)
+    return PatchPart(FileLine(location.file, location.span.start.line), steps)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import chain
 
 from qoslint.core.fields import get_str
 from qoslint.core.serialization import compute_digest
@@ -21,6 +22,7 @@ from qoslint.renderers.kustomize.patching.nearest import describe_target, explai
 from qoslint.renderers.kustomize.patching.writes import build_setting, iter_all_settings
 from qoslint.renderers.records import DroppedSettings, PatchResult, PatchSetting
 from qoslint.source.document import try_load_yaml
+from qoslint.source.embedded import StringReader
 from qoslint.source.remote import is_mounted
 
 _MAX_TRIPWIRE_BUILDS = 10
@@ -69,7 +71,7 @@ def iter_patch_results(
     None.
     """
     dropped: dict[int, list[DroppedSettings]] = defaultdict(list)
-    overrides = OverrideSearch()
+    overrides, strings = OverrideSearch(), StringReader()
     may_drop = {number for number, patch in enumerate(marked) if patch.replacements}
     for index, text in enumerate(texts if marked else ()):
         applied = {number: marked[number] for number in find_markers(text)}
@@ -78,7 +80,7 @@ def iter_patch_results(
         source, built = read_source(index), try_load_yaml(remove_markers(text))
         overrides.add_object(source, built, applied)
         if not may_drop.isdisjoint(applied):
-            for number, item in iter_dropped_settings(source, built, applied):
+            for number, item in iter_dropped_settings(source, built, applied, strings):
                 dropped[number].append(item)
     has_selector = any(not get_str(marked[number].target, "name") for number in verdicts)
     selected = _index_selected_objects(texts) if has_selector else {}
@@ -93,7 +95,7 @@ def iter_patch_results(
             file=patch.owner.source.path if patch.owner else "",
             field=patch.field,
             target=describe_target(target),
-            settings=_list_settings(patch),
+            settings=_list_settings(patch, strings),
             digest=compute_digest(patch.text),
             selects=selects,
             advice=explain_miss(target, texts, read_source) if selects is False else "",
@@ -120,6 +122,6 @@ def _index_selected_objects(texts: Sequence[str]) -> Mapping[int, list[tuple[str
     return selected
 
 
-def _list_settings(patch: Patch) -> tuple[PatchSetting, ...]:
-    found = (item for write in patch.writes for item in iter_all_settings(write.value, write.path))
-    return tuple(dict.fromkeys(build_setting(*item) for item in found))
+def _list_settings(patch: Patch, strings: StringReader) -> tuple[PatchSetting, ...]:
+    found = (iter_all_settings(write.value, write.path, strings) for write in patch.writes)
+    return tuple(dict.fromkeys(build_setting(*item) for item in chain.from_iterable(found)))

@@ -16,7 +16,7 @@ from qoslint.core.span import FieldPath, walk_fields
 from qoslint.core.text import truncate
 from qoslint.renderers.parsing import has_setting, is_setting_path
 from qoslint.renderers.records import PatchSetting
-from qoslint.source.document import parse_valid_documents
+from qoslint.source.embedded import StringReader
 
 NamedPath: TypeAlias = tuple[str, ...]
 
@@ -85,7 +85,9 @@ def iter_settings(value: object, path: NamedPath = ()) -> Iterator[tuple[NamedPa
         yield from iter_settings(item, (*path, step))
 
 
-def iter_all_settings(value: object, path: NamedPath = ()) -> Iterator[tuple[NamedPath, object]]:
+def iter_all_settings(
+    value: object, path: NamedPath, strings: StringReader
+) -> Iterator[tuple[NamedPath, object]]:
     """Yield the settings, and those of the inline patches that the value has, as a HelmRelease can.
 
     The path of such a setting continues with `patch`, and then with its path in the patched object.
@@ -94,13 +96,13 @@ def iter_all_settings(value: object, path: NamedPath = ()) -> Iterator[tuple[Nam
     for field, text in walk_fields(value):
         if field[-1] == INLINE_PATCH and isinstance(text, str):
             steps = tuple(step if isinstance(step, str) else f"[{step}]" for step in field)
-            for inner, setting in iter_settings_in_text(text):
+            for inner, setting in iter_settings_in_text(text, strings):
                 yield (*path, *steps, *inner), setting
 
 
-def iter_settings_in_text(text: str) -> Iterator[tuple[NamedPath, str]]:
+def iter_settings_in_text(text: str, strings: StringReader) -> Iterator[tuple[NamedPath, str]]:
     """Yield the settings that the text of a patch or of Helm values writes."""
-    for document in parse_valid_documents("", text) if has_setting(text) else ():
+    for _, document in strings.read(text) if has_setting(text) else ():
         for write in iter_writes(document.data):
             # The other writes of a strategic merge patch repeat parts of the first.
             if isinstance(document.data, list) or not write.path:

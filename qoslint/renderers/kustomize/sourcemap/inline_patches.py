@@ -1,4 +1,4 @@
-"""The line of an inline patch that writes a field, for the post renderers of a release.
+"""The part of an inline patch that writes a field, for the post renderers of a release.
 
 The patches are compared with the field's path, without another build. The patch that follows the
 path furthest wins, so a missing field is found at the container that a patch adds.
@@ -11,35 +11,24 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from qoslint.core.fields import as_list, get_field, get_str
-from qoslint.core.findings import Location
-from qoslint.core.span import FieldPath, LineIndex, get_at_path, get_line_span, split_lines
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.renderers.kustomize.sourcemap.locations import get_merge_key, translate_path
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.source.document import LocationQuery, parse_valid_documents
-from qoslint.source.locations import locate_field
+from qoslint.source.embedded import build_string_path
 
 _LITERAL = re.compile(r"[\w-]+")
 
 
-class PatchLine(NamedTuple):
-    """A line in the text of a patch."""
+class PatchField(NamedTuple):
+    """A field of a patch, by its path in the kustomization."""
 
-    patch: FieldPath
-    """The text's path in the kustomization."""
-    number: int
-    text: str
+    path: FieldPath
     is_exact: bool
-    """Whether it has the field itself, and not only a parent."""
-
-    def narrow(self, patch: Location, source: str) -> Location:
-        """Return the line within the location of its patch, whose file has the text `source`."""
-        number = patch.span.start.line + self.number
-        if LineIndex(source).line(number).strip() != self.text.strip():
-            return Location(patch.file, patch.span, exact=False, remote_file=patch.remote_file)
-        return Location(patch.file, get_line_span(source, number), self.is_exact)
+    """Whether it is the built field itself, and not only a parent."""
 
 
-def find_patch_line(kustomization: object, field: LocationQuery) -> PatchLine | None:
+def find_patch_field(kustomization: object, field: LocationQuery) -> PatchField | None:
     """Return where the `patches` of a kustomization set or remove a built field, or None."""
     # A patch ranks by whether it has the field's value, and then by the steps that it matches.
     best, best_rank = None, (False, 1)
@@ -52,9 +41,8 @@ def find_patch_line(kustomization: object, field: LocationQuery) -> PatchLine | 
                 value = get_at_path(field.data, field.path)
                 rank = value is not None and get_at_path(document.data, path) == value, depth
                 if rank >= best_rank:  # A later patch wins.
-                    number = locate_field(document, path, field.part)[0].start.line
-                    line, is_exact = split_lines(text)[number - 1], depth == len(field.path)
-                    best = PatchLine(("patches", index, "patch"), number, line, is_exact)
+                    steps = build_string_path(text, document.number, path)
+                    best = PatchField(("patches", index, "patch", *steps), depth == len(field.path))
                     best_rank = rank
     return best
 

@@ -368,4 +368,5 @@ def make_comparable(value: object) -> Hashable:
     """Return a hashable key that distinguishes 1 from true."""
     if isinstance(value, bool | dict | list):
         return type(value).__name__, bool(value)
-    return value
+    # Kustomize trims an inline patch, and with it a literal block at its end.
+    return value.rstrip("\n") if isinstance(value, str) else value

@@ -12,11 +12,12 @@ from typing import NamedTuple
 
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
+from qoslint.core.span import FieldPath, Position, Span, get_at_path
 from qoslint.renderers.kustomize.documents import read_checkout_file
 from qoslint.renderers.kustomize.inputs import BuildInputs
 from qoslint.renderers.kustomize.kustomization import InputRole
 from qoslint.source.document import Document, Source, parse_valid_documents
+from qoslint.source.embedded import build_string_path
 from qoslint.source.locations import locate_field
 from qoslint.source.scalars import resolve_plain_scalar
 
@@ -77,6 +78,14 @@ class InputDocument(NamedTuple):
     def file(self) -> str:
         """The path of the containing file."""
         return self.document.source.path
+
+    def find_in_file(self, path: FieldPath) -> tuple[Document, FieldPath]:
+        """Return the outermost document, and the path that leads from there to a field."""
+        if self.parent is None:
+            return self.document, path
+        parent, string = self.parent
+        steps = build_string_path(self.document.source.text, self.document.number, path)
+        return parent.find_in_file((*string, *steps))
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -211,44 +220,5 @@ def _parse_patch_pointer(leaf: InputLeaf) -> FieldPath:
 
 def locate_input_field(source: InputDocument, path: FieldPath, part: FieldPart) -> Location:
     """Return the file location of a field, even in an embedded document."""
-    span, exact = locate_field(source.document, path, part)
-    return _map_span_to_file(source, span, exact)
-
-
-def _map_span_to_file(source: InputDocument, span: Span, exact: bool) -> Location:
-    """Shift a span out of each enclosing `|` block. Any other string is reported as a whole."""
-    if source.parent is None:
-        return Location(source.file, span, exact)
-    parent, path = source.parent
-    block_span, _ = locate_field(parent.document, path, FieldPart.VALUE)
-    indent = _find_block_indent(
-        parent.document.source.text, block_span, source.document.source.text
-    )
-    if indent is None:
-        return _map_span_to_file(parent, block_span, exact)
-    shifted = Span(
-        _shift_position(span.start, block_span, indent),
-        _shift_position(span.end, block_span, indent),
-    )
-    return _map_span_to_file(parent, shifted, exact)
-
-
-def _shift_position(position: Position, block: Span, indent: int) -> Position:
-    return Position(block.start.line + position.line, position.column + indent)
-
-
-def _find_block_indent(parent_text: str, block_span: Span, block_text: str) -> int | None:
-    """Return the indentation of a literal block containing `block_text`, or None."""
-    lines = LineIndex(parent_text)
-    if not parent_text[lines.index(block_span.start) :].startswith("|"):
-        return None
-    expected_lines = block_text.rstrip("\n").split("\n")
-    actual_lines = [
-        lines.line(block_span.start.line + 1 + index) for index in range(len(expected_lines))
-    ]
-    indent = len(actual_lines[0]) - len(expected_lines[0])
-    is_match = all(
-        line[indent:].rstrip() == expected.rstrip() and not line[:indent].strip()
-        for line, expected in zip(actual_lines, expected_lines, strict=True)
-    )
-    return indent if is_match and indent > 0 else None
+    document, path = source.find_in_file(path)
+    return Location(document.source.path, *locate_field(document, path, part))

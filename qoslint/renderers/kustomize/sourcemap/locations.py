@@ -29,11 +29,18 @@ from typing import NamedTuple
 
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.findings import FieldPart, Location
-from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span, split_lines
+from qoslint.core.span import (
+    FILE_START,
+    FieldPath,
+    get_at_path,
+    get_line_span,
+    list_parent_paths,
+    split_lines,
+)
 from qoslint.renderers.kustomize import documents as kustomize_documents
 from qoslint.renderers.kustomize.build import collect_overlay_inputs
 from qoslint.renderers.kustomize.documents import read_checkout_file
-from qoslint.renderers.kustomize.kustomization import InputRole
+from qoslint.renderers.kustomize.kustomization import PATCH_FIELDS, InputRole
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer
 from qoslint.renderers.kustomize.sandbox import BuildSandbox
 from qoslint.renderers.kustomize.sourcemap.leaf_search import (
@@ -157,6 +164,8 @@ def locate_overlay_fields(
     """Return the location to edit for each field, relative to the checkout.
 
     Fields with several possible sources are searched together, usually in one additional build.
+    A field that the deployer's patch sets has the file `ADDITIONS_FILE`, and its path among the
+    additions as `values_key`.
     """
     sources = _BuildSources(checkout, overlay, built)
     targets = {target: value for item in fields for target, value in sources.iter_targets(item)}
@@ -344,6 +353,7 @@ class _BuildSources:
         built = self.load_built(field.document.number)
         if _is_merge_key(built, field.path):
             return  # They match list items on these.
+        field = field._replace(path=_stop_at_string(built, field.path))
         value = get_at_path(built, field.path)
         is_item = field.path != () and isinstance(field.path[-1], int)
         if value is None or (is_item and get_merge_key(value) is not None):
@@ -376,7 +386,14 @@ class _BuildSources:
         if origin := self._get_origin_document(field.document.number):
             in_origin = (item for item in proven if _is_same_document(matches[item].source, origin))
             target = next(in_origin, target)
-        return self._locate_leaf(matches[target], target.path[len(field.path) :], field.part)
+        leaf = matches[target]
+        inner = field.path[len(target.path) :]
+        if not inner:
+            return self._locate_leaf(leaf, target.path[len(field.path) :], field.part)
+        # The field is in the YAML of a string. Another leaf may set only a word of that string.
+        if leaf.key != get_last_key(target.path):
+            return self._locate_by_structure(field)
+        return self._locate_path(leaf.source, (*leaf.path, *inner), field.part)
 
     def find_dropped_source(self, field: LocationQuery) -> InputDocument | None:
         """Return the manifest or patch that sets resources which the output lacks."""
@@ -451,33 +468,12 @@ class _BuildSources:
         return replace(self._locate_path(leaf.source, leaf.path, part), exact=False)
 
     def _locate_path(self, source: InputDocument, path: FieldPath, part: FieldPart) -> Location:
-        if source.file == ADDITIONS_FILE:
-            return self._locate_addition(source, path, part)
-        return locate_input_field(source, path, part)
-
-    def _locate_addition(self, source: InputDocument, path: FieldPath, part: FieldPart) -> Location:
-        """Locate a controller's addition in the object that declares it.
-
-        For example, the addition `patches[0].patch` is `spec.patches[0].patch` of a Flux
-        Kustomization. If `source` is the YAML inside that string, `path` leads further into it.
-        """
-        parent, addition_path = source.parent or (None, path)
-        key, *rest = addition_path
-        origin = self.overlay.addition_origins.get(str(key))
-        document = None if origin is None else self._load_document(origin)
-        if origin is None or document is None:
-            return Location(self._get_kustomization_file(), FILE_START, exact=False)
-        owner, owner_path = InputDocument(document), (*origin.root, *rest)
-        if parent is None:
-            return locate_input_field(owner, owner_path, part)
-
-        written = get_at_path(document.data, owner_path)
-        is_copy = written == get_at_path(parent.document.data, addition_path)
-        if not is_copy or parent.parent is not None:
-            return replace(locate_input_field(owner, owner_path, part), exact=False)
-        inline_documents = parse_valid_documents(origin.file, source.document.source.text)
-        inline = InputDocument(inline_documents[source.document.number], (owner, owner_path))
-        return locate_input_field(inline, path, part)
+        if source.file != ADDITIONS_FILE:
+            return locate_input_field(source, path, part)
+        _, path = source.find_in_file(path)
+        if path[0] in PATCH_FIELDS:
+            return Location(ADDITIONS_FILE, FILE_START, values_key=path)
+        return Location(self._get_kustomization_file(), FILE_START, exact=False)
 
     def _locate_generator_entry(self, field: LocationQuery) -> Location | None:
         """Locate `data.KEY` at `KEY=value` in a `configMapGenerator`, preferring the overlay's."""
@@ -622,6 +618,12 @@ class _BuildSources:
     def _get_kustomization_file(self) -> str:
         document = self.inputs.kustomizations.get(self.overlay.directory)
         return document.source.path if document is not None else self.overlay.directory
+
+
+def _stop_at_string(data: object, path: FieldPath) -> FieldPath:
+    """Return the path of the string whose YAML has a field, or else the field's own path."""
+    strings = (item for item in list_parent_paths(path) if isinstance(get_at_path(data, item), str))
+    return next(strings, path)
 
 
 def _has_field(data: object, built: object, path: FieldPath) -> bool:

@@ -153,6 +153,10 @@ class StringReader:
                 self._budget.spend(fragment.aliased_nodes)
                 yield start, fragment
 
+    def spend_budget(self, text: str) -> bool:
+        """Account for a string that the caller parses itself. Return False if it must not."""
+        return "*" not in text or len(list(self.read(text))) == len(split_string(text))
+
 
 def has_excessive_strings(text: str, is_read: Callable[[str], bool]) -> bool:
     """Return whether the strings of a file that `is_read` selects exceed their budget."""

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
@@ -54,6 +54,7 @@ from qoslint.source.path_roles import (
 )
 from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import RecordingTree
+from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import TEMPLATE_SUFFIXES, SkipReason, UnreadableFileError
 
 _YAML_TEMPLATE_SUFFIXES = (
@@ -229,17 +230,17 @@ class FileAccounts:
         return not is_skipped and self.layout.kustomizations.keys().isdisjoint(iter_parents(file))
 
 
-def report_excessive_strings(
-    tree: RecordingTree, batch: RenderBatch, files: Container[str]
-) -> Iterator[Gap]:
-    """Yield a gap for each input among `files` that has a string with too many aliases to read."""
+def report_excessive_strings(tree: RecordingTree, batch: RenderBatch) -> Iterator[Gap]:
+    """Yield a gap for each input of a target that has a string with too many aliases to read."""
     inputs = {file for status in batch.statuses for file in (*status.files, *status.inputs)}
     is_excessive = partial(has_excessive_strings, is_read=has_setting)
-    own = sorted(file for file in inputs if file in files)
+    own = sorted(
+        file for file in inputs if file.endswith((".yaml", ".yml")) and not is_mounted(file)
+    )
     for file in tree.search_texts("aliases in strings", own, is_excessive):
         message = (
-            f"The YAML aliases in a string of {file} expand to too many values, so the requests "
-            "and limits in that string are not checked."
+            "The YAML aliases in a string expand to too many values, so the requests and limits in "
+            "that string are not checked."
         )
         digest = compute_digest(read_text(tree, file))
         yield Gap(GapCause.EXCESSIVE_ALIASES, file, file, message=message, digest=digest)

@@ -238,7 +238,7 @@ class Scanner:
         return discovery._replace(
             possible_values={file: enclosing.get(file) for file in values},
             advice=advice,
-            assumptions=tuple(report_excessive_strings(tree, batch, self._plain.by_path)),
+            assumptions=tuple(report_excessive_strings(tree, batch)),
             plan=replace(discovery.plan, parts=tuple(parts)),
             values=tuple(read_skipped_values(tree, values_files)),
             tools=tools,

@@ -175,7 +175,11 @@ def _is_in_template(loaded: LoadedRelease, field: FieldSearch, origin: HelmField
     """Return whether a template in the repository has the value, as a literal or a default."""
     if field.is_guessed or is_mounted(_locate_template(loaded.release, field.query).location.file):
         return False
-    return field.key is None or (not origin.location.exact and field.value not in (None, {}))
+    if field.key is None:
+        return True
+    # A key in a folded string is written in the values, although it has no exact location.
+    is_written = origin.location.exact or (field.has_origin and loaded.is_written(field.key))
+    return not is_written and field.value not in (None, {})
 
 
 def _locate_template(release: RenderedRelease, query: LocationQuery) -> HelmFieldOrigin:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from functools import cache
 from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
@@ -17,7 +18,7 @@ from qoslint.renderers.kustomize.documents import read_checkout_file
 from qoslint.renderers.kustomize.inputs import BuildInputs
 from qoslint.renderers.kustomize.kustomization import InputRole
 from qoslint.source.document import Document, Source, parse_valid_documents
-from qoslint.source.embedded import build_string_path
+from qoslint.source.embedded import StringReader, build_string_path
 from qoslint.source.locations import locate_field
 from qoslint.source.scalars import resolve_plain_scalar
 
@@ -156,18 +157,16 @@ def _iter_input_documents(
     checkout: Path, inputs: BuildInputs, additions: Mapping[str, object]
 ) -> Iterator[InputDocument]:
     if additions:
-        for document in parse_valid_documents(
-            ADDITIONS_FILE, json.dumps(dict(additions), indent=1)
-        ):
-            yield from _expand_inline_documents(InputDocument(document))
+        text = json.dumps(dict(additions), indent=1)
+        yield from _expand_inline_documents(parse_valid_documents(ADDITIONS_FILE, text))
     values = dict.fromkeys(_glob_chart_files(checkout, inputs, "values.yaml"), InputRole.VALUES)
     for file, role in {**inputs.files, **values}.items():
         content = read_checkout_file(checkout, file) if role in _SEARCHED_ROLES else None
-        for document in parse_valid_documents(file, content or ""):
-            if role in _INLINE_YAML_ROLES:
-                yield from _expand_inline_documents(InputDocument(document))
-            else:
-                yield InputDocument(document)
+        documents = parse_valid_documents(file, content or "")
+        if role in _INLINE_YAML_ROLES:
+            yield from _expand_inline_documents(documents)
+        else:
+            yield from map(InputDocument, documents)
 
 
 def _glob_chart_files(checkout: Path, inputs: BuildInputs, pattern: str) -> Iterator[str]:
@@ -196,19 +195,24 @@ def _parse_scalar(quote: str, value: str) -> object:
     return value if quote else resolve_plain_scalar(value)
 
 
-def _expand_inline_documents(source: InputDocument) -> Iterator[InputDocument]:
-    """Yield a document and, recursively, the documents embedded in its strings."""
-    pending = [source]
+def _expand_inline_documents(documents: Iterable[Document]) -> Iterator[InputDocument]:
+    """Yield the documents of a file and, recursively, the documents embedded in their strings."""
+    strings, parse = StringReader(), cache(parse_valid_documents)
+    pending = [InputDocument(document) for document in documents][::-1]
     while pending:
         current = pending.pop()
         yield current
         for path, value in iter_leaf_values((), current.document.data):
-            if isinstance(value, str) and (value.lstrip().startswith(("{", "[")) or ": " in value):
+            if isinstance(value, str) and _may_be_yaml(value) and strings.spend_budget(value):
                 pending.extend(
                     InputDocument(inline, (current, path))
-                    for inline in parse_valid_documents(current.file, value)
+                    for inline in parse(current.file, value)
                     if isinstance(inline.data, dict | list)
                 )
+
+
+def _may_be_yaml(text: str) -> bool:
+    return text.lstrip().startswith(("{", "[")) or ": " in text
 
 
 def _parse_patch_pointer(leaf: InputLeaf) -> FieldPath:

@@ -120,7 +120,8 @@ CASES = {
     GapCause.EXCESSIVE_ALIASES: Case(
         {
             **CHART,
-            "charts/web/values.yaml": "a: |\n  limits: &a {cpu: 1}\n  b: [" + "*a, " * 5000 + "]",
+            "charts/web/values.yaml": "a: |\n  limits: &a {cpu: 1}\n"
+            f"  b: &b [{'*a, ' * 200}]\n  c: [{'*b, ' * 200}]",
         }
     ),
     GapCause.RENDERING_DISABLED: Case({"a.yaml": DEPLOYER}, "--renderer none"),

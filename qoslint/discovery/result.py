@@ -18,6 +18,7 @@ from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.left_out import LeftOut, report_left_out
 from qoslint.discovery.inference.other_tools import ToolFile
+from qoslint.discovery.inference.values_files import ValuesFile
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.handles import ObjectHandle
@@ -152,6 +153,8 @@ class RenderBatch(NamedTuple):
     gitops_objects: tuple[ObjectHandle, ...] = ()
     paired_values: frozenset[str] = frozenset()
     """The values files of standalone charts, even of charts that never render."""
+    values_files: Mapping[str, Sequence[ValuesFile]] = MappingProxyType({})
+    """See `Discovery.values_files`."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
     """See `Discovery.pairings`."""
     left_out: tuple[LeftOut, ...] = ()
@@ -185,6 +188,8 @@ class Discovery(NamedTuple):
     """The files that failed targets would have read."""
     has_targets: bool = False
     """Whether the project has any target, selected or not."""
+    values_files: Mapping[str, Sequence[ValuesFile]] = MappingProxyType({})
+    """The guessed values files of each standalone chart, by its directory."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
     """For each values file whose chart is unclear, the `charts` setting of the likeliest chart."""
     advice: Mapping[str, str] = MappingProxyType({})
@@ -281,6 +286,7 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         values=(*batch.values, *files.values),
         releases=batch.releases,
         raw_inputs=frozenset(batch.raw_inputs),
+        values_files=batch.values_files,
         pairings=batch.pairings,
         left_out=(*batch.left_out, *files.left_out),
         unevaluated_deployers=batch.unevaluated_deployers,
@@ -377,6 +383,7 @@ def _describe_unresolved(target: UnresolvedTarget, failure: InvalidDocument | No
         unread_paths=(*directories, *(item.path for item in target.missing_paths)),
         is_remote=target.remote is not None,
         directory=target.directory,
+        path_patterns=target.path_patterns,
         needs_program=target.needs_program,
         revision=target.revision,
     )

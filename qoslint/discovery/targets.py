@@ -77,6 +77,8 @@ class TargetStatus(NamedTuple):
     """Whether the target is unresolved because its source is in another repository."""
     directory: str | None = None
     """See `UnresolvedTarget.directory`."""
+    path_patterns: tuple[str, ...] = ()
+    """See `UnresolvedTarget.path_patterns`."""
     needs_program: bool = False
     """See `UnresolvedTarget.needs_program`."""
     revision: str = ""

@@ -197,6 +197,8 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
             return f"{file} is outside the paths being checked"
         if draft.state.is_secret(file):
             return f"{file} is encrypted with git-crypt"
+        if file in before.unseen.shared_files:
+            return before.unseen.shared_files[file]
         if file in unseen_readers:
             return f"{unseen_readers[file]} reads {file} too, but could not be rendered"
         if is_read_only(draft.state.config.root / file):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import posixpath
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from itertools import product
@@ -17,9 +16,9 @@ from qoslint.diff.upgrades import count_replicas
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS
-from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.project.state import ProjectState
+from qoslint.project.unseen_deployments import UnseenDeployments
 from qoslint.renderers.parsing import get_kind
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
@@ -28,7 +27,7 @@ from qoslint.source.document import Document
 from qoslint.source.paths import is_under_any
 from qoslint.usage.sizing import get_amount
 
-VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
+_VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})
 """Kinds that pass values and patches on to other objects, and so change along with them."""
 
 
@@ -42,7 +41,12 @@ class ProjectSizes(ClusterSizes):
         self.snapshots = state.config.snapshots
         self.tool_files = state.discovery.guessed_routes
         """By route, the file of a tool that sets values which qoslint does not see."""
-        self._chart_defaults = {document.source.id for document in state.chart_defaults}
+        self.unseen = UnseenDeployments(state)
+        # The merged values of a chart that is not available are all that shows of its release.
+        as_written = (item for item in state.discovery.values if not item.source.rendered)
+        values = (*as_written, *state.chart_defaults, *state.discovery.releases)
+        self._values_sources = {document.source.id for document in values}
+        self._tree = state.loader.tree
         self._failures = state.discovery.invalid
         self._targets = state.discovery.plan.targets
         self.copies = dict(self._iter_copies(state.discovery.plan.graph))
@@ -89,10 +93,8 @@ class ProjectSizes(ClusterSizes):
 
     def carries_values(self, document: Document) -> bool:
         """Return whether a document is an input whose effect shows in the rendered objects."""
-        source = document.source
-        is_bundle = posixpath.basename(source.path) in FLEET_FILES and not source.rendered
-        is_defaults = source.id in self._chart_defaults
-        return is_bundle or is_defaults or get_kind(document.data) in VALUE_CARRIERS
+        is_values = document.source.id in self._values_sources
+        return is_values or get_kind(document.data) in _VALUE_CARRIERS
 
     def iter_siblings(self, target: RenderTarget) -> Iterator[TargetStatus]:
         """Yield the other targets that the same GitOps object declares, even those that failed."""
@@ -101,8 +103,16 @@ class ProjectSizes(ClusterSizes):
             if other.declared_by == target.declared_by and not is_same:
                 yield other
 
+    def is_linked(self, file: str) -> bool:
+        """Return whether a target reads the same file under another name, through a symlink."""
+        real = self._tree.resolve(file)
+        inputs = {path for target in self._targets for path in target.inputs}
+        return any(self._tree.resolve(path) == real for path in inputs - {file})
+
     def is_shared(self, file: str, target: RenderTarget) -> bool:
         """Return whether another target of the same kind reads a file, even one that failed."""
+        if file in self.unseen.shared_files:
+            return True
         own = {target.id}
         for pair in self.copies.items():
             if target.id in (ids := set(map(get_target_id, pair))):

@@ -21,8 +21,7 @@ from qoslint.core.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.grouping import group_by
 from qoslint.core.span import LineIndex, Position, Span, get_at_path
 from qoslint.engine.fixes import apply_fixes, resolve_edit
-from qoslint.fixing.project_sizes import VALUE_CARRIERS, ProjectSizes, Readmit
-from qoslint.renderers.parsing import get_kind
+from qoslint.fixing.project_sizes import ProjectSizes, Readmit
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_change_applied
 from qoslint.source.encoding import is_sops_encrypted
@@ -73,7 +72,7 @@ def plan_fixes(
 
     def explain_other_change(batch: Sequence[Finding]) -> str:
         after = readmit(apply_fixes(batch, texts)[0])
-        return "" if _is_confirmed(batch, documents, after.documents) else _OTHER_CHANGE
+        return "" if _is_confirmed(batch, before, after.documents) else _OTHER_CHANGE
 
     def explain_harm(batch: Sequence[Finding]) -> str:
         after = readmit(apply_fixes(batch, texts)[0])
@@ -133,16 +132,15 @@ def _verify_groups(
     return plan
 
 
-def _is_confirmed(findings: Sequence[Finding], before: DocumentIndex, after: DocumentIndex) -> bool:
+def _is_confirmed(findings: Sequence[Finding], before: ProjectSizes, after: DocumentIndex) -> bool:
     edits: defaultdict[tuple[str, int], list[Edit]] = defaultdict(list)
     proposed = [edit for finding in findings for edit in finding.edits]
     for edit in proposed:
         edits[_get_document_key(edit)].append(edit)
-    return before.keys() == after.keys() and all(
+    return before.documents.keys() == after.keys() and all(
         _has_only_edits(document, after[key], edits[key])
-        for key, document in before.items()
-        if isinstance(document, Document)
-        and (edits[key] or get_kind(document.data) not in VALUE_CARRIERS)
+        for key, document in before.documents.items()
+        if isinstance(document, Document) and (edits[key] or not before.carries_values(document))
     )
 
 

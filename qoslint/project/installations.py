@@ -22,8 +22,9 @@ from qoslint.config.loader import Config
 from qoslint.core.fields import as_mapping
 from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
+from qoslint.discovery.inference.values_files import add_likely_layers
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
-from qoslint.discovery.targets import TargetStatus
+from qoslint.discovery.result import Discovery
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.annotated_yaml import format_flow_value
@@ -52,7 +53,7 @@ class Installations:
     """The installations of a run whose namespace or release name is only assumed."""
 
     config: Config
-    targets: Sequence[TargetStatus]
+    discovery: Discovery
     clusters: Sequence[EvaluatedCluster]
     router: ClusterRouter
 
@@ -97,13 +98,15 @@ class Installations:
         for setting in settings:
             chart, name = setting.installation.chart, setting.installation.cluster
             if chart and chart.is_configured and not config.is_release:
-                environment = format_flow_value(self._build_environments([chart], setting))
+                environment = format_flow_value(self._build_environments([chart], [setting]))
                 sentences.append(
                     f"In {file}, change the environment of the chart in {chart.directory or '.'}/ "
                     f"to `{environment[1:-1]}`."
                 )
             elif chart:
-                new_entries.setdefault("charts", []).append(self._build_chart_entry(chart, setting))
+                entry = self._build_chart_entry(chart, settings)
+                if entry not in new_entries.setdefault("charts", []):
+                    new_entries["charts"].append(entry)
             elif any(spec.declared and spec.name == name for spec in config.clusters):
                 namespace = format_flow_value(setting.namespace)
                 sentences.append(f"In {file}, add `namespace: {namespace}` to cluster {name}.")
@@ -121,6 +124,24 @@ class Installations:
             if not is_users_name(name):
                 sentences.append(f"In that setting, `{name}` means {describe_place(name)}.")
         return " ".join(dict.fromkeys(sentences))
+
+    def describe_layering(self, chart: RenderTarget, other: str) -> str:
+        """Return a clause with the `charts` entry that says which values files go together.
+
+        If the names suggest no file below the values of `chart`, the entry has the file `other`.
+        """
+        entry = self._build_chart_entry(chart, ())
+        values = entry["environments"][chart.variant]["values"]
+        if len(values) == len(_list_layers(chart)):
+            values.insert(-1, format_values_path(other, chart.directory))
+        config = self.config.file
+        addition = f"`charts: {format_flow_value([entry])}` to {config.name if config else _FILE}"
+        if config and "charts" in config.data:
+            addition = f"`- {format_flow_value(entry)}` to `charts` in {config.name}"
+        return (
+            f"to say which files go together, add {addition}, and remove any file that "
+            f"{chart.variant} does not use from its list"
+        )
 
     def describe_split(self, cluster: str, parts: Mapping[str, Sequence[str]]) -> str:
         """Return a sentence with the configuration that divides a cluster, given the new paths."""
@@ -147,30 +168,42 @@ class Installations:
     @cached_property
     def _standalone_charts(self) -> list[RenderTarget]:
         """The renders of charts that `charts` can configure, because they have no deployer."""
-        targets = filter(None, (status.definition for status in self.targets))
+        targets = filter(None, (status.definition for status in self.discovery.plan.targets))
         return [item for item in targets if isinstance(item.spec, ChartSpec) and not item.deployer]
 
-    def _build_chart_entry(self, chart: RenderTarget, setting: InstallationSetting) -> Json:
+    def _build_chart_entry(
+        self, chart: RenderTarget, settings: Sequence[InstallationSetting]
+    ) -> Json:
         """Return an entry of `charts`. It replaces the guessed environments, so it has them all."""
         siblings = [item for item in self._standalone_charts if item.file == chart.file]
         home = self.config.file.directory if self.config.file else ""
         return {
             "path": posixpath.relpath(chart.directory or ".", home or "."),
-            "environments": self._build_environments(siblings, setting),
+            "environments": self._build_environments(siblings, settings),
         }
 
     def _build_environments(
-        self, renders: Sequence[RenderTarget], setting: InstallationSetting
+        self, renders: Sequence[RenderTarget], settings: Sequence[InstallationSetting]
     ) -> dict[str, Json]:
         """Return the `environments` of a `charts` entry that has these renders of one chart."""
         environments: dict[str, Json] = {}
-        for render in renders:
-            fields = dict(self._find_written_environment(render) or _describe_values(render))
-            if render is setting.installation.chart:
-                stated = {"release": setting.release, "namespace": setting.namespace}
-                fields.update({key: value for key, value in stated.items() if value})
-            environments[render.variant or DEFAULT_VARIANT] = fields
+        for name, own in group_by(renders, lambda item: item.variant or DEFAULT_VARIANT).items():
+            fields = dict(self._find_written_environment(own[0]) or self._describe_values(own))
+            for setting in settings:
+                if any(render is setting.installation.chart for render in own):
+                    stated = {"release": setting.release, "namespace": setting.namespace}
+                    fields.update({key: value for key, value in stated.items() if value})
+            environments[name] = fields
         return environments
+
+    def _describe_values(self, renders: Sequence[RenderTarget]) -> dict[str, Json]:
+        """List the values files of one environment. Several may be named after it."""
+        chart, files = renders[0].directory, []
+        guessed = self.discovery.values_files.get(chart, ())
+        for render in renders:
+            files += add_likely_layers(_list_layers(render), guessed)
+        values = [format_values_path(file, chart) for file in dict.fromkeys(files)]
+        return {"values": values} if values else {}
 
     def _find_written_environment(self, render: RenderTarget) -> Mapping[str, Json]:
         file = self.config.file
@@ -183,10 +216,9 @@ class Installations:
         return {}
 
 
-def _describe_values(render: RenderTarget) -> dict[str, Json]:
+def _list_layers(render: RenderTarget) -> list[str]:
     assert isinstance(render.spec, ChartSpec)
-    files = [format_values_path(layer.file, render.directory) for layer in render.spec.layers]
-    return {"values": files} if files else {}
+    return [layer.file for layer in render.spec.layers]
 
 
 def format_values_path(file: str, chart: str) -> str:

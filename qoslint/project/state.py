@@ -136,8 +136,7 @@ class ProjectState:
     @cached_property
     def installations(self) -> Installations:
         """The releases and manifests whose namespace or release name is only assumed."""
-        targets = self.discovery.plan.targets
-        return Installations(self.config, targets, self.all_clusters, self.selector.router)
+        return Installations(self.config, self.discovery, self.all_clusters, self.selector.router)
 
     @cached_property
     def passed_context(self) -> list[KubeObject]:

@@ -124,7 +124,7 @@ def _report_rivals(file: str, rivals: Sequence[RivalBuilds], state: ProjectState
         split = state.installations.describe_split(first.cluster, clusters)
         remedy = f"{split} Then {naming}, where NAME is the one that you measured: {names}."
     else:
-        remedy = "Remove or exclude the ones that do not run, or give each its own namespace."
+        remedy = "Delete the ones that do not run, or give each its own namespace or cluster."
     return Notice(f"{message} {remedy}", file, kind=NoticeKind.HINT)
 
 

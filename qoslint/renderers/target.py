@@ -272,7 +272,7 @@ class UnresolvedTarget(TargetDeclaration):
     found_paths: tuple[str, ...] = ()
     """The other values files that it needs."""
     path_patterns: tuple[str, ...] = ()
-    """For an ApplicationSet that cannot be evaluated, globs for the paths that it deploys."""
+    """For a deployer that cannot be evaluated, globs for its directories and values files."""
     field: LocationQuery | None = None
     """The field of a rendered object, which a patch or Helm value may set elsewhere than `line`."""
     field_line: int = 0

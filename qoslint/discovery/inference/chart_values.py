@@ -26,7 +26,12 @@ from qoslint.core.grouping import group_by
 from qoslint.core.serialization import compute_digest
 from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
-from qoslint.discovery.inference.values_files import ChartMatcher, ValuesFile, name_variant
+from qoslint.discovery.inference.values_files import (
+    ChartMatcher,
+    ValuesFile,
+    add_likely_layers,
+    name_variant,
+)
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
 from qoslint.renderers.options import RenderOptions
 from qoslint.renderers.records import ChartSpec, ValuesLayer
@@ -66,7 +71,7 @@ class StandaloneCharts:
         self._recorder = recorder
         self._checkout = checkout
         self._options = options
-        self._files: Mapping[str, Sequence[ValuesFile]] = {}
+        self.files: Mapping[str, Sequence[ValuesFile]] = {}
         """The values files of the last `render` call, by chart."""
         self._blank_defaults: set[str] = set()
         """The Chart.yaml of each chart whose defaults leave a blank in a path to deploy."""
@@ -93,7 +98,7 @@ class StandaloneCharts:
         with its `ci/*-values.yaml`.
         """
         charts = [root for root in roots if root.is_standalone_chart]
-        self._files = self._find_values_files(charts, unused_files) if charts else {}
+        self.files = self._find_values_files(charts, unused_files) if charts else {}
         variants = [target for chart in charts for target in self._iter_variants(chart)]
 
         # One call, so that all targets render in parallel.
@@ -143,7 +148,7 @@ class StandaloneCharts:
 
     def _doubt_missing_values(self, result: RenderResult) -> RenderResult:
         """Record that `prod-resources.yaml` may get the values that it lacks from `prod.yaml`."""
-        paths = [file.path for file in self._files[result.target.directory]]
+        paths = [file.path for file in self.files[result.target.directory]]
         if not (result.missing_values and _find_lower_layer(_get_layers(result)[-1].file, paths)):
             return result
         missing = {
@@ -154,7 +159,7 @@ class StandaloneCharts:
 
     def _suggest_layers(self, chart: str, results: Sequence[RenderResult]) -> str:
         """Return a predicate and a `charts` entry, with a further file in each failed variant."""
-        paths = [file.path for file in self._files[chart]]
+        paths = [file.path for file in self.files[chart]]
         environments, has_blank = {}, False
         for result in results:
             files = [f"/{layer.file}" for layer in _get_layers(result)]
@@ -177,14 +182,14 @@ class StandaloneCharts:
     def suggest_pairings(self) -> dict[str, Fields]:
         """Return a `charts` setting for each values file that more than one chart may read."""
         pairings: dict[str, Fields] = {}
-        for chart, files in self._files.items():
+        for chart, files in self.files.items():
             if unpaired := [file.path for file in files if not file.is_certain]:
                 pairings |= dict.fromkeys(unpaired, self._build_setting(chart))
         return pairings
 
     def iter_paired_values(self) -> Iterator[str]:
         """Yield the values files that the last `render` call rendered a chart with."""
-        for files in self._files.values():
+        for files in self.files.values():
             yield from (file.path for file in files if file.is_certain and self._has_cluster(file))
 
     def _find_values_files(
@@ -250,7 +255,7 @@ class StandaloneCharts:
         return not clusters or not file.variant or file.variant in clusters
 
     def _iter_variants(self, chart: RenderTarget) -> Iterator[RenderTarget]:
-        files = [file for file in self._files[chart.directory] if file.is_certain]
+        files = [file for file in self.files[chart.directory] if file.is_certain]
         shared = [file.path for file in files if not (file.variant or file.scope)]
         specific = [file for file in files if file.variant and self._has_cluster(file)]
         for file in specific:
@@ -282,15 +287,17 @@ class StandaloneCharts:
 
     def _build_setting(self, chart: str) -> Fields:
         """Build a `charts` entry. An entry replaces detection, so every values file is listed."""
-        files = self._files[chart]
+        files = self.files[chart]
         variants = group_by((file for file in files if file.variant), lambda file: file.variant)
         layers = {
-            name: [*(file for file in files if file.is_layer_of(own[0])), *own]
+            name: [
+                file.path for file in (*(item for item in files if item.is_layer_of(own[0])), *own)
+            ]
             for name, own in variants.items()
         }
         environments = {
-            name: {"values": [f"/{file.path}" for file in values]}
-            for name, values in (layers or {DEFAULT_VARIANT: list(files)}).items()
+            name: {"values": [f"/{path}" for path in add_likely_layers(paths, files)]}
+            for name, paths in (layers or {DEFAULT_VARIANT: [file.path for file in files]}).items()
         }
         return {"charts": [{"path": self._get_config_path(chart), "environments": environments}]}
 

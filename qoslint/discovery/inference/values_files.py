@@ -24,7 +24,12 @@ from itertools import islice
 
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.serialization import compute_digest, register_types
-from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, SHARED_NAMES
+from qoslint.discovery.inference.variants import (
+    ENVIRONMENT_WORD,
+    SHARED_NAMES,
+    is_production,
+    split_variant,
+)
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.renderers.helm.charts import parse_dependencies
 from qoslint.renderers.helm.templates.data_flow import list_top_level_keys
@@ -74,6 +79,31 @@ def name_variant(name: str) -> str:
     """Return the variant in a file name such as `values-prod.yaml`; "" for shared values."""
     variant = _SEPARATORS.sub(r"\1", _VALUES_WORD.sub("", _SUFFIX.sub("", name))).strip("._-")
     return "" if variant in _BASE_NAMES else variant
+
+
+def is_partial_name(variant: str, chart: str) -> bool:
+    """Return whether a variant says more than an environment, as `prod-eu` and `large` do."""
+    name = _remove_word(variant, posixpath.basename(chart)).strip("._-").lower()
+    return bool(name) and not ENVIRONMENT_WORD.fullmatch(name)
+
+
+def add_likely_layers(layers: Sequence[str], files: Sequence[ValuesFile]) -> list[str]:
+    """Put `values-prod.yaml` before a last layer `values-prod-eu.yaml`. `files` are the chart's.
+
+    Rendering does not rely on this guess. A `charts` entry that qoslint prints does, because an
+    entry that omitted the lower file would let an edit undercut that file.
+    """
+    top = next((file for file in files if file.path in layers[-1:]), None)
+    if top is None or not is_partial_name(top.variant, top.chart):
+        return list(layers)
+    lower = []
+    for file in files:
+        is_same_stage = is_production(file.variant) == is_production(top.variant)
+        if file.variant and split_variant(file.variant) < split_variant(top.variant):
+            if file.is_certain and (is_same_stage or not ENVIRONMENT_WORD.search(file.variant)):
+                lower.append(file)
+    lower.sort(key=lambda file: (is_partial_name(file.variant, file.chart), len(file.variant)))
+    return [*layers[:-1], *(file.path for file in lower), top.path]
 
 
 class ChartMatcher:

@@ -436,6 +436,7 @@ class WorkList:
             gitops_objects=tuple(self._list_objects(self._results)),
             resolved_helmfiles=self._releases.resolved_files,
             paired_values=frozenset(self._standalone.iter_paired_values()),
+            values_files=self._standalone.files,
             pairings=self._standalone.suggest_pairings(),
             left_out=(*graph.list_left_out(), *self._standalone.left_out),
             unevaluated_deployers=self._find_unevaluated_deployers(outlines),
@@ -479,6 +480,8 @@ class WorkList:
         """See `Discovery.unevaluated_deployers`."""
         deployers = dict(self._helmfile_charts)
         for target in unresolved:
+            if target.deployer != "ApplicationSet" or target.is_mistake:
+                continue
             for pattern in target.path_patterns:
                 for root in self._roots:
                     if root.is_standalone_chart and fnmatchcase(root.directory or ".", pattern):

@@ -75,6 +75,7 @@ class PatchWriter:
         self._files = files
         self._explain_uneditable = explain_uneditable
         self._readmit = readmit
+        self._unseen = project.unseen
         self._selectors: dict[Document, Selector] = {}
         self._is_shared = cache(lambda file, built: project.is_shared(file, _get_overlay(built)))
 
@@ -86,18 +87,30 @@ class PatchWriter:
         return self._create_field(built, best)
 
     def replace_shared(
-        self, fields: Mapping[LocationQuery, SourceField], sources: FieldSources
+        self,
+        fields: Mapping[LocationQuery, SourceField],
+        sources: FieldSources,
+        lowered: Container[LocationQuery],
     ) -> dict[LocationQuery, SourceField | PatchField]:
         """Return a narrower place for each field that other containers of its overlay use too.
 
         That is the object's own patch if an edit there has an effect, and otherwise a new patch.
+        The `lowered` fields also leave a base that production may use without an overlay.
         """
+
+        def is_in_stage_base(built: LocationQuery, field: SourceField) -> bool:
+            return built in lowered and field.file in self._unseen.stage_bases
+
         counts = count_reached(fields, self._files, self._readmit)
-        shared = [built for built in fields if counts[built] > 1]
+        shared = [
+            built
+            for built, field in fields.items()
+            if counts[built] > 1 or is_in_stage_base(built, field)
+        ]
         own = {}
         for built in shared:
             for field in sources.list_own_patches(built):  # The last one takes precedence.
-                if self._belongs_to_overlay(field, built):
+                if self._belongs_to_overlay(field, built) and not is_in_stage_base(built, field):
                     own[built] = field
         counts = count_reached(own, self._files, self._readmit)
         return {
@@ -106,6 +119,12 @@ class PatchWriter:
             else self._create_field(built, fields[built])
             for built in shared
         }
+
+    def has_replacements(self, overlay: RenderTarget) -> bool:
+        """Return whether an overlay copies fields after its patches, which widens their reach."""
+        file = choose_kustomization_file(overlay.directory, self._files.read_text)
+        keys = as_mapping(self._files.get_value(self._files.find_document(file)))
+        return "replacements" in map(spell_field, keys)
 
     def _belongs_to_overlay(self, field: SourceField, built: LocationQuery) -> bool:
         """Return whether a field can be edited safely, and no other overlay reads it."""

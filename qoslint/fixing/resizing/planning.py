@@ -52,6 +52,14 @@ class Proposal:
         """Whether it lowers the request."""
         return self.size.request < self.measured.request
 
+    def may_lower(self, query: LocationQuery) -> bool:
+        """Return whether one of the new amounts may be less than another user of its base gets.
+
+        An amount that is not written has a default, which can be higher in another namespace.
+        """
+        is_defaulted = self.measured.request > 0 and get_at_path(query.data, query.path) is None
+        return self.is_reduction or is_defaulted
+
     def list_amounts(self) -> dict[LocationQuery, int]:
         """Return the bytes or millicores for each field of the rendered object that must change."""
         measured, (request, limit) = self.measured, self.size
@@ -157,7 +165,10 @@ class ResizePlanner:
         own, others = proposal.measured.evaluated.workload.object.document, list(harmed)
         target = get_document_target(own)
         if target and isinstance(target.spec, Overlay):  # A patch selects one container.
-            return not any(document is own for document in others)
+            if any(document is own for document in others):
+                return False
+            is_build_harmed = any(document.source is own.source for document in others)
+            return not (is_build_harmed and self.patches.has_replacements(target))
         amounts = proposal.list_amounts() if proposal.is_reduction else {}
         for query, sources in self._find_destinations(amounts).items():
             for need in chain(*(self._needs.get(source, ()) for source in sources)):
@@ -195,7 +206,11 @@ class ResizePlanner:
                 return "an injector or operator sizes the container"
             if has_placeholder(as_str(get_at_path(query.data, query.path))):
                 return "a template parameter sets the value"
-        return "lowering needs --downsize" if proposal.is_reduction and not downsize else ""
+        if proposal.is_reduction and not downsize:
+            return "lowering needs --downsize"
+        amounts = proposal.list_amounts()
+        texts = {query: measured.resource.format_amount(amounts[query]) for query in amounts}
+        return self.bounds.sizes.unseen.explain_layering(texts)
 
     def _find_destinations(
         self, queries: Iterable[LocationQuery]
@@ -210,14 +225,20 @@ class ResizePlanner:
                 destinations[query].insert(0, patch)
         return destinations
 
-    def _prefer_own_patches(self, found: dict[LocationQuery, list[Destination]]) -> None:
-        """Put a patch first if the best source sizes another container of the overlay too."""
+    def _prefer_own_patches(
+        self, found: dict[LocationQuery, list[Destination]], lowered: Iterable[LocationQuery]
+    ) -> None:
+        """Put a patch first if the best source sizes another container of the overlay too.
+
+        So does each of the `lowered` amounts whose source is in the base of a lone stage overlay.
+        """
         patchable, fields = self._sources.find_patchable(found), {}
         for query, built in patchable.items():
             editable = (item for item in found[query] if not self._explain_uneditable(item.file))
             if isinstance(best := next(editable, None), SourceField):
                 fields[built] = best
-        narrower = self.patches.replace_shared(fields, self._sources)
+        built_lowered = {patchable[query] for query in lowered if query in patchable}
+        narrower = self.patches.replace_shared(fields, self._sources, built_lowered)
         for query, built in patchable.items():
             if built in narrower:
                 found[query].insert(0, narrower[built])
@@ -226,7 +247,10 @@ class ResizePlanner:
         found = self._find_destinations(
             query for item in proposals for query in item.list_amounts()
         )
-        self._prefer_own_patches(found)
+        lowered = {
+            query for item in proposals for query in item.list_amounts() if item.may_lower(query)
+        }
+        self._prefer_own_patches(found, lowered)
         obstacles = self.patches.find_obstacles(
             item for item in chain(*found.values()) if isinstance(item, PatchField)
         )
@@ -242,7 +266,10 @@ class ResizePlanner:
                 ):
                     self._obstacles[proposal] = obstacles[sources[0].document]
                     sources = sources[1:]
-                reasons = [self._explain_uneditable(source.file) for source in sources]
+                explain = (
+                    self._explain_unlowerable if query in lowered else self._explain_uneditable
+                )
+                reasons = [explain(source.file) for source in sources]
                 if "" in reasons:
                     by_query[query] = sources[reasons.index("")]
                 else:
@@ -252,6 +279,11 @@ class ResizePlanner:
             else:
                 fields[proposal] = by_query
         return fields
+
+    def _explain_unlowerable(self, file: str) -> str:
+        if overlay := self.bounds.sizes.unseen.stage_bases.get(file):
+            return f"production may use {file} too (set the value in {overlay} instead)"
+        return self._explain_uneditable(file)
 
     def _protect_sharers(self, fields: _ProposalFields, amounts: dict[Destination, int]) -> None:
         """Raise `amounts` to what every user of a field needs, and skip pointless reductions."""

@@ -150,8 +150,10 @@ def _draft_snippet(
         place = f"a copy of {location.remote_file}, because its chart has no such value"
     elif is_generated(files.read_text(location.file)):
         place = f"the input of the tool that generates {location.file}"
-    elif target and project.is_shared(location.file, target):
-        if isinstance(target.spec, ChartSpec) and is_under_templates(location.file):
+    elif location.file in project.unseen.shared_files or (
+        target and project.is_shared(location.file, target)
+    ):
+        if target and isinstance(target.spec, ChartSpec) and is_under_templates(location.file):
             # Helm would render a copy of the template as a second workload, in every release.
             place = (
                 f"a new Helm value for this environment alone, and make the container at {place} "
@@ -198,6 +200,11 @@ def _draft_values_snippet(
 ) -> Snippet | NewPatch:
     """Choose a place that only this release reads. `source` is the file with the current value."""
     layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
+    if overlay_directory := project.unseen.stage_bases.get(source):
+        return Snippet(
+            f"the Helm values that only {overlay_directory} gives to {target.name}",
+            tuple(_format_values(values)),
+        )
     is_values_file = any(layer.is_file and layer.file == source for layer in layers)
     if is_values_file and _is_own_file(source, target, files, project):
         return Snippet(source, tuple(_format_values(values)))

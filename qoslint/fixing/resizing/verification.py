@@ -70,7 +70,7 @@ class ResizeTrials:
         after = self._readmit(texts)
         if incomplete := {item for item in batch if _drops_defaults(item, after)} - self._completed:
             self._completed |= incomplete
-            return [batch]
+            return [[item for item in batch if item not in incomplete or self._may_complete(item)]]
         effects = find_side_effects(self._before, after, self._planner.bounds.find_breaches(after))
         culprits, suspects = self._assign_blame(batch, effects, after)
         workloads = self._before.workloads
@@ -99,6 +99,17 @@ class ResizeTrials:
         self._texts = texts
         return []
 
+    def _may_complete(self, resize: Resize) -> bool:
+        """Return whether the neighbors may be written too, and skip the resize if not."""
+        texts = {
+            query: str(get_at_path(query.data, query.path))
+            for field, query in resize.neighbors.items()
+            if field not in resize.values
+        }
+        if reason := self._before.unseen.explain_layering(texts):
+            self._planner.skipped.update(dict.fromkeys(resize.proposals, reason))
+        return not reason
+
     def _halve(
         self, batch: list[Resize], reason: str, harmed: Sequence[Document] = ()
     ) -> list[list[Resize]]:
@@ -109,8 +120,15 @@ class ResizeTrials:
 
     def _refuse(self, batch: list[Resize], reason: str, harmed: Sequence[Document] = ()) -> None:
         for resize in batch:
+            if harmed and any(map(self._is_place_of_snippet, resize.values)):
+                self._planner.skipped.update(dict.fromkeys(resize.proposals, reason))
+                continue
             for proposal in resize.proposals:
                 self._planner.refuse(proposal, reason, harmed)
+
+    def _is_place_of_snippet(self, field: Destination) -> bool:
+        """Return whether a snippet would repeat the edit of this field, and so do the same harm."""
+        return isinstance(field, PatchField) or self._before.is_linked(field.file)
 
     def _apply(self, resizes: Sequence[Resize]) -> dict[str, str] | None:
         values: dict[Destination, str] = {}

@@ -224,10 +224,10 @@ class Expander:
                 notice = Notice(message, *obj.locate(*path), kind=NoticeKind.ASSUMPTION)
                 return [notice, _build_gap(obj, ())]
         if is_mistake:
-            return [add_destination(obj.build_error(message, *path), obj)]
-        if context.assumed:
-            obj = obj.add_doubts(_ASSUMED_CLUSTER)
-        unresolved = obj.build_unresolved(message, *path, remote=remote)
+            unresolved = obj.build_error(message, *path)
+        else:
+            owner = obj.add_doubts(_ASSUMED_CLUSTER) if context.assumed else obj
+            unresolved = owner.build_unresolved(message, *path, remote=remote)
         return [add_destination(replace(unresolved, path_patterns=_list_path_patterns(obj)), obj)]
 
     def _list_applications(
@@ -301,13 +301,19 @@ class Expander:
 
 
 def _list_path_patterns(obj: GitOpsObject) -> tuple[str, ...]:
-    """Return the paths in the template, with `*` for each parameter."""
+    """Return the directories and shared values files of the template, with `*` for a parameter."""
     template = Application(obj, as_mapping(get_at_path(obj.data, _TEMPLATE_PATH)), _TEMPLATE_PATH)
     patterns = []
     for source in iter_sources(template):
-        pattern = posixpath.normpath(_PARAMETER.sub("*", get_str(source.data, "path")) or "*")
-        if pattern.strip("*/"):  # A path that is only a parameter says nothing about any chart.
-            patterns.append(pattern)
+        directory = _PARAMETER.sub("*", get_str(source.data, "path")) or "*"
+        if directory.strip("*/"):  # A path that is only a parameter says nothing about any chart.
+            patterns.append(posixpath.normpath(directory))
+        for entry in iter_strings(get_field(source.data, "helm", "valueFiles")):
+            file = _PARAMETER.sub("*", entry)
+            is_from_root = file.startswith(("$", "/"))
+            path = file.partition("/")[2] if is_from_root else posixpath.join(directory, file)
+            if "*" not in posixpath.basename(path):
+                patterns.append(posixpath.normpath(path))
     return tuple(patterns)
 
 

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.findings import Notice
 from qoslint.core.serialization import compute_digest
+from qoslint.core.span import walk_fields
 from qoslint.gitops.deployer_rows import DeployerRows
 from qoslint.gitops.destinations import add_destination
 from qoslint.gitops.flux import artifacts, helm_release, kustomization
@@ -34,7 +37,11 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.renderers.kustomize.inputs import KustomizationLoader
-from qoslint.renderers.target import RenderTarget
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
+from qoslint.source.paths import join_under_root
+
+_EXPRESSION = re.compile(r"<<[^<>\n]*+>>|\$\{[^{}\n]*+\}")
+_PATH_LINE = re.compile(r"\b(?:path|chart): *+[\"']?([\w./*-]+)")
 
 _Resolve = Callable[[GitOpsObject, FluxContext], Iterator[RenderTarget | Notice]]
 _IterPaths = Callable[[GitOpsObject, FluxContext], Iterator[ReferencedPath]]
@@ -128,8 +135,22 @@ def _resolve_object(
         resolutions.append(error.unresolved)
     except LimitError as error:
         resolutions.append(obj.build_unresolved(str(error), "spec"))
-    for resolution in drop_consequences(problems, resolutions):
+    marked = [_add_path_patterns(resolution, obj) for resolution in resolutions]
+    for resolution in drop_consequences(problems, marked):
         yield add_destination(resolution, obj)
+
+
+def _add_path_patterns(resolution: TargetResolution, obj: GitOpsObject) -> TargetResolution:
+    """Record the paths that an unresolved object may deploy, with `*` for each expression."""
+    if not isinstance(resolution, UnresolvedTarget) or resolution.remote:
+        return resolution
+    paths = [get_str(obj.data, "spec", "path")]
+    for field, value in walk_fields(obj.data.get("spec") if obj.kind == "ResourceSet" else None):
+        if isinstance(value, str):
+            is_path = field[-1:] in (("path",), ("chart",))
+            paths += [value] if is_path else _PATH_LINE.findall(_EXPRESSION.sub("*", value))
+    patterns = (join_under_root(_EXPRESSION.sub("*", path)) or "" for path in paths)
+    return replace(resolution, path_patterns=tuple(item for item in patterns if item.strip("*/")))
 
 
 def _iter_resolutions(

@@ -34,6 +34,7 @@ def generate_config(defaults: Config, directory: str = ".") -> str:
     """Generate a `.qoslint.yaml` for a directory, relative to the root of `defaults`.
 
     The file states the guesses of a run without a configuration, except any that change a result.
+    It also layers `values-prod-eu.yaml` on `values-prod.yaml`, which such a run does not.
     Clusters without pods, context or unchecked targets are left out.
     """
     shared = SharedRenders()
@@ -179,6 +180,8 @@ def _iter_chart_lines(charts: Sequence[ChartEntry], directory: str) -> Iterator[
             line = f"{_INDENT}  {format_flow_value(name)}: {format_flow_value({'values': values})}"
             if name in chart.omitted and not chart.doubt:
                 [line] = _comment_out([f"{line} # {chart.omitted[name]}"], f"{_INDENT}  ")
+            elif name in chart.layered:
+                line += " # a guess: remove any file that it does not use"
             lines.append(line)
         yield from _comment_out(lines, "  ") if chart.doubt else lines
 

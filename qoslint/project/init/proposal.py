@@ -20,6 +20,7 @@ from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.standalone import lacks_namespace
 from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.core.gaps import GapCause
+from qoslint.discovery.inference.values_files import add_likely_layers
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.targets import TargetStatus
@@ -61,6 +62,8 @@ class ChartEntry:
     """The Chart.yaml."""
     environments: dict[str, list[str]] = field(default_factory=dict)
     """The values files by environment."""
+    layered: dict[str, list[str]] = field(default_factory=dict)
+    """The environments whose names suggest further files, each with all of its files."""
     omitted: dict[str, str] = field(default_factory=dict)
     """The environments that are commented out, each with the reason."""
     doubt: str = ""
@@ -123,6 +126,10 @@ def _iter_chart_entries(state: ProjectState) -> Iterator[ChartEntry]:
         values = [layer.file for target in targets for layer in target.values_layers]
         if not all(path.startswith(tests) for path in values):
             entry = _build_chart_entry(file, targets)
+            guessed = state.discovery.values_files.get(posixpath.dirname(file), ())
+            for name, layers in entry.environments.items():
+                if (likely := add_likely_layers(layers, guessed)) != layers:
+                    entry.layered[name] = likely
             if file in rejected:
                 entry.doubt = entry.doubt or "these values give a pod that is rejected"
             yield entry

@@ -4,6 +4,9 @@ A stated cluster is stricter than a variant. For example, a LimitRange without a
 its directory while the cluster is guessed, but applies to all of `default` in a stated cluster.
 Rather than predict such effects, the project is checked with the proposal. Entries that change the
 result are commented out, until the result is the same as without a configuration.
+
+The one exception is a values file whose name suggests that it is layered on another. Stated alone,
+it would lose the protection that edits give to a guess. Layering may change pods, but adds no error.
 """
 
 from __future__ import annotations
@@ -45,6 +48,7 @@ class _Outcome(NamedTuple):
     """The pods and errors, which must be the same."""
     findings: frozenset[_Fact]
     """The other findings. A proposal may add findings, or turn a note into a warning."""
+    errors: frozenset[_Fact]
 
 
 def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadProposal) -> None:
@@ -60,6 +64,14 @@ def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadPr
     # Charts come first, so that a change is attributed to the right kind of entry.
     charts = {chart.file: chart for chart in proposal.charts}
     _comment_out_entries(charts, partial(list_changes, Proposal([], proposal.charts)))
+    for chart in proposal.charts:
+        chart.environments |= chart.layered
+    if layered := {
+        file: chart for file, chart in charts.items() if chart.layered and not chart.doubt
+    }:
+        trial, known = Proposal([], proposal.charts), expected.errors
+        _comment_out_entries(layered, lambda: list(_describe_outcome(load(trial)).errors - known))
+        expected = _describe_outcome(load(trial))
     clusters = {entry.cluster.name: entry for entry in proposal.clusters if entry.paths}
     _comment_out_entries(clusters, partial(list_changes, proposal))
 
@@ -86,7 +98,7 @@ def _compare_outcomes(expected: _Outcome, actual: _Outcome) -> list[_Fact]:
 
 
 def _describe_outcome(state: ProjectState) -> _Outcome:
-    required, others = Counter(_iter_pods(state)), set()
+    required, others, errors = Counter(_iter_pods(state)), set(), set()
     targets = state.discovery.plan.targets
     files = {target.name: target.route.file for target in targets}
     clusters_by_file: dict[str, set[str]] = defaultdict(set)
@@ -105,9 +117,10 @@ def _describe_outcome(state: ProjectState) -> _Outcome:
         fact = _Fact(label, finding.location.span, tuple(entries))
         if finding.severity is Severity.ERROR:
             required[fact] += 1
+            errors.add(fact)
         else:
             others.add(fact)
-    return _Outcome(required, frozenset(others))
+    return _Outcome(required, frozenset(others), frozenset(errors))
 
 
 def _iter_pods(state: ProjectState) -> Iterator[_Fact]:

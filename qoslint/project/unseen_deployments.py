@@ -1,0 +1,214 @@
+"""The deployments that qoslint does not render, but that an edit of an amount may reach.
+
+A trial render shows what an edit does to the targets of the plan. It cannot show these:
+
+    argocd/set.yaml              an ApplicationSet that cannot be expanded deploys the same chart
+    overlays/dev                 is the only overlay, so a script may apply its base to production
+    chart/values-prod-eu.yaml    is rendered alone, but a script may layer it on values-prod.yaml
+
+An edit, and advice that prints one, must be safe in each case.
+"""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Mapping
+from fnmatch import fnmatchcase
+from functools import cached_property
+
+from qoslint.core.fields import as_mapping
+from qoslint.core.span import FieldPath, get_at_path
+from qoslint.discovery.inference.values_files import is_partial_name
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
+from qoslint.discovery.layout import CHART_FILE
+from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.project.state import ProjectState
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.rendering.checkout import Checkout
+from qoslint.rendering.field_sources import get_document_target
+from qoslint.source.document import LocationQuery, Route, parse_if_text
+from qoslint.source.exclusion import format_exclude_option
+from qoslint.source.locations import locate_queries
+from qoslint.source.paths import is_under_any, iter_parents
+
+_REUSE = re.compile(r"[:\[,-] *\*\w|\binherit:|\btargetCustomizations:")
+"""Matches what lets one release of a helmfile or Fleet bundle use the values of another."""
+
+
+class UnseenDeployments:
+    """The files and amounts of a project that a deployment outside the plan may depend on."""
+
+    def __init__(self, state: ProjectState) -> None:
+        """Read nothing until a question is asked."""
+        self._state = state
+        self._plan = state.discovery.plan
+        self._variants = self._plan.graph.variants
+
+    @cached_property
+    def shared_files(self) -> Mapping[str, str]:
+        """For each file that an unchecked deployer may read, a clause that says so."""
+        inputs = {file for target in self._plan.targets for file in target.inputs}
+        rendered = [target for target in self._plan.targets if target.definition]
+        deployed = {file for target in rendered if target.declared_by for file in target.inputs}
+        # Renderers still read an excluded file, and excluding it would hide what else it declares.
+        needed = inputs.union(*(target.files for target in rendered))
+        files = inputs.union(self._state.discovery.files)
+        checkout, reasons = Checkout(self._state.loader.tree), {}
+        for name, declaration, pattern in dict.fromkeys(self._iter_unchecked_paths()):
+            remedy = ""
+            if declaration not in needed:
+                option = format_exclude_option(declaration)
+                remedy = f" (if the edit is right for it too, pass `{option}`)"
+            named_variant = self._variants.find(Route(posixpath.join(pattern, CHART_FILE)))
+            for file in self._iter_read_files(pattern, files, checkout):
+                # `overlays/*` gives each environment its own overlay, which is rendered anyway.
+                variant = self._variants.find(Route(file))
+                if not variant or (variant == named_variant and file in deployed):
+                    reason = f"{name} reads {file} too, but could not be rendered{remedy}"
+                    reasons.setdefault(file, reason)
+        return reasons
+
+    def _iter_unchecked_paths(self) -> Iterator[tuple[str, str, str]]:
+        """Yield the name and file of each unchecked deployer, with a glob for what it deploys."""
+        discovery = self._state.discovery
+        for target in self._plan.unrendered:
+            patterns = list(target.path_patterns)
+            if target.directory is not None:
+                patterns.append(target.directory)
+            file = target.files[0]
+            if file in self._plan.layout.release_files and not (target.definition or target.layers):
+                if _REUSE.search(self._state.read_text(file) or ""):
+                    patterns.append(file)
+            yield from ((target.name, file, pattern) for pattern in patterns)
+        for chart, file in discovery.unevaluated_deployers.items():
+            yield file, file, posixpath.dirname(chart)
+        for file, tool in discovery.tools.items():
+            yield from ((file, file, base) for base in tool.bases)
+            for target in self._plan.targets:
+                chart_target = target.definition
+                if chart_target and target.route in tool.named:
+                    if target.route in tool.guessed or not chart_target.is_standalone_chart:
+                        yield file, file, chart_target.directory
+
+    def _iter_read_files(self, pattern: str, files: set[str], checkout: Checkout) -> Iterator[str]:
+        """Yield the files that match a glob, and the inputs of the directories that do."""
+        layout = self._plan.layout
+        is_file_pattern = pattern.endswith((".yaml", ".yml"))
+        for file in files:
+            if is_file_pattern and fnmatchcase(file, pattern):
+                yield file
+            # A set that deploys `.` usually does so from other repositories.
+            parents = [parent for parent in iter_parents(file) if parent or "/" not in file]
+            is_plain = layout.charts.keys().isdisjoint(iter_parents(file))
+            if is_plain and any(fnmatchcase(parent, pattern) for parent in parents):
+                if not any(parent in layout.kustomizations for parent in parents):
+                    yield file
+        charts = [chart for chart in layout.charts if fnmatchcase(chart, pattern)]
+        for directory in layout.kustomizations:
+            if fnmatchcase(directory, pattern):
+                inputs = checkout.find_inputs(Overlay(directory))
+                charts += inputs.charts
+                yield from inputs.files
+        for chart in charts:
+            yield from checkout.list_chart_files(chart)
+
+    @cached_property
+    def stage_bases(self) -> Mapping[str, str]:
+        """For each file of a base that only stages before production build on, such a stage."""
+        stages: dict[str, str] = {}
+        others: set[str] = set()
+        for target in self._plan.targets:
+            if target.definition and isinstance(target.definition.spec, Overlay):
+                stage = self._find_early_stage(target.definition.directory)
+                for file in target.inputs:
+                    if stage and not is_under_any([stage], file):
+                        stages.setdefault(file, target.definition.directory)
+                    else:
+                        others.add(file)
+        return {file: overlay for file, overlay in stages.items() if file not in others}
+
+    def _find_early_stage(self, directory: str) -> str:
+        """Return `overlays/dev` for `overlays/dev/web`, and "" for production or for no stage."""
+        for parent in filter(
+            self._variants.is_inside_project, (directory, *iter_parents(directory))
+        ):
+            name = posixpath.basename(parent).lower()
+            if ENVIRONMENT_WORD.search(name):
+                return "" if is_production(name) else parent
+        return ""
+
+    def explain_layering(self, amounts: Mapping[LocationQuery, str]) -> str:
+        """Return a clause if new amounts of one container may undercut another values file.
+
+        `amounts` has a quantity for some rendered requests and limits. The clause ends with the
+        `charts` entry that settles the question. It is "" if the amounts are safe in any layering.
+        """
+        chart = get_document_target(next(iter(amounts)).document) if amounts else None
+        if not (chart and isinstance(chart.spec, ChartSpec) and chart.is_standalone_chart):
+            return ""
+        if not (chart.spec.layers and is_partial_name(chart.variant, chart.directory)):
+            return ""
+        layers = [layer.file for layer in chart.spec.layers]
+        files = self._state.discovery.values_files.get(chart.directory, ())
+        others = [file for file in files if file.path not in layers]
+        others.sort(key=lambda file: (not is_production(file.variant), len(file.variant)))
+        limits = {query: _build_limit_query(query) for query in amounts}
+        locations = locate_queries([*amounts, *limits.values()])
+        own = parse_if_text(self._state.read_text(layers[-1]))
+        for other in others:
+            values = parse_if_text(self._state.read_text(other.path))
+            for query, amount in amounts.items():
+                key, limit_key = locations[query].values_key, locations[limits[query]].values_key
+                if key and _has_conflict(query, amount, key, limit_key, own, values):
+                    remedy = self._state.installations.describe_layering(chart, other.path)
+                    return (
+                        f"{layers[-1]} may be used together with {other.path}, which sets other "
+                        f"requests or limits ({remedy})"
+                    )
+        return ""
+
+
+def _build_limit_query(query: LocationQuery) -> LocationQuery:
+    return query._replace(path=(*query.path[:-2], "limits", query.path[-1]))
+
+
+def _has_conflict(
+    query: LocationQuery,
+    amount: str,
+    key: FieldPath,
+    limit_key: FieldPath,
+    own: object,
+    other: object,
+) -> bool:
+    """Return whether writing an amount to the `own` values does harm if `other` is used too."""
+    new, is_added = _parse_amount(amount), get_at_path(own, key) is None
+    same, limit = (_parse_amount(get_at_path(other, path)) for path in (key, limit_key))
+    if is_added and new < same:
+        return True
+    if key == limit_key:
+        return is_added and _is_set_to_null(other, key)
+    if limit and new > limit:
+        return is_added or get_at_path(own, limit_key) is None
+    # Without any request, the other file's limit is the request too.
+    is_defaulted = not same and get_at_path(query.data, query.path) is None
+    return is_defaulted and new < limit
+
+
+def _parse_amount(value: object) -> int:
+    """Return a quantity in billionths, or 0 for anything else."""
+    try:
+        return parse_quantity(str(value)).nanos if isinstance(value, str | int | float) else 0
+    except QuantityError:
+        return 0
+
+
+def _is_set_to_null(values: object, key: FieldPath) -> bool:
+    """Return whether values remove the default of a key, or of the block around it."""
+    for step in key:
+        if step not in as_mapping(values):
+            return False
+        values = as_mapping(values)[str(step)]
+        if values is None:
+            return True
+    return False

@@ -119,9 +119,11 @@ def _build_finding(
     first = pick_primary(items)
     affected_objects = [item.affected for item in items]
     labels = (affected.label for affected in affected_objects if not affected.is_cluster)
-    # A partial fix would leave the finding in place.
+    # A partial fix would leave the finding in place. But a helmfile is also checked as written,
+    # without edits, and the fix for its rendered objects corrects that line too.
+    rendered = [item for item in items if _is_rendered(item, documents)]
     edits: tuple[Edit, ...] = ()
-    if all(item.edits for item in items):
+    if all(item.edits for item in rendered or items):
         edits = tuple(chain.from_iterable(item.edits for item in items))
     explained = dict.fromkeys(chain.from_iterable(item.explained_errors for item in items))
     return Finding(
@@ -156,6 +158,11 @@ def _build_finding(
         wording=_build_wording(first),
         gaps=frozenset(gap for item in items for gap in item.gaps),
     )
+
+
+def _is_rendered(item: Violation, documents: DocumentIndex) -> bool:
+    document = documents.get((item.ref.object.source, item.ref.object.document))
+    return document is not None and document.source.rendered is not None
 
 
 def _build_wording(violation: Violation) -> Wording:

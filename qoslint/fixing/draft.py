@@ -109,7 +109,10 @@ class _Draft:
 
     def try_edits(self, texts: Mapping[str, str]) -> ProjectState:
         """Load the project with further new texts by file, without keeping them."""
-        contents = {rewrite.path: rewrite.after for rewrite in self.prepare_rewrites(texts)}
+        # An edit through a symlink reaches everything that reads the link's target.
+        resolve = WorkTree(self._config.root).resolve
+        rewrites = self.prepare_rewrites(texts)
+        contents = {resolve(item.path) or item.path: item.after for item in rewrites}
         if self._last_trial is None or self._last_trial[0] != contents:
             tree = WorkTree(self._config.root, contents, self._config.stdin)
             state = load_run(replace(self._run_spec, tree=tree), self._renders)

@@ -11,11 +11,12 @@ An edit, and advice that prints one, must be safe in each case.
 
 from __future__ import annotations
 
+import fnmatch
 import posixpath
 import re
 from collections.abc import Iterator, Mapping
-from fnmatch import fnmatchcase
 from functools import cached_property
+from itertools import filterfalse
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path
@@ -30,7 +31,7 @@ from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import LocationQuery, Route, parse_if_text
 from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.locations import locate_queries
-from qoslint.source.paths import is_under_any, iter_parents
+from qoslint.source.paths import PathSet, is_under_any, iter_parents, join_path
 
 _REUSE = re.compile(r"[:\[,-] *\*\w|\binherit:|\btargetCustomizations:")
 """Matches what lets one release of a helmfile or Fleet bundle use the values of another."""
@@ -73,43 +74,34 @@ class UnseenDeployments:
         """Yield the name and file of each unchecked deployer, with a glob for what it deploys."""
         discovery = self._state.discovery
         for target in self._plan.unrendered:
-            patterns = list(target.path_patterns)
+            file, patterns = target.files[0], list(target.path_patterns)
             if target.directory is not None:
                 patterns.append(target.directory)
-            file = target.files[0]
-            if file in self._plan.layout.release_files and not (target.definition or target.layers):
-                if _REUSE.search(self._state.read_text(file) or ""):
-                    patterns.append(file)
+            is_unread = file in self._plan.layout.release_files and not target.values_layers
+            if is_unread and _REUSE.search(self._state.read_text(file) or ""):
+                patterns.append(file)
             yield from ((target.name, file, pattern) for pattern in patterns)
-        for chart, file in discovery.unevaluated_deployers.items():
-            yield file, file, posixpath.dirname(chart)
+        for chart_file, file in discovery.unevaluated_deployers.items():
+            yield file, file, posixpath.dirname(chart_file)
         for file, tool in discovery.tools.items():
             yield from ((file, file, base) for base in tool.bases)
-            for target in self._plan.targets:
-                chart_target = target.definition
-                if chart_target and target.route in tool.named:
-                    if target.route in tool.guessed or not chart_target.is_standalone_chart:
-                        yield file, file, chart_target.directory
+            for chart in filter(None, (target.definition for target in self._plan.targets)):
+                if chart.route in (tool.guessed if chart.is_standalone_chart else tool.named):
+                    yield file, file, chart.directory
 
     def _iter_read_files(self, pattern: str, files: set[str], checkout: Checkout) -> Iterator[str]:
         """Yield the files that match a glob, and the inputs of the directories that do."""
         layout = self._plan.layout
-        is_file_pattern = pattern.endswith((".yaml", ".yml"))
-        for file in files:
-            if is_file_pattern and fnmatchcase(file, pattern):
-                yield file
-            # A set that deploys `.` usually does so from other repositories.
-            parents = [parent for parent in iter_parents(file) if parent or "/" not in file]
-            is_plain = layout.charts.keys().isdisjoint(iter_parents(file))
-            if is_plain and any(fnmatchcase(parent, pattern) for parent in parents):
-                if not any(parent in layout.kustomizations for parent in parents):
-                    yield file
-        charts = [chart for chart in layout.charts if fnmatchcase(chart, pattern)]
-        for directory in layout.kustomizations:
-            if fnmatchcase(directory, pattern):
-                inputs = checkout.find_inputs(Overlay(directory))
-                charts += inputs.charts
-                yield from inputs.files
+        if pattern.endswith((".yaml", ".yml")):
+            yield from fnmatch.filter(files, pattern)
+        charts = fnmatch.filter(layout.charts, join_path("", pattern))
+        overlays = fnmatch.filter(layout.kustomizations, join_path("", pattern))
+        built = PathSet.from_paths([*charts, *overlays])
+        yield from filterfalse(built.contains, fnmatch.filter(files, f"{pattern}/*"))
+        for directory in overlays:
+            inputs = checkout.find_inputs(Overlay(directory))
+            charts += inputs.charts
+            yield from inputs.files
         for chart in charts:
             yield from checkout.list_chart_files(chart)
 

@@ -77,3 +77,34 @@ def application_set(*environments, source="source"):
     generators = [{"list": {"elements": [{"env": name} for name in environments]}}]
     spec = {"generators": generators, "template": template}
     return build_object("ApplicationSet", "web", "argocd", "argoproj.io/v1alpha1", spec=spec)
+
+
+def argo_application(name, source):
+    """Return an Application that deploys to the cluster of its name."""
+    spec = {
+        "destination": {"name": name, "namespace": "shop"},
+        "source": {"repoURL": URL, "targetRevision": "HEAD", **source},
+    }
+    obj = build_object("Application", name, "argocd", "argoproj.io/v1alpha1", spec=spec)
+    return json.dumps(obj, indent=1)
+
+
+def plugin_set(source):
+    """Return an ApplicationSet that cannot be expanded."""
+    template = json.loads(argo_application("{{env}}", source))
+    spec = {
+        "generators": [{"plugin": {"configMapRef": {"name": "tenants"}}}],
+        "template": {"metadata": {"name": "web-{{env}}"}, "spec": template["spec"]},
+    }
+    obj = build_object("ApplicationSet", "tenants", "argocd", "argoproj.io/v1alpha1", spec=spec)
+    return json.dumps(obj, indent=1)
+
+
+def copy_resources(source, target):
+    """Return `replacements` that give one Deployment the resources of another."""
+    path = "spec.template.spec.containers.0.resources"
+    entry = {
+        "source": {"kind": "Deployment", "name": source, "fieldPath": path},
+        "targets": [{"select": {"kind": "Deployment", "name": target}, "fieldPaths": [path]}],
+    }
+    return f"replacements: [{json.dumps(entry)}]\n"

@@ -4,6 +4,9 @@ Each case generates a project with three environments, of which some have a snap
 `--fix`, and another `--fix --unsafe-fixes --downsize`. Compared with the first, the second has no
 lower admitted limit, and the same workloads in each environment without a snapshot.
 
+Other projects have a deployment that qoslint cannot see, such as a script that layers values files.
+Helm and Kustomize render those before and after the edit, with the commands that really deploy them.
+
 QOSLINT_TEST_SIZING_PROJECTS=N tries N projects of each layout.
 """
 
@@ -17,8 +20,11 @@ import pytest
 
 import qoslint as api
 from qoslint.analysis.side_effects import ClusterSizes
+from qoslint.k8s.api.quantity import parse_quantity
 from tests.builders import deployment
-from tests.fixing.builders import autoscaler
+from tests.fixing.builders import argo_application, autoscaler, copy_resources, plugin_set
+from tests.gitops import flux_diff
+from tests.programs import require_program
 from tests.remote.download.builders import chart_spec, flux_source, release
 from tests.usage.snapshot.builders import HISTORY, KILL, limit_range, snapshot
 
@@ -135,10 +141,14 @@ def draw_snapshot(rng, cluster):
     return snapshot(usage, cluster=cluster)
 
 
-def fix_copy(root, files, qoslint, *options):
+def write_files(root, files):
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
+
+
+def fix_copy(root, files, qoslint, *options):
+    write_files(root, files)
     result = qoslint("check", "--fix", "--fail-on=never", *options, cwd=root)
     assert result.returncode == 0, result.stderr
     return ClusterSizes(api.load(root).state.clusters)
@@ -172,3 +182,108 @@ def test_no_limit_is_lowered_and_no_unmeasured_pod_changes(draw, qoslint, tmp_pa
                     seen["raised"] += new.get(request, 0) > old.get(request, 0)
     # A program that edits nothing would have the property too.
     assert min(seen["unmeasured"], seen["lowered"], seen["raised"]) > 0, seen
+
+
+def draw_memory(rng):
+    request, limit = rng.choice([(100, 200), (100, 4000), (2000, 4000), (300, 1000)])
+    return {"requests": {"memory": f"{request}Mi"}, "limits": {"memory": f"{limit}Mi"}}
+
+
+def draw_sized_chart(rng):
+    return {
+        "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
+        "web/values.yaml": json.dumps({"resources": draw_memory(rng)}),
+        "web/templates/all.yaml": deployment("web", VALUES),
+    }
+
+
+def draw_base(rng):
+    workloads = (deployment(name, json.dumps(draw_memory(rng))) for name in NAMES)
+    return {"base/all.yaml": "".join(workloads), "base/kustomization.yaml": "resources: [all.yaml]"}
+
+
+def draw_layered_values(rng):
+    """Return the files, the measured cluster, and the command that deploys each cluster."""
+    pattern = rng.choice(["web/values-{}.yaml", "values/{}.yaml", "env/{}/values.yaml"])
+    stage = rng.choice(["prod", "staging"])
+    lower = pattern.format(stage)
+    files, commands = draw_sized_chart(rng), {}
+    files[lower] = json.dumps({"resources": draw_memory(rng)})
+    for name in (f"{stage}-eu", f"{stage}-us"):
+        files[pattern.format(name)] = json.dumps({"resources": rng.choice([{}, draw_memory(rng)])})
+        commands[name] = f"helm template web -f {lower} -f {pattern.format(name)}"
+    return files, f"{stage}-eu", commands
+
+
+def draw_lone_overlay(rng):
+    stage = rng.choice(["dev", "staging"])
+    files = draw_base(rng) | {f"overlays/{stage}/kustomization.yaml": "resources: [../../base]\n"}
+    return (
+        files,
+        stage,
+        {stage: f"kustomize build overlays/{stage}", "prod": "kustomize build base"},
+    )
+
+
+def draw_unexpanded_set(rng):
+    files = {".qoslint.yaml": json.dumps({"remotes": {URL: "."}})}
+    if rng.random() < 0.5:
+        files |= draw_sized_chart(rng) | {"dev.yaml": "tier: a\n"}
+        source, shared = {"path": "web", "helm": {"valueFiles": ["/dev.yaml"]}}, "web"
+        commands = {"dev": "helm template web -f dev.yaml", "tenant": "helm template web"}
+    else:
+        files |= draw_base(rng) | {"own/kustomization.yaml": "resources: [../base]\n"}
+        source, shared = {"path": "own"}, "base"
+        commands = {"dev": "kustomize build own", "tenant": "kustomize build base"}
+    files["argo/dev.yaml"] = argo_application("dev", source)
+    files["argo/set.yaml"] = plugin_set({"path": shared})
+    return files, "dev", commands
+
+
+def draw_replacements(rng):
+    text = "resources: [../../base]\n" + copy_resources(*rng.sample(NAMES, 2))
+    files = draw_base(rng) | {"overlays/prod/kustomization.yaml": text}
+    return files, "prod", {"prod": "kustomize build overlays/prod"}
+
+
+def render_memory(root, commands):
+    """Return the memory request and limit of each workload, by cluster and name."""
+    sizes = {}
+    for cluster, command in commands.items():
+        program, *arguments = command.split()
+        for obj in flux_diff.load(flux_diff.run(require_program(program), *arguments, cwd=root)):
+            resources = obj["spec"]["template"]["spec"]["containers"][0]["resources"]
+            amounts = (resources[section]["memory"] for section in ("requests", "limits"))
+            sizes[cluster, obj["metadata"]["name"]] = [parse_quantity(a).value() for a in amounts]
+    return sizes
+
+
+@pytest.mark.parametrize(
+    "draw", [draw_layered_values, draw_lone_overlay, draw_unexpanded_set, draw_replacements]
+)
+def test_what_is_really_deployed_loses_nothing_that_it_may_need(draw, qoslint, tmp_path):
+    edited = 0
+    for seed in range(PROJECTS):
+        rng, root, peak = random.Random(seed), tmp_path / str(seed), (40, 600)[seed % 2]
+        files, measured, commands = draw(rng)
+        usage = {"shop/web": {"memory": f"{peak}Mi", **HISTORY}}
+        write_files(root, files | {"qoslint-snapshot.yaml": snapshot(usage, cluster=measured)})
+        before = render_memory(root, commands)
+
+        result = qoslint(
+            "check", "--fix", "--unsafe-fixes", "--downsize", "--fail-on=never", cwd=root
+        )
+
+        assert result.returncode == 0, result.stderr
+        assert "merge this" not in result.stderr, seed
+        after = render_memory(root, commands)
+        edited += after != before
+        for key, (request, limit) in after.items():
+            old_request, old_limit = before[key]
+            need = peak * 2**20 if key == (measured, "web") else math.inf
+            assert min(old_request, need) <= request <= limit, (seed, key)
+            assert limit >= old_limit, (seed, key)
+            # The base of a lone overlay is still raised in place.
+            if key[0] != measured and draw is not draw_lone_overlay:
+                assert after[key] == before[key], (seed, key)
+    assert edited, "a program that edits nothing would have the property too"

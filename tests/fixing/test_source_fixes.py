@@ -62,6 +62,9 @@ def run_fix(repository, files):
     return {item.path: item.after.decode() for item in result.rewrites}, [*result.skipped.values()]
 
 
+VALUES = "resources: {requests: {memory: 500m}, limits: {memory: 1Gi}}\n"
+SIZED_POD = make_pod("{{ .Values.resources.requests.memory }}")
+SIZED_CHART = {**CHART, "web/values.yaml": "tier: a\n", "web/templates/a.yaml": SIZED_POD}
 FIXABLE = {
     "web/values.yaml": {
         **CHART,
@@ -97,6 +100,17 @@ patches:
         "web/templates/a.yaml": make_pod("{{ .Values.resources.requests.memory }}"),
         "local.yaml": make_application("path: web"),
     },
+    "web/charts/db/values.yaml": {
+        **CHART,
+        "web/charts/db/Chart.yaml": "apiVersion: v2\nname: db\nversion: 1.0.0\n",
+        "web/charts/db/values.yaml": VALUES,
+        "web/charts/db/templates/a.yaml": SIZED_POD,
+    },
+    "helmfile.yaml": {
+        **SIZED_CHART,
+        "helmfile.yaml": f"releases:\n- name: a\n  chart: ./web\n  values:\n  - {VALUES}",
+    },
+    "fleet.yaml": {**SIZED_CHART, "fleet.yaml": f"helm:\n  chart: ./web\n  values:\n    {VALUES}"},
     "remote.yaml": {"remote.yaml": make_application("chart: web")},
 }
 

@@ -98,10 +98,11 @@ def add_likely_layers(layers: Sequence[str], files: Sequence[ValuesFile]) -> lis
         return list(layers)
     lower = []
     for file in files:
-        is_same_stage = is_production(file.variant) == is_production(top.variant)
-        if file.variant and split_variant(file.variant) < split_variant(top.variant):
-            if file.is_certain and (is_same_stage or not ENVIRONMENT_WORD.search(file.variant)):
-                lower.append(file)
+        is_part = bool(file.variant) and split_variant(file.variant) < split_variant(top.variant)
+        # The words of `pre-prod-eu` include `prod`.
+        is_other_stage = is_production(file.variant) and not is_production(top.variant)
+        if is_part and file.is_certain and not is_other_stage:
+            lower.append(file)
     lower.sort(key=lambda file: (is_partial_name(file.variant, file.chart), len(file.variant)))
     return [*layers[:-1], *(file.path for file in lower), top.path]
 

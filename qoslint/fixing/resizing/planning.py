@@ -164,14 +164,19 @@ class ResizePlanner:
         """Return whether writing it by hand spares `harmed`, and leaves other containers enough."""
         own, others = proposal.measured.evaluated.workload.object.document, list(harmed)
         target = get_document_target(own)
-        if target and isinstance(target.spec, Overlay):  # A patch selects one container.
-            if any(document is own for document in others):
-                return False
-            is_build_harmed = any(document.source is own.source for document in others)
-            return not (is_build_harmed and self.patches.has_replacements(target))
-        amounts = proposal.list_amounts() if proposal.is_reduction else {}
+        # A patch selects one container, unless the overlay copies its amounts to others.
+        if (
+            target
+            and isinstance(target.spec, Overlay)
+            and not self.patches.has_replacements(target)
+        ):
+            return not any(document is own for document in others)
+        amounts = proposal.list_amounts()
         for query, sources in self._find_destinations(amounts).items():
-            for need in chain(*(self._needs.get(source, ()) for source in sources)):
+            if sources and self.bounds.sizes.is_linked(sources[0].file):
+                return False
+            needs = self._needs if proposal.is_reduction else {}
+            for need in chain(*(needs.get(source, ()) for source in sources)):
                 if need.amount > amounts[query]:
                     others.append(need.evaluated.workload.object.document)
         return all(get_document_target(document) != target for document in others)

@@ -120,15 +120,12 @@ class ResizeTrials:
 
     def _refuse(self, batch: list[Resize], reason: str, harmed: Sequence[Document] = ()) -> None:
         for resize in batch:
-            if harmed and any(map(self._is_place_of_snippet, resize.values)):
+            # If a new patch does harm, the same patch must not be printed as advice.
+            if harmed and any(isinstance(field, PatchField) for field in resize.values):
                 self._planner.skipped.update(dict.fromkeys(resize.proposals, reason))
                 continue
             for proposal in resize.proposals:
                 self._planner.refuse(proposal, reason, harmed)
-
-    def _is_place_of_snippet(self, field: Destination) -> bool:
-        """Return whether a snippet would repeat the edit of this field, and so do the same harm."""
-        return isinstance(field, PatchField) or self._before.is_linked(field.file)
 
     def _apply(self, resizes: Sequence[Resize]) -> dict[str, str] | None:
         values: dict[Destination, str] = {}

@@ -6,7 +6,7 @@ Rather than predict such effects, the project is checked with the proposal. Entr
 result are commented out, until the result is the same as without a configuration.
 
 The one exception is a values file whose name suggests that it is layered on another. Stated alone,
-it would lose the protection that edits give to a guess. Layering may change pods, but adds no error.
+an edit of it could undercut the other file. Layering may change pods, but must add no error.
 """
 
 from __future__ import annotations

@@ -25,10 +25,12 @@ from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.project.state import ProjectState
-from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.helm.values import merge_layers
+from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.field_sources import get_document_target
-from qoslint.source.document import LocationQuery, Route, parse_if_text
+from qoslint.source.document import LocationQuery, Route
 from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import PathSet, is_under_any, iter_parents, join_path
@@ -122,9 +124,8 @@ class UnseenDeployments:
 
     def _find_early_stage(self, directory: str) -> str:
         """Return `overlays/dev` for `overlays/dev/web`, and "" for production or for no stage."""
-        for parent in filter(
-            self._variants.is_inside_project, (directory, *iter_parents(directory))
-        ):
+        parents = directory, *iter_parents(directory)
+        for parent in filter(self._variants.is_inside_project, parents):
             name = posixpath.basename(parent).lower()
             if ENVIRONMENT_WORD.search(name):
                 return "" if is_production(name) else parent
@@ -139,7 +140,7 @@ class UnseenDeployments:
         chart = get_document_target(next(iter(amounts)).document) if amounts else None
         if not (chart and isinstance(chart.spec, ChartSpec) and chart.is_standalone_chart):
             return ""
-        if not (chart.spec.layers and is_partial_name(chart.variant, chart.directory)):
+        if not is_partial_name(chart.variant, chart.directory):
             return ""
         layers = [layer.file for layer in chart.spec.layers]
         files = self._state.discovery.values_files.get(chart.directory, ())
@@ -147,9 +148,9 @@ class UnseenDeployments:
         others.sort(key=lambda file: (not is_production(file.variant), len(file.variant)))
         limits = {query: _build_limit_query(query) for query in amounts}
         locations = locate_queries([*amounts, *limits.values()])
-        own = parse_if_text(self._state.read_text(layers[-1]))
+        own = self._read_values(layers[-1])
         for other in others:
-            values = parse_if_text(self._state.read_text(other.path))
+            values = self._read_values(other.path)
             for query, amount in amounts.items():
                 key, limit_key = locations[query].values_key, locations[limits[query]].values_key
                 if key and _has_conflict(query, amount, key, limit_key, own, values):
@@ -159,6 +160,12 @@ class UnseenDeployments:
                         f"requests or limits ({remedy})"
                     )
         return ""
+
+    def _read_values(self, file: str) -> object:
+        try:
+            return merge_layers([ValuesLayer(file, self._state.read_text(file) or "")])
+        except RenderError:  # Helm could not use the file either.
+            return None
 
 
 def _build_limit_query(query: LocationQuery) -> LocationQuery:

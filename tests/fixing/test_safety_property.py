@@ -5,7 +5,7 @@ Each case generates a project with three environments, of which some have a snap
 lower admitted limit, and the same workloads in each environment without a snapshot.
 
 Other projects have a deployment that qoslint cannot see, such as a script that layers values files.
-Helm and Kustomize render those before and after the edit, with the commands that really deploy them.
+Helm and Kustomize render those before and after the edit, just as they are really deployed.
 
 QOSLINT_TEST_SIZING_PROJECTS=N tries N projects of each layout.
 """
@@ -198,7 +198,7 @@ def draw_sized_chart(rng):
 
 
 def draw_base(rng):
-    workloads = (deployment(name, json.dumps(draw_memory(rng))) for name in NAMES)
+    workloads = (deployment(name, json.dumps(draw_memory(rng))) for name in (*NAMES, "jobs"))
     return {"base/all.yaml": "".join(workloads), "base/kustomization.yaml": "resources: [all.yaml]"}
 
 
@@ -241,7 +241,9 @@ def draw_unexpanded_set(rng):
 
 
 def draw_replacements(rng):
-    text = "resources: [../../base]\n" + copy_resources(*rng.sample(NAMES, 2))
+    text = "resources: [../../base]\n" + copy_resources(
+        *rng.choice([NAMES, ("api", "web"), ("api", "jobs")])
+    )
     files = draw_base(rng) | {"overlays/prod/kustomization.yaml": text}
     return files, "prod", {"prod": "kustomize build overlays/prod"}
 

@@ -111,6 +111,11 @@ patches:
         "helmfile.yaml": f"releases:\n- name: a\n  chart: ./web\n  values:\n  - {VALUES}",
     },
     "fleet.yaml": {**SIZED_CHART, "fleet.yaml": f"helm:\n  chart: ./web\n  values:\n    {VALUES}"},
+    "a/helmfile.yaml": {
+        **SIZED_CHART,
+        "a/helmfile.yaml": "releases:\n- name: a\n  chart: ../web\n"
+        "  set: [{name: resources.requests.memory, value: 500m}]\n",
+    },
     "remote.yaml": {"remote.yaml": make_application("chart: web")},
 }
 

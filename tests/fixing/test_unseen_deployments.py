@@ -186,6 +186,8 @@ CHART_APP = build_chart(LARGE) | REMOTES | {APP: argo_application("prod", {"path
 LIVE = "overlays/prod/kustomization.yaml"
 OVERLAY_APP = build_overlay("overlays/prod") | REMOTES
 OVERLAY_APP[APP] = argo_application("prod", {"path": "overlays/prod"})
+CLUSTER_SET = json.loads(plugin_set({"path": "overlays/{{name}}"}).replace("{{env}}", "{{name}}"))
+CLUSTER_SET["spec"]["generators"] = [{"clusters": {"selector": {"matchLabels": {"a": "b"}}}}]
 PLUGIN = argo_application("other", {"path": "overlays/other", "plugin": {"name": "a"}})
 
 
@@ -201,11 +203,22 @@ PLUGIN = argo_application("other", {"path": "overlays/other", "plugin": {"name":
         ),
         (OVERLAY_APP | {"set.yaml": plugin_set({"path": "base"})}, LIVE),
         (OVERLAY_APP | {"set.yaml": plugin_set({"path": "overlays/{{env}}"})}, LIVE),
+        (OVERLAY_APP | {"set.yaml": json.dumps(CLUSTER_SET)}, LIVE),
         (OVERLAY_APP | {"set.yaml": RESOURCE_SET}, LIVE),
         (OVERLAY_APP | build_overlay("overlays/other") | {"argo/other.yaml": PLUGIN}, LIVE),
         (CHART_APP | {"set.yaml": plugin_set({"path": "other/{{env}}"})}, "web/values.yaml"),
     ],
-    ids=["chart", "helmfile", "tool", "base", "overlays", "resource set", "plugin", "unrelated"],
+    ids=[
+        "chart",
+        "helmfile",
+        "tool",
+        "base",
+        "overlays",
+        "clusters",
+        "resource set",
+        "plugin",
+        "unrelated",
+    ],
 )
 def test_what_an_unchecked_deployer_reads_is_shared(resize, files, edited):
     assert list(resize(files, USAGE, "--downsize", cluster="prod")[0]) == [edited]

@@ -480,8 +480,8 @@ class WorkList:
         """See `Discovery.unevaluated_deployers`."""
         deployers = dict(self._helmfile_charts)
         for target in unresolved:
-            if target.deployer != "ApplicationSet" or target.is_mistake:
-                continue
+            if target.deployer != "ApplicationSet" or target.is_mistake or target.missing_paths:
+                continue  # Such paths only protect files from edits, and excuse no rejection.
             for pattern in target.path_patterns:
                 for root in self._roots:
                     if root.is_standalone_chart and fnmatchcase(root.directory or ".", pattern):

@@ -200,11 +200,9 @@ def _draft_values_snippet(
 ) -> Snippet | NewPatch:
     """Choose a place that only this release reads. `source` is the file with the current value."""
     layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
-    if overlay_directory := project.unseen.stage_bases.get(source):
-        return Snippet(
-            f"the Helm values that only {overlay_directory} gives to {target.name}",
-            tuple(_format_values(values)),
-        )
+    if stage := project.unseen.stage_bases.get(source):
+        place = f"the Helm values that only {stage} gives to {target.name}"
+        return Snippet(place, tuple(_format_values(values)))
     is_values_file = any(layer.is_file and layer.file == source for layer in layers)
     if is_values_file and _is_own_file(source, target, files, project):
         return Snippet(source, tuple(_format_values(values)))
@@ -222,6 +220,8 @@ def _draft_values_snippet(
     if target.deployer == "ApplicationSet":
         owner = f"ApplicationSet {target.deployer_name} in {file}"
         place = f"the Helm values that {owner} gives to {target.name} alone"
+    elif not target.deployer:
+        place = f"a values file of {target.directory or '.'} that only this environment uses"
     return Snippet(place, tuple(_format_values(values)))
 
 

@@ -56,6 +56,7 @@ from qoslint.gitops.repository import (
 from qoslint.renderers.errors import TemplateError
 from qoslint.renderers.helm.values import merge_maps
 from qoslint.renderers.secrets import iter_scalars
+from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import load_yaml
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
@@ -174,10 +175,15 @@ class Expander:
         if problems and not isinstance(get_at_path(obj.data, _TEMPLATE_PATH), Mapping | None):
             return  # Without a valid template, every Application would be empty.
         for item in chain.from_iterable(expansions):
-            if isinstance(item, Application):
-                yield from resolve_application(item, argo)
-            else:
+            if not isinstance(item, Application):
                 yield item
+                continue
+            is_assumed = _ASSUMED_CLUSTER in item.object.own_doubts
+            for target in resolve_application(item, argo):
+                # A path is missing for a made-up cluster, but the real clusters have theirs.
+                if isinstance(target, UnresolvedTarget) and target.missing_paths and is_assumed:
+                    target = replace(target, path_patterns=_list_path_patterns(obj))
+                yield target
 
     def _run_generator(
         self, obj: GitOpsObject, number: int, argo: ArgoContext

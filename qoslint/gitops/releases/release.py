@@ -8,9 +8,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Location, Notice, Remark
+from qoslint.core.findings import Notice, Remark
 from qoslint.core.gaps import GapCause
-from qoslint.core.span import FieldPath, Position, Span, get_at_path
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.doubts import build_unreadable_doubt
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
 from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND
@@ -25,6 +25,7 @@ from qoslint.renderers.records import ChartSpec, HelmParameter, ValuesLayer, bui
 from qoslint.renderers.secrets import UNKNOWN_VALUE
 from qoslint.renderers.target import RenderTarget, UnresolvedRelease, UnresolvedTarget
 from qoslint.source.document import ApplyMethod, InvalidDocument
+from qoslint.source.locations import locate_query
 from qoslint.source.paths import join_under_root
 from qoslint.source.remote import is_mounted
 
@@ -87,9 +88,9 @@ def format_scalar(value: object) -> str:
 
 def build_parameter(owner: GitOpsObject, name: str, value: str, *path: str | int) -> HelmParameter:
     """Return the `--set` parameter that the field `path` declares."""
-    file, line = owner.locate(*path)
-    start = Position(line, 1)
-    return HelmParameter(name, value, location=Location(file, Span(start, start)))
+    query, rendered = owner.build_query(*path), owner.document.source.rendered
+    location = rendered.source_map.guess_location(query) if rendered else locate_query(query)
+    return HelmParameter(name, value, location=location)
 
 
 def parse_remote_chart(url: str, chart: str, version: object) -> RemoteChart:

@@ -57,7 +57,8 @@ class UnseenDeployments:
         # Renderers still read an excluded file, and excluding it would hide what else it declares.
         needed = inputs.union(*(target.files for target in rendered))
         files = inputs.union(self._state.discovery.files)
-        checkout, reasons = Checkout(self._state.loader.tree), {}
+        checkout = Checkout(self._state.loader.tree)
+        reasons: dict[str, str] = {}
         for name, declaration, pattern in dict.fromkeys(self._iter_unchecked_paths()):
             remedy = ""
             if declaration not in needed:

@@ -294,3 +294,16 @@ def test_patch_of_a_release_that_replacements_would_copy_is_not_printed(resize):
     assert not changed
     assert "Deployment shop/worker" in output
     assert "merge this" not in output
+
+
+def test_two_applications_under_a_root_get_a_remedy_that_works(repository, resize):
+    old = json.loads(argo_application("prod", {"path": "overlays/old"}))
+    old["metadata"]["name"] = "old"
+    files = OVERLAY_APP | build_overlay("overlays/old")
+    files["root.yaml"] = argo_application("in-cluster", {"path": "argo"})
+    with_old = files | {"argo/old.yaml": json.dumps(old)}
+    changed, output = resize(with_old, USAGE, "--downsize", "--dry-run", cluster="prod")
+    assert not changed
+    assert "Delete the ones that do not run" in output
+    (repository.root / "argo/old.yaml").unlink()
+    assert list(resize(files, USAGE, "--downsize", cluster="prod")[0]) == [LIVE]

@@ -19,6 +19,7 @@ _UNITS = {
     "k": "k", "g": "G", "t": "T", "p": "P", "e": "E",
     "kb": "k", "mb": "M", "gb": "G", "tb": "T", "pb": "P", "eb": "E", "b": "",
 }  # fmt: skip
+_CPU_UNITS = {"m": "m", "mi": "m", "mb": "m", "mib": "m", "g": "", "gi": "", "gb": "", "gib": ""}
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
@@ -28,7 +29,7 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
             yield _report_nested_block(declared, authored)
             continue
         ref = declared.ref(*authored.path, part=FieldPart.VALUE)
-        suggestion = _suggest_quantity(authored.value)
+        suggestion = _suggest_quantity(authored)
         yield Problem(
             ref,
             f"{authored.field} of {OBJECT} is "
@@ -64,12 +65,17 @@ def _format_value(value: object) -> str:
     return text if len(text) <= 40 else f"{text[:37]}..."
 
 
-def _suggest_quantity(value: object) -> str:
+def _suggest_quantity(authored: AuthoredQuantity) -> str:
+    value = authored.value
     match = _NUMBER_AND_UNIT.fullmatch(value) if isinstance(value, str) else None
+    if match is None:
+        return ""
+    number, written = match.groups()
+    if authored.is_cpu:  # Any unit of memory would make it thousands of cores, or more.
+        return number + _CPU_UNITS[written.lower()] if written.lower() in _CPU_UNITS else ""
     # Preserve the case of m (milli) and M (mega).
-    unit = match[2] if match and match[2] in ("m", "M") else None
-    unit = _UNITS.get(match[2].lower(), unit) if match else None
-    return f"{match[1]}{unit}" if match and unit is not None else ""
+    unit = written if written in ("m", "M") else _UNITS.get(written.lower())
+    return "" if unit is None else number + unit
 
 
 def _list_candidates(authored: AuthoredQuantity, suggestion: str) -> list[str]:

@@ -49,6 +49,34 @@ def test_suggestion_preserves_amount(repository, quantity, hint):
     assert message.endswith(f"which is not a valid quantity.{hint}")
 
 
+@pytest.mark.parametrize(
+    "template",
+    [
+        POD.format(resources="{requests: {cpu: VALUE}}"),
+        LIMIT_RANGE.format(name="a", item="default: {cpu: VALUE}"),
+        "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {cpu: VALUE}}",
+    ],
+    ids=["pod", "LimitRange", "quota"],
+)
+@pytest.mark.parametrize(
+    ("quantity", "meant", "is_fixed"),
+    [
+        ("100mi", "100m", False),
+        ("100MI", "100m", False),
+        ("100 M", "100m", False),
+        ("100 Mi", "100m", False),
+        ("1gi", "1", False),
+        ("100ki", "", False),
+        ("100 m", "100m", True),
+    ],
+)
+def test_cpu_never_gets_a_unit_of_memory(repository, template, quantity, meant, is_fixed):
+    report = repository.write({"app.yaml": template.replace("VALUE", quantity)}).check()
+    (finding,) = [item for item in report.findings if item.rule == "QOS702"]
+    assert finding.help == (meant and f"Did you mean {meant}?")
+    assert bool(finding.edits) is is_fixed
+
+
 QUOTA = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: q}\nspec: {hard: {limits: {cpu: 1}}}"
 
 

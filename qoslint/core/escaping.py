@@ -26,7 +26,8 @@ _AUTOLINKS = re.compile(
     r"(?i)(?:@|\\#)(?=\w)|\\!(?=\d)|(?<=\bgh)-(?=\d)|(?<=www)\.|:(?=//|[\w+\\-]{1,40}:)"
 )
 # Only spans whose extent is unambiguous, and that cannot end a table cell or contain HTML.
-_CODE_SPAN = re.compile(r"(?<!\S)(`[^`|\\<(@#]+`)(?!`)")
+# A `#` before a space starts a YAML comment, and cannot refer to an issue.
+_CODE_SPAN = re.compile(r"(?<!\S)(`(?:[^`|\\<(@#]|#(?= ))+`)(?!`)")
 
 
 def escape_markdown(text: str) -> str:

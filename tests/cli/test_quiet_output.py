@@ -218,6 +218,9 @@ def test_quiet_report_prints_nothing(qoslint, repository):
     ("text", "expected"),
     [
         ("set `a: {b: c}`.", "set `a: {b: c}`."),
+        ("add `# qoslint: ignore[QOS710] REASON`", "add `# qoslint: ignore[QOS710] REASON`"),
+        ("`#1`", r"\`<span>\#</span>1\`"),
+        ("`# <b>`", r"\`\# \<b\>\`"),
         ("`a|b`", r"\`a\|b\`"),
         ("a` `*b*`", r"a\` \`\*b\*\`"),
     ],

@@ -225,6 +225,7 @@ def test_the_way_out_is_printed_once(history, output, count):
     report = history.run("check", "--since=HEAD~1", f"--format={output}").stdout
 
     assert " ".join(report.split()).count("If this is deliberate") == 1
+    assert "\\`" not in report
     assert "deliberate" not in history.run("check").stdout
 
 

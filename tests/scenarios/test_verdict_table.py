@@ -258,7 +258,17 @@ def test_lowered_failure_names_its_placeholder(history):
     assert "because it may depend on ${MODE}, which" in finding["help"]
 
 
-@pytest.mark.parametrize(("directory", "verdict"), [("archive", "listed"), ("apps", "error")])
+@pytest.mark.parametrize(
+    ("directory", "verdict"),
+    [
+        *(
+            (name, "listed")
+            for name in ("archive", "decommissioned", "obsolete", "retired", "unused")
+        ),
+        ("apps", "error"),
+        ("legacy", "error"),
+    ],
+)
 def test_moved_application_needs_its_path_unless_it_is_retired(history, directory, verdict):
     history.git("remote", "add", "origin", URL)
     history.commit({**GITOPS, **DEPLOYED, f"{directory}/README.md": ""})

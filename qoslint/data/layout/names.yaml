@@ -7,9 +7,10 @@
   ambiguous: [demo, hack, tutorials]
   words: [example, examples, sample, samples]
 
+# `legacy` is not listed, because such a directory is often still deployed.
 - role: retired
   reason: its path suggests that it is no longer used
-  directories: [archive, archived, archives, deprecated, disabled, old]
+  directories: [archive, archived, archives, decommissioned, deprecated, disabled, obsolete, old, retired, unused]
 
 # Outside a chart. Some projects deploy such a directory, so only entry points are doubted in it.
 - role: template

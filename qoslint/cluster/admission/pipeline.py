@@ -368,7 +368,7 @@ class _ClusterAdmission:
         if pod is None:
             return build_result(tuple(_collect_object_rejections(workload, rejections)))
 
-        pod = fill_triggered_images(_replace_placeholder_names(pod), workload)
+        pod = _replace_placeholder_names(fill_triggered_images(pod, workload))
         if pod.stored:
             injection = NO_INJECTION  # An exported Pod already has its sidecars.
         effective = self._admit(pod, rejections, scope, namespace, injection, workload.gaps)

@@ -37,12 +37,21 @@ def test_image_trigger_in_an_annotation(repository, index, errors):
     assert list_rules(repository.write({"a.yaml": dump(obj)})) == errors
 
 
-@pytest.mark.parametrize(("name", "errors"), [("app", []), ("other", ["QOS213"])])
-def test_image_trigger_of_a_deployment_config(repository, name, errors):
+@pytest.mark.parametrize(
+    ("container", "name", "errors"),
+    [
+        ("app", "app", []),
+        ("app", "other", ["QOS213"]),
+        ("${NAME}", "${NAME}", []),
+        ("${NAME}", "other", ["QOS213"]),
+    ],
+)
+def test_image_trigger_of_a_deployment_config(repository, container, name, errors):
     obj = build_workload("web", build_container(limits=LIMITS, image=" ")) | {
         "apiVersion": "apps.openshift.io/v1",
         "kind": "DeploymentConfig",
     }
+    obj["spec"]["template"]["spec"]["containers"][0]["name"] = container
     obj["spec"]["triggers"] = [
         {"type": "ImageChange", "imageChangeParams": {"containerNames": [name]}}
     ]

@@ -8,6 +8,7 @@ from dataclasses import replace
 from qoslint.analysis.rejections import drop_defaulted_request_rejections
 from qoslint.cluster.manifests.api_types import suggest_served_type
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.workloads import Workload, is_fragment
 from qoslint.core.errors import find_closest_match
 from qoslint.core.fields import get_field, get_str, iter_mappings
 from qoslint.core.span import get_at_path
@@ -15,6 +16,7 @@ from qoslint.core.text import join_truncated
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.pod import COMPUTE_RESOURCES
 from qoslint.plugin import FieldPath, Problem, RejectionReason, WorkloadView
+from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.paths import is_under_templates
 
 _QUOTA_HELP = "One pod alone exceeds the quota. Raise the quota, or make the pod smaller."
@@ -30,7 +32,9 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             written = replace(rejection, path=_find_written_amount(workload, path))
             yield replace(workload.report_rejection(written), help=_QUOTA_HELP)
         else:
-            yield replace(workload.report_rejection(rejection), help=_suggest_fix(workload, path))
+            advice = _suggest_fix(workload, path)
+            advice = advice or _suggest_partial_apply(workload.evaluated.workload, path)
+            yield replace(workload.report_rejection(rejection), help=advice)
 
 
 def _find_written_amount(workload: WorkloadView, path: FieldPath) -> FieldPath:
@@ -58,6 +62,20 @@ def _suggest_fix(workload: WorkloadView, path: FieldPath) -> str:
         return ""
     match = find_closest_match(str(path[-1]).lower(), COMPUTE_RESOURCES)
     return f"Did you mean {match!r}?" if match else ""
+
+
+def _suggest_partial_apply(workload: Workload, path: FieldPath) -> str:
+    """Name the annotation for a manifest that Flux may apply on top of an existing object."""
+    if path[-1:] not in (("containers",), ("image",)) or not is_fragment(workload):
+        return ""
+    target = get_document_target(workload.object.document)
+    if target is None or target.deployer != "Kustomization":
+        return ""
+    return (
+        f"Add the missing fields. If this manifest only changes a {workload.object.kind} that "
+        "something else creates, such as a chart, give it the annotation "
+        "`kustomize.toolkit.fluxcd.io/ssa: merge` instead."
+    )
 
 
 def _suggest_quotes(obj: KubeObject) -> str:

@@ -267,7 +267,7 @@ def extract_workloads(obj: KubeObject, kinds: KindRegistry) -> Iterator[Workload
         )
     for workload in workloads:
         may_be_patch = obj.is_unused or _is_server_side_applied(obj)
-        if not (may_be_patch and _is_fragment(workload)):
+        if not (may_be_patch and is_fragment(workload)):
             yield workload
         elif workload.pod_spec:  # A patch that leaves the pods alone is not a workload.
             yield replace(workload, tags=(*workload.tags, PARTIAL_APPLY))
@@ -402,7 +402,7 @@ def _is_server_side_applied(obj: KubeObject) -> bool:
     )
 
 
-def _is_fragment(workload: Workload) -> bool:
+def is_fragment(workload: Workload) -> bool:
     """Return whether a workload can only be a patch. One with a selector and an image is whole."""
     if workload.is_custom:
         return False

@@ -263,6 +263,18 @@ def test_partial_apply(repository, spec, option, annotation, expected):
     assert list_rules(repository) == expected
 
 
+@pytest.mark.parametrize("spec", ["{replicas: 3}", "{template: {spec: {containers: [{name: c}]}}}"])
+@pytest.mark.parametrize("deployer", [flux, app])
+def test_partial_manifest_under_flux_gets_a_working_remedy(repository, deployer, spec):
+    annotation = "kustomize.toolkit.fluxcd.io/ssa: merge"
+    text = f"apiVersion: apps/v1\nkind: Deployment\nspec: {spec}\nmetadata:\n  name: x\n"
+    report = repository.write({"app.yaml": deployer("x", "x"), "x/x.yml": text}).check()
+    assert sum(annotation in item.help for item in report.findings) == (deployer is flux)
+
+    repository.write({"x/x.yml": f"{text}  annotations: {{{annotation}}}"})
+    assert list_rules(repository) == []
+
+
 def test_whole_object_is_validated_despite_server_side_apply(repository):
     application = app("x", "x", spec="syncPolicy: {syncOptions: [ServerSideApply=true]}")
     repository.write({"app.yaml": application, "x/x.yaml": sized_pod("x") + LIMITS})

@@ -46,6 +46,11 @@ class HeapLimit(NamedTuple):
     bytes: int = 0
     millionths: int = 0
 
+    @property
+    def is_jvm(self) -> bool:
+        """Whether the setting is a flag of the JVM."""
+        return self.setting.startswith("-X")
+
     def resolve_bytes(self, limit: int) -> int:
         """Return the heap size in bytes under a container memory limit of `limit` bytes."""
         return self.bytes or limit * self.millionths // MILLION

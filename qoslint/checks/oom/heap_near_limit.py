@@ -31,7 +31,7 @@ _PROGRAM_FIELDS = ("image", "command", "args")
 
 
 def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
-    """Report each heap that can exceed its memory limit, or reach `percent` of it."""
+    """Report each heap that leaves no room within its memory limit, or reaches `percent` of it."""
     authored = workload.evaluated.workload
     # A Helm test runs for just a moment, and shares ConfigMaps for their other entries.
     if "test" in authored.tags or not _has_program_inputs(authored.pod_spec):
@@ -46,7 +46,9 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
         size = heap.resolve_bytes(limit.value())
         percent = size * 100 // limit.value()
         is_near = options["percent"] is not None and percent >= options["percent"]
-        if size <= limit.value() and not is_near:
+        # A JVM fills its heap, and needs memory beside it. GOMEMLIMIT often equals the limit.
+        is_too_large = size >= limit.value() if heap.is_jvm else size > limit.value()
+        if not (is_too_large or is_near):
             continue
         if source.name and _has_main_heap(workload, container, pod.main_container, heap):
             continue

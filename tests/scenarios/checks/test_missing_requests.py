@@ -135,9 +135,23 @@ def test_autoscaler_must_certainly_lack_the_request(check, files, is_reported):
     assert ("warning QOS810" in check(files)) == is_reported
 
 
-@pytest.mark.parametrize("argument", ["-Xmx4g -Xmx${HEAP}", "-Xmx4000$(UNIT)", "-Xmx1g"])
+@pytest.mark.parametrize("argument", ["-Xmx4g -Xmx${HEAP}", "-Xmx4000$(UNIT)", "-Xmx768m"])
 def test_heap_that_is_unknown_or_fits_is_not_reported(check, argument):
     assert check(app(EQUAL, f"args: ['{argument}'],")) == []
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_reported"),
+    [
+        ("args: [-Xmx1g],", True),
+        ("args: ['-XX:MaxRAMPercentage=100'],", True),
+        ("args: [-Xmx1023m],", False),
+        ("args: [--max-old-space-size=1024],", False),
+        ("env: [{name: GOMEMLIMIT, value: 1GiB}],", False),
+    ],
+)
+def test_only_a_jvm_is_reported_for_a_heap_that_equals_the_limit(check, fields, is_reported):
+    assert ("warning QOS504" in check(app(EQUAL, fields))) == is_reported
 
 
 def test_null_is_explained_where_it_changes_the_class(repository):

@@ -14,8 +14,8 @@ from functools import cache
 from pathlib import Path
 
 import qoslint
+from qoslint.api import Project
 from qoslint.core.fields import as_mapping, get_str
-from qoslint.project.api import Project
 from qoslint.remote.download.errors import MissingVersionError
 from qoslint.remote.download.job import select_version
 from qoslint.remote.lock import ResolvedSource

@@ -27,10 +27,10 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 from chart_history import export_chart, export_tree, load_with_charts
 
 import qoslint
+from qoslint.api import Project
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.discovery.result import UnreadValue
-from qoslint.project.api import Project
 from qoslint.renderers.helm.charts import load_chart
 from qoslint.renderers.helm.preparation import copy_chart, prepare_chart
 from qoslint.renderers.helm.sourcemap.sentinels import ValueSentinel, apply_sentinels

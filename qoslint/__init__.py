@@ -5,11 +5,11 @@ The public API is imported on first use, because renderer processes import this 
 
 TYPE_CHECKING = False  # Importing `typing` would slow down every start.
 if TYPE_CHECKING:
+    from qoslint.api import Project, Result, load
     from qoslint.config.overrides import Options
     from qoslint.core.errors import QoslintError
     from qoslint.core.findings import Finding, Report, Severity
     from qoslint.gate.comparison import compare
-    from qoslint.project.api import Project, Result, load
 
 __version__ = "0.1.0"
 __all__ = [
@@ -25,7 +25,7 @@ __all__ = [
 ]
 
 _MODULES = {
-    "project.api": ("Project", "Result", "load"),
+    "api": ("Project", "Result", "load"),
     "gate.comparison": ("compare",),
     "config.overrides": ("Options",),
     "core.errors": ("QoslintError",),

@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 
+from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.project import plugin_loader
-from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

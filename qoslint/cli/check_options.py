@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 import click
 from click.core import ParameterSource
 
+from qoslint.api import Project, load
 from qoslint.cli.options import (
     complete_files,
     config_from_option,
@@ -22,7 +23,6 @@ from qoslint.cli.output import Output
 from qoslint.config.loader import Config
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.project.api import Project, load
 from qoslint.project.run_spec import Needs
 from qoslint.remote.context import is_git_url
 from qoslint.reports.check.registry import FORMATS

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.api import Project
 from qoslint.cli.check_options import CheckOptions
 from qoslint.cli.output import write_output
 from qoslint.cli.progress import show_progress
@@ -15,7 +16,6 @@ from qoslint.core.gaps import GapCause
 from qoslint.core.text import format_count
 from qoslint.fixing.draft import FixResult, fix
 from qoslint.fixing.resizing.text import describe_resizes
-from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
 from qoslint.reports.check.findings import format_location
 from qoslint.reports.common.unified_diff import format_unified_diff

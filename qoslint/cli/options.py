@@ -8,13 +8,13 @@ from functools import wraps
 import click
 from click.shell_completion import CompletionItem
 
+from qoslint.api import SIGNALS, load
 from qoslint.cli.output import Output, choose_style
 from qoslint.cluster.nodes.presets import Presets
 from qoslint.config.overrides import PRESETS, Options, extract_chart_url
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
 from qoslint.core.parallel import limit_jobs
-from qoslint.project.api import SIGNALS, load
 from qoslint.project.plugin_loader import load_plugins
 
 COMPLETION_ENV_VAR = "_QOSLINT_COMPLETE"

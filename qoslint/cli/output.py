@@ -15,6 +15,7 @@ from typing import NamedTuple, TypeVar
 
 import click
 
+from qoslint.api import Result
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import detect_layout, print_stderr
 from qoslint.config.paths import escapes_repository
@@ -24,7 +25,6 @@ from qoslint.core.findings import Coverage, Notice, NoticeKind
 from qoslint.core.gaps import GapGroup
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_with_and
-from qoslint.project.api import Result
 from qoslint.reports.check.gaps import (
     count_gaps,
     describe_groups,

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
+from qoslint.api import Project
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import ProjectInputs, find_project
 from qoslint.config.plugins import PluginRegistry
@@ -17,7 +18,6 @@ from qoslint.core.findings import Finding, Report
 from qoslint.fixing.draft import fix
 from qoslint.gate.gate import check_change
 from qoslint.gate.revisions import RevisionInput, RevisionPair, Revisions
-from qoslint.project.api import Project
 from qoslint.project.run_spec import Needs, RunSpec
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.document import InvalidDocument, Source, parse_documents

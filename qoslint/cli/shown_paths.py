@@ -12,11 +12,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar, cast
 
+from qoslint.api import Project
 from qoslint.config.lookup import find_work_tree
 from qoslint.config.paths import format_relative_path
 from qoslint.core.findings import Finding, Location
 from qoslint.core.gaps import Gap
-from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
 from qoslint.source.worktree import STDIN
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from typing import Unpack
 
+from qoslint.api import Paths, list_paths
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.overrides import Options
 from qoslint.core.findings import ChangeOverview, Coverage, FieldRef, Location, LossKind, Notice
@@ -44,7 +45,6 @@ from qoslint.gate.upgrades import (
     find_upgrades,
 )
 from qoslint.gate.written_values import is_same_setting
-from qoslint.project.api import Paths, list_paths
 from qoslint.project.load import load_run
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.run_spec import RANKING_NEEDS

@@ -5,8 +5,8 @@ import shutil
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.core.span import format_field_path
-from qoslint.project.api import Project
 from qoslint.project.helm_values import build_field_sources
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.source.document import LocationQuery, load_yaml

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.core.span import get_at_path
-from qoslint.project.api import Project
 from qoslint.source.document import load_yaml
 from tests.builders import build_memory_container, build_workload, deployment
 from tests.fixing.builders import GENERATED, PROD, chart, overlays, read_snippet

@@ -5,9 +5,9 @@ from unittest.mock import Mock
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.core.span import get_at_path
 from qoslint.fixing.resizing import selectors
-from qoslint.project.api import Project
 from qoslint.renderers.parsing import get_resource_id
 from tests.builders import deployment
 from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, read_snippet

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
@@ -12,7 +13,6 @@ from qoslint.config.plugins import HOOK_FIELDS
 from qoslint.engine.plugin_validation import call_hooks, validate_contribution
 from qoslint.plugin import hooks
 from qoslint.project import builtin_plugin
-from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins, load_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

@@ -2,9 +2,9 @@
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
-from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

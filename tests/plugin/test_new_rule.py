@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import qoslint.checks
+from qoslint.api import Project
 from qoslint.cli.rule_examples import verify_examples
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
@@ -15,7 +16,6 @@ from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.package_data import find_data_dir
 from qoslint.engine.plugin_validation import validate_pack
 from qoslint.engine.registry import select_rules
-from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

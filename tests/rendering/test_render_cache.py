@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.core import package_data
-from qoslint.project.api import Project
 from qoslint.rendering.renderers import Renderers
 from tests.renderers.builders import (
     CANARY,

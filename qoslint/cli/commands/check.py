@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
+from qoslint.api import Project
 from qoslint.cli.check_options import CheckOptions, pass_check_options
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.output import Output, write_output
@@ -31,7 +32,6 @@ from qoslint.engine.suppression.baseline import (
     prune_baseline,
     report_stale_entries,
 )
-from qoslint.project.api import Project
 from qoslint.project.check import CheckResult
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.project.run_spec import Needs

@@ -6,11 +6,11 @@ from dataclasses import replace
 
 import click
 
+from qoslint.api import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options, pass_project
 from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
-from qoslint.project.api import Project
 from qoslint.reports.clusters.text import render_cluster_names, render_clusters
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import click
 
+from qoslint.api import load
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     PROJECT_OPTIONS,
@@ -27,7 +28,6 @@ from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.eviction.incidents import parse_incidents
 from qoslint.project import check as commands
-from qoslint.project.api import load
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.reports.explain.eviction_message import build_evicted_document
 from qoslint.reports.explain.text.eviction_message import render_eviction_explanation

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import click
 
+from qoslint.api import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import output_options, pass_project
 from qoslint.cli.output import Output, dump_json, write_output
-from qoslint.project.api import Project
 
 
 @click.command("facts", cls=GroupedCommand)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import click
 
+from qoslint.api import load
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import PROJECT_OPTIONS, load_options, output_options, paths_argument
 from qoslint.cli.output import Output, write_output
@@ -11,7 +12,6 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.project.api import load
 from qoslint.remote.lock import LOCK_FILE
 from qoslint.reports.check.gaps import format_remark
 from qoslint.reports.fetch.text import render_fetch

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import click
 
+from qoslint.api import load
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import complete_files, load_options, output_options
 from qoslint.cli.output import Output, dump_json, write_output
@@ -16,7 +17,6 @@ from qoslint.config.nodes import read_kubectl_nodes
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import Notice, select_notices
-from qoslint.project.api import load
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.reports.nodes.document import build_presets_document
 from qoslint.reports.nodes.text import render_nodes

@@ -7,6 +7,7 @@ from functools import partial
 
 import click
 
+from qoslint.api import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     cluster_option,
@@ -16,7 +17,6 @@ from qoslint.cli.options import (
     usage_option,
 )
 from qoslint.cli.output import Output, print_text, write_output
-from qoslint.project.api import Project
 from qoslint.reports.pods.document import PodsDocument
 from qoslint.reports.pods.text import render_pods, render_pods_csv
 from qoslint.source.annotated_yaml import format_flow_value

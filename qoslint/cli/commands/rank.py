@@ -6,6 +6,7 @@ from typing import Any
 
 import click
 
+from qoslint.api import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import (
     cluster_option,
@@ -16,7 +17,6 @@ from qoslint.cli.options import (
     usage_option,
 )
 from qoslint.cli.output import Output
-from qoslint.project.api import Project
 from qoslint.reports.rank.text import render_rankings, render_rankings_markdown
 
 

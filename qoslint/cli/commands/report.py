@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import click
 
+from qoslint.api import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import complete_files, pass_project, usage_option, verbosity_options
 from qoslint.cli.output import Output, write_output
 from qoslint.cli.streams import print_stderr
 from qoslint.core.errors import UsageError
 from qoslint.core.style import Style
-from qoslint.project.api import Project
 from qoslint.reports.check.registry import FORMATS
 
 

@@ -6,10 +6,10 @@ from typing import Any
 
 import click
 
+from qoslint.api import Project
 from qoslint.cli.help import GroupedCommand
 from qoslint.cli.options import cluster_option, output_options, pass_project, usage_option
 from qoslint.cli.output import Output
-from qoslint.project.api import Project
 from qoslint.reports.simulate.text import render_simulation, render_simulation_markdown
 
 _MAX_SECONDS = 86400

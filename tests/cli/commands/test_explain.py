@@ -6,12 +6,12 @@ from collections import Counter
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.config.rules import load_pages
 from qoslint.core.schema import validate_json
 from qoslint.core.style import PLAIN_STYLE
-from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

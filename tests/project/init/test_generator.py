@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.core import schema
-from qoslint.project.api import Project
 from qoslint.project.init.generator import generate_config
 from qoslint.project.run_spec import RunSpec
 from qoslint.source.document import load_yaml

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.config.file import parse_config_text
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import ProjectInputs
-from qoslint.project.api import Project
 from qoslint.project.init.generator import generate_config
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec

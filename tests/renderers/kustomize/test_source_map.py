@@ -8,11 +8,11 @@ from unittest.mock import Mock
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.core.errors import ResourceError
 from qoslint.core.findings import FieldPart
 from qoslint.core.span import LineIndex, get_at_path
 from qoslint.fixing.draft import fix
-from qoslint.project.api import Project
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.renderers import find_helm_renderer
 from qoslint.renderers.kustomize.build import build_overlay, run_build

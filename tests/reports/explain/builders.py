@@ -1,10 +1,10 @@
 """The inputs and helpers that the tests of this directory share."""
 
+from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.schema import validate_json
 from qoslint.core.style import Style
-from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

@@ -12,12 +12,12 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.schema import validate_json
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.project.api import Project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

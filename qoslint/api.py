@@ -248,7 +248,8 @@ class Project:
         in a cluster with node profiles the rank; for `signal` and `scenario`, see `rank`.
         """
         from qoslint.cluster.admission.what_if import parse_what_if
-        from qoslint.reports.explain.document import build_explain_document, describe_overlay
+        from qoslint.fixing.advice import locate_advice
+        from qoslint.reports.explain.document import build_explain_document
         from qoslint.reports.explain.protection import list_misplaced_values
 
         assignments = tuple(map(parse_what_if, what_if))
@@ -276,10 +277,8 @@ class Project:
         # An unread target or file may hold a LimitRange, but other pods change nothing.
         unread = (gap for gap in self.state.gaps if gap.cause.kind in ("target", "file", "input"))
         coverage = self.state.build_coverage((*unread, *select_gaps(notices)))
-        document = self._locate(document)
-        targets = self.state.discovery.plan.targets
+        document = locate_advice(document, [match for match, _ in matches], self.state)
         for (match, _), pod in zip(matches, document["pods"], strict=True):
-            pod["overlay"] = describe_overlay(pod, match.workload.object, targets)
             if (protection := pod["eviction"]) and protection["resize"]:
                 unread_values = self.state.find_unread_values(match)
                 values = [value for value in unread_values if not value.is_read_elsewhere]
@@ -411,16 +410,10 @@ class Project:
         return load_project_usage(self.state, list(by_name.values()))
 
     def _locate(self, document: _Document) -> _Document:
-        from qoslint.project.helm_values import find_helm_values
-        from qoslint.reports.common.documents import (
-            iter_document_refs,
-            iter_helm_value_refs,
-            resolve_document_refs,
-        )
+        from qoslint.reports.common.documents import iter_document_refs, resolve_document_refs
 
         locations = locate_refs(iter_document_refs(document), self.state.documents)
-        helm_values = find_helm_values(iter_helm_value_refs(document), locations, self.state)
-        return resolve_document_refs(document, locations, helm_values)
+        return resolve_document_refs(document, locations)
 
     def _build_result(
         self, document: _Document, remarks: Sequence[Remark] = ()

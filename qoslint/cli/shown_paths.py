@@ -60,7 +60,7 @@ class ShownPaths:
         )
 
     def convert_document(self, document: _Document) -> _Document:
-        """Convert each `file` of a JSON document, and the paths of each overlay."""
+        """Convert each `file` of a JSON document."""
         if isinstance(document, list):
             return cast("_Document", [self.convert_document(item) for item in document])
         if not (self._is_needed and isinstance(document, dict)):
@@ -68,11 +68,6 @@ class ShownPaths:
         converted = {key: self.convert_document(value) for key, value in document.items()}
         if isinstance(converted.get("file"), str):
             converted["file"] = self.convert(converted["file"])
-        if (shared := converted.get("sharedFiles")) is not None:
-            converted["directory"] = self.convert(converted["directory"])
-            converted["sharedFiles"] = {
-                self.convert(file): list(map(self.convert, shared[file])) for file in shared
-            }
         return cast("_Document", converted)
 
     def convert_location(self, location: Location) -> Location:

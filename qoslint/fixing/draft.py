@@ -192,7 +192,7 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
     """Plan the edits that the findings suggest, try them, and keep those that work."""
     before, files = ProjectSizes(draft.state), SourceFiles(draft.read_text)
     requests, _ = load_measured_requests(draft.state.with_cluster(""))
-    unseen_readers = _index_unseen_readers(draft.state)
+    unseen_readers = index_unseen_readers(draft.state)
 
     @cache
     def explain_uneditable(file: str) -> str:
@@ -232,7 +232,7 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
     return result
 
 
-def _index_unseen_readers(state: ProjectState) -> dict[str, str]:
+def index_unseen_readers(state: ProjectState) -> dict[str, str]:
     """Return, by file, a target without output, whose change by an edit would go unseen."""
     rendered = {
         target.id for target in map(get_document_target, state.documents.values()) if target

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from functools import cache
+from functools import lru_cache
 
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FieldRef, Location
@@ -19,51 +19,31 @@ from qoslint.source.encoding import read_text
 from qoslint.source.locations import locate_queries, locate_refs
 from qoslint.source.paths import PathSet
 
+_parse_values = lru_cache(maxsize=8)(parse_if_text)
 
-def find_helm_values(
-    refs: Iterable[FieldRef], locations: Mapping[FieldRef, Location], state: ProjectState
-) -> dict[FieldRef, HelmValueJson]:
-    """Return where to set each of the fields that a Helm value controls.
 
-    The location of such a field is not enough: an unset value is located in the chart.
+def describe_helm_value(
+    location: Location, keys: FieldPath | None, file: str | None, state: ProjectState
+) -> HelmValueJson:
+    """Describe the Helm value of a located field, as it is to be written at `keys` of `file`.
+
+    The location is not enough: an unset value is located in the chart. If no file can set the
+    value, `keys` and `file` are None.
     """
-    queries = {}
-    for ref in refs:
-        if locations[ref].values_key:
-            document = state.documents[ref.object.source, ref.object.document]
-            queries[ref] = LocationQuery(document, (*ref.object.root, *ref.path))
-    if not queries:
-        return {}
-    fields = _build_project_sources(state).find(queries.values())
-
-    # The defaults of a remote chart are in its mount.
-    tree = state.loader.tree.with_mounts(state.loader.fetcher.mounts.open)
-
-    @cache
-    def parse(file: str) -> object:
-        return parse_if_text(read_text(tree, file))
-
-    def has_value(location: Location) -> bool:
-        values = parse(location.remote_file or location.file)
-        return get_at_path(values, location.values_key) is not None
-
-    values: dict[FieldRef, HelmValueJson] = {}
-    for ref, query in queries.items():
-        field = next(iter(fields[query]), None)
-        location = locations[ref]
-        keys, file = location.values_key, None
-        if field and field.keys:
-            keys, file = field.keys, field.file
-        is_in_deployer = (
-            keys[0] == "spec" and keys[-len(location.values_key) :] == location.values_key
-        )
-        values[ref] = {
-            "key": format_field_path(keys),
-            "name": format_field_path(location.values_key if is_in_deployer else keys),
-            "isSet": (location.exact and location.file == file) or has_value(location),
-            "file": file,
-        }
-    return values
+    key, keys = location.values_key, keys or location.values_key
+    is_in_deployer = keys[0] == "spec" and keys[-len(key) :] == key
+    is_set = location.exact and location.file == file
+    if not is_set:
+        # The defaults of a remote chart are in its mount.
+        tree = state.loader.tree.with_mounts(state.loader.fetcher.mounts.open)
+        values = _parse_values(read_text(tree, location.remote_file or location.file))
+        is_set = get_at_path(values, key) is not None
+    return {
+        "key": format_field_path(keys),
+        "name": format_field_path(key if is_in_deployer else keys),
+        "isSet": is_set,
+        "file": file,
+    }
 
 
 def build_field_sources(
@@ -74,11 +54,6 @@ def build_field_sources(
     skipped = (target for target in state.discovery.plan.targets if target.is_skipped)
     unloaded = (file for target in skipped for file in set(target.inputs))
     return FieldSources(state.discovery.documents, files, can_edit, vendored, unloaded)
-
-
-def _build_project_sources(state: ProjectState) -> FieldSources:
-    editable = PathSet.from_paths([state.config.directory or "."])
-    return build_field_sources(state, SourceFiles(state.read_text), editable.contains)
 
 
 def locate_lines_to_edit(refs: Iterable[FieldRef], state: ProjectState) -> dict[FieldRef, Location]:
@@ -103,7 +78,8 @@ def locate_lines_to_edit(refs: Iterable[FieldRef], state: ProjectState) -> dict[
         key = outer[query].values_key or locations[ref].values_key
         locations[ref] = replace(outer[query], values_key=key)
     if unset:
-        sources = _build_project_sources(state)
+        editable = PathSet.from_paths([state.config.directory or "."])
+        sources = build_field_sources(state, SourceFiles(state.read_text), editable.contains)
         for ref, query in unset.items():
             locations[ref] = sources.locate_new_value(query, locations[ref])
     return locations

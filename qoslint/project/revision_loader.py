@@ -37,7 +37,7 @@ class RevisionLoader:
             self.tree, run_spec.selection.paths, config.rendering, mode, shared.waiting
         )
         self._wanted = wanted
-        self._shared = shared
+        self.shared = shared
         self._remotes = dict(config.rendering.remotes)
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
 
@@ -52,7 +52,7 @@ class RevisionLoader:
             mounts=self.fetcher.mounts, wanted=self._wanted, remotes=self._remotes
         )
         self.scanner = Scanner(
-            self.tree, paths, self._kind_filter, options, self._shared, frozenset(named)
+            self.tree, paths, self._kind_filter, options, self.shared, frozenset(named)
         )
         self._read_external_context()
         self._update(self.scanner.discover())
@@ -92,7 +92,7 @@ class RevisionLoader:
         config = self.run_spec.config
         options = config.rendering._replace(mounts=self.fetcher.mounts)
         self._external = read_external_context(
-            config.external_context, self._kind_filter, options, self._shared
+            config.external_context, self._kind_filter, options, self.shared
         )
 
     def load_parts(self, parts: Iterable[Part]) -> None:
@@ -105,7 +105,7 @@ class RevisionLoader:
     def use_trusted_context(self) -> Discovery:
         """Return what is loaded, with the `context` files from the revision of --config-from."""
         config = self.run_spec.config
-        return replace_with_trusted_context(self.discovery, config, self._kind_filter, self._shared)
+        return replace_with_trusted_context(self.discovery, config, self._kind_filter, self.shared)
 
 
 def _find_assumed_remotes(discovery: Discovery) -> dict[str, str]:

@@ -248,29 +248,38 @@ class ResizePlanner:
             if built in narrower:
                 found[query].insert(0, narrower[built])
 
-    def _find_fields(self, proposals: Sequence[Proposal]) -> _ProposalFields:
-        found = self._find_destinations(
-            query for item in proposals for query in item.list_amounts()
+    def find_places(
+        self, queries: Iterable[LocationQuery], lowered: Iterable[LocationQuery]
+    ) -> tuple[dict[LocationQuery, list[Destination]], dict[LocationQuery, str]]:
+        """Return the places for each amount, narrowest first, and why some do not get a patch.
+
+        `lowered` has the amounts that may be less than another user of their source gets.
+        """
+        found = self._find_destinations(queries)
+        self._prefer_own_patches(found, lowered)
+        by_document = self.patches.find_obstacles(
+            item for item in chain(*found.values()) if isinstance(item, PatchField)
         )
+        obstacles = {}
+        for query, places in found.items():
+            if places and isinstance(places[0], PatchField) and by_document[places[0].document]:
+                obstacles[query] = by_document[places[0].document]
+                del places[0]
+        return found, obstacles
+
+    def _find_fields(self, proposals: Sequence[Proposal]) -> _ProposalFields:
         lowered = {
             query for item in proposals for query in item.list_amounts() if item.may_lower(query)
         }
-        self._prefer_own_patches(found, lowered)
-        obstacles = self.patches.find_obstacles(
-            item for item in chain(*found.values()) if isinstance(item, PatchField)
-        )
+        queries = (query for item in proposals for query in item.list_amounts())
+        found, obstacles = self.find_places(queries, lowered)
         fields: _ProposalFields = {}
         for proposal in proposals:
             by_query = {}
             for query in proposal.list_amounts():
                 sources = found[query]
-                if (
-                    sources
-                    and isinstance(sources[0], PatchField)
-                    and obstacles[sources[0].document]
-                ):
-                    self._obstacles[proposal] = obstacles[sources[0].document]
-                    sources = sources[1:]
+                if query in obstacles:
+                    self._obstacles[proposal] = obstacles[query]
                 explain = (
                     self._explain_unlowerable if query in lowered else self._explain_uneditable
                 )

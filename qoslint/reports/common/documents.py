@@ -1,8 +1,6 @@
 """JSON types and serializers that several results share."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
-from types import MappingProxyType
 from typing import Annotated, NotRequired, TypeAlias, TypedDict, TypeVar, cast
 
 from qoslint.cluster.admission.rejections import WorkloadRejection
@@ -61,11 +59,6 @@ class HelmValueJson(TypedDict):
     """None if no file can set it. The key is then relative to the values of the chart."""
 
 
-@dataclass(frozen=True)
-class _DeferredHelmValue:
-    ref: FieldRef
-
-
 class RejectionJson(TypedDict):
     """The admission stage that rejects a pod, and the API server's message."""
 
@@ -106,42 +99,19 @@ def defer_location(ref: FieldRef) -> LocationJson:
     return cast("LocationJson", ref)
 
 
-def defer_helm_value(ref: FieldRef) -> HelmValueJson | None:
-    """Return a placeholder for the Helm value that controls `ref`; see `defer_location`."""
-    return cast("HelmValueJson", _DeferredHelmValue(ref))
-
-
-def _iter_deferred(value: object) -> Iterator[FieldRef | _DeferredHelmValue]:
-    if isinstance(value, FieldRef | _DeferredHelmValue):
-        yield value
-    elif isinstance(value, dict | list):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from _iter_deferred(item)
-
-
 def iter_document_refs(document: object) -> Iterator[FieldRef]:
-    """Yield the field of every deferred location and Helm value in a document."""
-    for item in _iter_deferred(document):
-        yield item if isinstance(item, FieldRef) else item.ref
+    """Yield the field of every deferred location in a document."""
+    if isinstance(document, FieldRef):
+        yield document
+    elif isinstance(document, dict | list):
+        for item in document.values() if isinstance(document, dict) else document:
+            yield from iter_document_refs(item)
 
 
-def iter_helm_value_refs(document: object) -> Iterator[FieldRef]:
-    """Yield the field of every deferred Helm value in a document."""
-    return (item.ref for item in _iter_deferred(document) if isinstance(item, _DeferredHelmValue))
-
-
-def resolve_document_refs(
-    document: _Document,
-    locations: Mapping[FieldRef, Location],
-    helm_values: Mapping[FieldRef, HelmValueJson] = MappingProxyType({}),
-) -> _Document:
-    """Return a copy of a document with its deferred locations and Helm values filled in."""
+def resolve_document_refs(document: _Document, locations: Mapping[FieldRef, Location]) -> _Document:
+    """Return a copy of a document with its deferred locations filled in."""
 
     def resolve(value: object) -> object:
-        if isinstance(value, FieldRef):
-            return serialize_location(locations[value])
-        if isinstance(value, _DeferredHelmValue):
-            return helm_values.get(value.ref)
-        return value
+        return serialize_location(locations[value]) if isinstance(value, FieldRef) else value
 
     return cast("_Document", map_leaves(resolve, document))

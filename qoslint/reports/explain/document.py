@@ -1,6 +1,6 @@
 """The result of `qoslint explain` (`schemas/explain.schema.json`).
 
-Locations are deferred until `resolve_document_refs` fills them in.
+Locations are deferred until `fixing.advice` fills them in, with the place and sharers of each edit.
 """
 
 import math
@@ -27,15 +27,14 @@ from qoslint.cluster.admission.what_if import (
 )
 from qoslint.cluster.assembly.cluster import list_priority_class_names
 from qoslint.cluster.manifests.autoscalers import VPA_KIND, ScaledAmounts
-from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.placement import explain_node_mismatch
 from qoslint.core.errors import find_closest_match
 from qoslint.core.findings import FieldPart
 from qoslint.core.grouping import group_by
-from qoslint.core.span import FieldPath, format_field_path, walk_fields
-from qoslint.discovery.targets import TargetStatus
+from qoslint.core.span import FieldPath, format_field_path
 from qoslint.eviction.groups import EvictionGroup
 from qoslint.eviction.node_ranking import RankingQuery
 from qoslint.eviction.workload_rank import replace_workload, retarget_query
@@ -65,8 +64,6 @@ from qoslint.k8s.kubelet.oom import (
     compute_burstable_score,
     get_container_oom_score_adjust,
 )
-from qoslint.renderers.records import Overlay
-from qoslint.rendering.field_sources import get_document_target
 from qoslint.reports.common.documents import (
     Choices,
     LocationJson,
@@ -76,7 +73,7 @@ from qoslint.reports.common.documents import (
     defer_location,
     serialize_quantities,
 )
-from qoslint.reports.explain.edits import EditJson, serialize_edit, serialize_total
+from qoslint.reports.explain.edits import EditJson, EditSetJson, serialize_edit, serialize_total
 from qoslint.reports.explain.guaranteed import GuaranteedJson, serialize_guaranteed_edits
 from qoslint.reports.explain.protection import ProtectionJson, serialize_protection
 from qoslint.reports.explain.workload_rank import WorkloadRankJson, serialize_workload_rank
@@ -330,14 +327,6 @@ class WhatIfJson(TypedDict):
     """Eviction ranks after the edits; None as for the pod's `rank`."""
 
 
-class OverlayJson(TypedDict):
-    """The kustomization that builds a pod."""
-
-    directory: str
-    sharedFiles: dict[str, list[str]]
-    """For each file that the explanation names, the directories of other builds that read it."""
-
-
 class PodExplanation(TypedDict):
     """One pod template in one cluster."""
 
@@ -361,7 +350,6 @@ class PodExplanation(TypedDict):
     tags: list[str]
     partial: str | None
     """Changes that an operator makes to the pods, if any."""
-    overlay: OverlayJson | None
     at: LocationJson
     """Location of the workload's name."""
     authored: AuthoredJson | None
@@ -424,21 +412,24 @@ def build_explain_document(
     return {"schemaVersion": SCHEMA_VERSION, "pods": pods}
 
 
-def describe_overlay(
-    pod: PodExplanation, obj: KubeObject, targets: Sequence[TargetStatus]
-) -> OverlayJson | None:
-    """Return the overlay of an object, or None. The locations in `pod` must be resolved."""
-    own = get_document_target(obj.document)
-    if own is None or not isinstance(own.spec, Overlay):
-        return None
-    files = {str(value) for path, value in walk_fields(pod) if path[-2:] == ("at", "file")}
-    readers: dict[str, set[str]] = {}
-    for target in targets:
-        if target.definition and target.definition.directory != own.directory:
-            for file in files.intersection(target.inputs):
-                readers.setdefault(file, set()).add(target.definition.directory or ".")
-    shared = {file: sorted(readers[file]) for file in sorted(readers)}
-    return {"directory": own.directory or ".", "sharedFiles": shared}
+def index_edit_sets(pod: PodExplanation) -> dict[str, EditSetJson]:
+    """Return each piece of advice that edits a pod, by its key in the document."""
+    protection, guaranteed = pod["eviction"], pod["guaranteed"]
+    found: dict[str, EditSetJson | None] = {
+        "resize": protection["resize"] if protection else None,
+        "peakResize": protection["peakResize"] if protection else None,
+        "priority": protection["priority"] if protection else None,
+        "proposal": guaranteed["proposal"] if guaranteed else None,
+    }
+    return {key: edit_set for key, edit_set in found.items() if edit_set}
+
+
+def iter_edits(pod: PodExplanation) -> Iterator[EditJson]:
+    """Yield each edit of a pod, whether it is advised or tried with --what-if."""
+    for edit_set in index_edit_sets(pod).values():
+        yield from (*edit_set["changes"], *edit_set["unchanged"], *edit_set["defaults"])
+    if pod["whatIf"]:
+        yield from pod["whatIf"]["changes"]
 
 
 def _serialize_pod(
@@ -481,7 +472,6 @@ def _serialize_pod(
         "tags": list(workload.tags),
         "partial": workload.operator_changes or None,
         "at": defer_location(workload.object.field_ref(("metadata", "name"))),
-        "overlay": None,
         "authored": _serialize_authored(workload, effective) if effective else None,
         "limitRanges": list(_serialize_limit_ranges(effective)) if effective else [],
         "quotas": list(_serialize_quotas(effective)) if effective else [],

@@ -19,7 +19,6 @@ from qoslint.reports.common.documents import (
     HelmValueJson,
     LocationJson,
     QuantitiesJson,
-    defer_helm_value,
     defer_location,
     serialize_quantities,
 )
@@ -34,6 +33,23 @@ class OwnerJson(TypedDict):
     """Whether it is in the repository. If not, `at` is in the workload."""
 
 
+class PatchJson(TypedDict):
+    """A Kustomize patch that overrides a shared source."""
+
+    file: str
+    line: int | None
+    """None for a new patch, which goes after the other patches of `file`."""
+
+
+class SharerJson(TypedDict):
+    """Something else that an edit changes."""
+
+    name: str
+    """Such as Deployment shop/worker."""
+    cluster: str | None
+    """None if it is not a known workload. `name` then says where it is."""
+
+
 class EditJson(TypedDict):
     """An edit of a pod template. `container` is None for a field of the pod."""
 
@@ -43,6 +59,8 @@ class EditJson(TypedDict):
     after: str | None
     """None if the user must choose the value."""
     at: LocationJson
+    patch: PatchJson | None
+    """Where to make the edit, if not at `at` or in the file of `helmValue`."""
     helmValue: HelmValueJson | None
     """The Helm value that controls the field; None if there is none."""
     objectField: str | None
@@ -73,6 +91,13 @@ class EditSetJson(TypedDict):
     unchanged: list[EditJson]
     defaults: list[EditJson]
     """The operator's other defaults for those containers, which the edits may switch off."""
+    sharers: list[SharerJson]
+    """The other workloads and containers that the edits change."""
+    caution: str | None
+    """Why the edits may reach a deployment that was not checked."""
+    obstacle: str | None
+    """Why the edits fail or are not enough, as when a quota has no room; None if they work."""
+    cost: CostJson | None
 
 
 def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
@@ -94,7 +119,8 @@ def serialize_edit(edit: TemplateEdit, workload: Workload) -> EditJson:
         "before": _format_value(get_at_path(workload.pod_spec, edit.path)),
         "after": edit.value,
         "at": defer_location(ref),
-        "helmValue": defer_helm_value(ref),
+        "patch": None,
+        "helmValue": None,
         "objectField": object_field,
         "owner": owner,
     }
@@ -120,7 +146,35 @@ def serialize_edit_set(
                 unchanged.append(serialize_edit(edit, workload))
         elif workload.built and workload.is_settable(edit.path):
             defaults.append(serialize_edit(edit, workload))
-    return {"changes": changes, "unchanged": unchanged, "defaults": defaults}
+    return {
+        "changes": changes,
+        "unchanged": unchanged,
+        "defaults": defaults,
+        "sharers": [],
+        "caution": None,
+        "obstacle": None,
+        "cost": None,
+    }
+
+
+def list_presets(edit_set: EditSetJson) -> list[EditJson]:
+    """Return the amounts that no values set. They are from a preset, which an edit switches off."""
+    changed = {(edit["container"], _get_file(edit)) for edit in edit_set["changes"]}
+    presets = []
+    for edit in edit_set["unchanged"]:
+        is_preset = edit["helmValue"] and not edit["helmValue"]["isSet"]
+        if is_preset and (edit["container"], _get_file(edit)) in changed:
+            presets.append(edit)
+    return presets
+
+
+def list_edits_to_make(edit_set: EditSetJson) -> list[EditJson]:
+    """Return the changes, and the amounts that must be repeated to keep them."""
+    return [*edit_set["changes"], *list_presets(edit_set), *edit_set["defaults"]]
+
+
+def _get_file(edit: EditJson) -> str | None:
+    return edit["helmValue"]["file"] if edit["helmValue"] else edit["at"]["file"]
 
 
 def _restore_spelling(edit: TemplateEdit, workload: Workload) -> str | None:

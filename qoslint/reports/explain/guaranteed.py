@@ -23,7 +23,7 @@ from qoslint.k8s.api.qos import GuaranteedObstacle, QOSClass, find_guaranteed_ob
 from qoslint.k8s.api.quantity import ZERO, parse_quantity
 from qoslint.k8s.kubelet.oom import GUARANTEED_OOM_SCORE_ADJ
 from qoslint.reports.common.documents import RejectionJson, serialize_rejections
-from qoslint.reports.explain.edits import CostJson, EditSetJson, serialize_cost, serialize_edit_set
+from qoslint.reports.explain.edits import EditSetJson, serialize_cost, serialize_edit_set
 from qoslint.usage.sizing import MeasuredRequest
 
 _TRIAL_AMOUNTS = {CPU: "100m", MEMORY: "128Mi"}
@@ -48,9 +48,6 @@ class ProposalJson(EditSetJson):
     rejections: list[RejectionJson]
     remaining: list[ObstacleJson]
     """Resources that still prevent the Guaranteed class."""
-    obstacle: str | None
-    """Why a quota or the nodes have no room for edits that work; None if they have."""
-    cost: CostJson | None
 
 
 class GuaranteedJson(TypedDict):

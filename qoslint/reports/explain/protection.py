@@ -22,21 +22,10 @@ from qoslint.reports.common.documents import (
     serialize_location,
 )
 from qoslint.reports.explain.edits import (
-    CostJson,
-    EditJson,
     EditSetJson,
     serialize_cost,
-    serialize_edit,
     serialize_edit_set,
 )
-
-
-class ResizeJson(EditSetJson):
-    """Edits that keep the pod within its request, unless there is an obstacle."""
-
-    obstacle: str | None
-    """Why the edits fail or are not enough; None if they work."""
-    cost: CostJson | None
 
 
 class MinimumJson(TypedDict):
@@ -50,11 +39,9 @@ class MinimumJson(TypedDict):
     at: LocationJson
 
 
-class PriorityAdviceJson(TypedDict):
-    """The priority that makes the pod last in its group."""
+class PriorityAdviceJson(EditSetJson):
+    """Where to name a PriorityClass that makes the pod last in its group."""
 
-    change: EditJson
-    """Where to name a PriorityClass."""
     highestRival: int
     """The highest priority among the other pods of its group, after the resize."""
 
@@ -95,11 +82,11 @@ class ProtectionJson(TypedDict):
     """
     causes: list[ExposureCauseJson]
     """The causes of the excess, the largest first."""
-    resize: ResizeJson | None
+    resize: EditSetJson | None
     """Edits after which the pod cannot exceed its request."""
     misplacedValues: list[MisplacedValueJson]
     """Values that already have a request or limit of `resize`, but under the wrong key."""
-    peakResize: ResizeJson | None
+    peakResize: EditSetJson | None
     """Edits that only cover the peak, if the pod was measured over its request."""
     minimums: list[MinimumJson]
     """Changes to an autoscaler that overwrites requests but not limits."""
@@ -135,7 +122,7 @@ def serialize_protection(protection: Protection, evaluated: EvaluatedWorkload) -
 
 
 def list_misplaced_values(
-    resize: ResizeJson, unread: Iterable[UnreadValue]
+    resize: EditSetJson, unread: Iterable[UnreadValue]
 ) -> list[MisplacedValueJson]:
     """Return the unread values that are meant for the fields of a resize, which must be located."""
     edited = [change["at"].get("valuesKey") for change in resize["changes"]]
@@ -160,7 +147,7 @@ def _serialize_cause(bounds: MemoryBounds) -> ExposureCauseJson:
     return {"container": bounds.name, "excess": excess}
 
 
-def _serialize_resize(attempt: ResizeAttempt, evaluated: EvaluatedWorkload) -> ResizeJson:
+def _serialize_resize(attempt: ResizeAttempt, evaluated: EvaluatedWorkload) -> EditSetJson:
     edits, placeholders = attempt.resize
     before, after, cost = evaluated.effective, attempt.after.effective, None
     if before and after and not placeholders and attempt.obstacle is None:
@@ -175,7 +162,7 @@ def _serialize_resize(attempt: ResizeAttempt, evaluated: EvaluatedWorkload) -> R
 
 def _serialize_priority(highest_rival: int, evaluated: EvaluatedWorkload) -> PriorityAdviceJson:
     return {
-        "change": serialize_edit(TemplateEdit(PRIORITY_CLASS_PATH, None), evaluated.workload),
+        **serialize_edit_set([TemplateEdit(PRIORITY_CLASS_PATH, None)], (), evaluated.workload),
         "highestRival": highest_rival,
     }
 

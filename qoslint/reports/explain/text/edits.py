@@ -3,24 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from pathlib import PurePosixPath
+from operator import itemgetter
 from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_size
+from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.core.grouping import group_by
-from qoslint.core.text import join_truncated, join_with_and
+from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import CPU
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.reports.common.console import Block, join
 from qoslint.reports.common.documents import QuantitiesJson
 from qoslint.reports.common.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
-from qoslint.reports.explain.edits import CostJson, EditJson, EditSetJson
+from qoslint.reports.explain.edits import (
+    CostJson,
+    EditJson,
+    EditSetJson,
+    SharerJson,
+    list_edits_to_make,
+    list_presets,
+)
 
 _CHOSEN_BY_USER = "<value>"
-PLACEHOLDER_ADVICE = (
-    f"For {_CHOSEN_BY_USER}, measure the real peak with `qoslint snapshot`, and add headroom."
-)
 _MAX_LINE = 80
 
 
@@ -35,7 +40,14 @@ class _Place(NamedTuple):
 
 def has_placeholder(edit_set: EditSetJson) -> bool:
     """Return whether the user must choose one of the values."""
-    return any(change["after"] is None for change in edit_set["changes"])
+    return any(change["after"] is None for change in list_edits_to_make(edit_set))
+
+
+def describe_placeholder(edit_set: EditSetJson) -> str:
+    """Say how to find the values that the user must choose."""
+    is_shared = edit_set["sharers"] or edit_set["caution"]
+    peak = "highest peak of all the pods that get it" if is_shared else "real peak"
+    return f"For {_CHOSEN_BY_USER}, measure the {peak} with `qoslint snapshot`, and add headroom."
 
 
 def adds_limit(edit_set: EditSetJson) -> bool:
@@ -43,25 +55,34 @@ def adds_limit(edit_set: EditSetJson) -> bool:
     return any("limits" in change["field"].split(".") for change in edit_set["changes"])
 
 
-def format_edit_set(pod: PodExplanation, edit_set: EditSetJson) -> Iterator[Block]:
-    """List the keys to set under each file, and explain those that need more than an edit."""
-    edits = list(edit_set["changes"])
-    changed = {(edit["container"], _get_file(edit)) for edit in edits}
-    presets = []
-    for edit in edit_set["unchanged"]:
-        # An amount that no values set is from a preset, which the edit would switch off.
-        is_preset = edit["helmValue"] and not edit["helmValue"]["isSet"]
-        if is_preset and (edit["container"], _get_file(edit)) in changed:
-            presets.append(edit)
-    yield from format_edits(pod, [*edits, *presets, *edit_set["defaults"]])
+def format_edit_set(
+    pod: PodExplanation, edit_set: EditSetJson, placeholder: str = _CHOSEN_BY_USER
+) -> Iterator[Block]:
+    """List the keys to set under each file, and say what else the edits change."""
+    yield from _format_edits(pod, list_edits_to_make(edit_set), placeholder)
     if edit_set["defaults"]:
         yield "This may replace the operator's defaults, so it also repeats the other defaults."
-    if presets:
+    if list_presets(edit_set):
         yield "This may replace the chart's preset or defaults, so it repeats their other values."
+    if edit_set["sharers"]:
+        yield f"This also changes {join_with_and(_name_sharers(edit_set['sharers']))}."
+    if edit_set["caution"]:
+        yield f"Take care, because {edit_set['caution']}."
 
 
-def format_edits(
-    pod: PodExplanation, edits: Sequence[EditJson], placeholder: str = _CHOSEN_BY_USER
+def _name_sharers(sharers: Sequence[SharerJson]) -> Iterator[str]:
+    """Yield phrases such as `Job shop/migrate in dev and prod`."""
+    by_places: dict[str, list[str]] = {}
+    for name, own in group_by(sharers, lambda sharer: sharer["name"]).items():
+        clusters = [sharer["cluster"] or "" for sharer in own]
+        places = join_with_and(filter(None, map(get_shown_name, dict.fromkeys(clusters))))
+        by_places.setdefault(places, []).append(name)
+    for places, names in by_places.items():
+        yield f"{join_with_and(names)} in {places}" if places else join_with_and(names)
+
+
+def _format_edits(
+    pod: PodExplanation, edits: Sequence[EditJson], placeholder: str
 ) -> Iterator[Block]:
     """Yield lines such as `web.yaml:12  resources.limits.cpu: 1`, or a file and then its keys."""
     for place, group in group_by(edits, lambda edit: _find_place(pod, edit)).items():
@@ -78,7 +99,10 @@ def format_edits(
         title = f"{source}, {place.part}" if source and place.part else source or place.part
         yield f"  {title}"
         yield from (join(f"    {line}", wrap=False) for line in lines)
-    yield from dict.fromkeys(_describe_shared_files(pod, edits))
+    overridden = (edit["at"] for edit in edits if edit["patch"] and not edit["at"].get("remote"))
+    by_file = group_by(overridden, itemgetter("file"))
+    if places := join_with_and(format_file_line(own[0]) for own in by_file.values()):
+        yield f"Use a patch, because an edit of {places} could change other pods."
     unreachable = [edit for edit in edits if _needs_patch(edit)]
     if names := dict.fromkeys(edit["container"] or "the pod" for edit in unreachable):
         yield (
@@ -87,46 +111,32 @@ def format_edits(
         )
 
 
-def _describe_shared_files(pod: PodExplanation, edits: Sequence[EditJson]) -> Iterator[str]:
-    shared = pod["overlay"]["sharedFiles"] if pod["overlay"] else {}
-    for edit in edits:
-        file = edit["at"]["file"]
-        if file in shared:
-            effect = f"An edit of {file} also changes {join_truncated(shared[file])}"
-            yield f"{effect}, so use a patch." if _is_in_shared_base(pod, edit) else f"{effect}."
-
-
-def _is_in_shared_base(pod: PodExplanation, edit: EditJson) -> bool:
-    """Return whether the overlay of a pod gets a field from a file that other overlays read."""
-    overlay, file = pod["overlay"], edit["at"]["file"]
-    if overlay is None or file not in overlay["sharedFiles"] or edit["helmValue"]:
-        return False
-    return not PurePosixPath(file).is_relative_to(overlay["directory"])
-
-
 def _is_written(edit: EditJson) -> bool:
     """Return whether the field is on the line of the edit, which then shows its container."""
-    is_elsewhere = edit["owner"] or edit["helmValue"] or _needs_patch(edit)
+    is_elsewhere = edit["owner"] or edit["helmValue"] or edit["patch"] or _needs_patch(edit)
     return edit["before"] is not None and not is_elsewhere
 
 
 def _needs_patch(edit: EditJson) -> bool:
     """Return whether the field is in a remote source, and no known value reaches it."""
-    is_in_other_object = edit["owner"] is not None
-    return edit["at"].get("remote", False) and not (edit["helmValue"] or is_in_other_object)
+    has_place = edit["helmValue"] or edit["owner"] or edit["patch"]
+    return edit["at"].get("remote", False) and not has_place
 
 
 def _find_place(pod: PodExplanation, edit: EditJson) -> _Place:
-    if value := edit["helmValue"]:
-        return _Place(value["file"] or "", "" if value["file"] else "in the values of the release")
-    file, owner = edit["at"]["file"], edit["owner"]
-    if owner and not owner["found"]:
-        return _Place("", f"in {owner['name']}, which is not in the repository")
+    file, owner, value = edit["at"]["file"], edit["owner"], edit["helmValue"]
     container = None if edit["objectField"] else edit["container"]
     subject = f"container {container}" if container else f"the {pod['kind']}"
-    if pod["overlay"] and _is_in_shared_base(pod, edit):
+    if patch := edit["patch"]:
         subject = owner["name"] if owner else subject
-        return _Place("", f"in a patch in {pod['overlay']['directory']}, for {subject}")
+        subject = "the values of the release" if value else subject
+        if patch["line"] is None:
+            return _Place("", f"in a new patch in {patch['file']}, for {subject}")
+        return _Place("", f"in the patch at {patch['file']}:{patch['line']}, for {subject}")
+    if value:
+        return _Place(value["file"] or "", "" if value["file"] else "in the values of the release")
+    if owner and not owner["found"]:
+        return _Place("", f"in {owner['name']}, which is not in the repository")
     if owner:
         return _Place(file, f"in {owner['name']}")
     if _needs_patch(edit):
@@ -147,10 +157,6 @@ def _format_assignment(edit: EditJson, placeholder: str) -> str:
     # Some operators declare a quantity as a string, and reject a number.
     is_number = value.replace(".", "", 1).isdecimal()
     return f'{key}: "{value}"' if is_number and edit["objectField"] else f"{key}: {value}"
-
-
-def _get_file(edit: EditJson) -> str | None:
-    return edit["helmValue"]["file"] if edit["helmValue"] else edit["at"]["file"]
 
 
 def describe_cost(pod: PodExplanation, cost: CostJson | None, verbose: bool) -> str:

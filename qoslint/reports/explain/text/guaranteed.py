@@ -9,9 +9,9 @@ from qoslint.reports.common.console import Block
 from qoslint.reports.explain.document import PodExplanation
 from qoslint.reports.explain.guaranteed import GuaranteedJson, ProposalJson
 from qoslint.reports.explain.text.edits import (
-    PLACEHOLDER_ADVICE,
     adds_limit,
     describe_cost,
+    describe_placeholder,
     format_edit_set,
     has_placeholder,
 )
@@ -36,7 +36,7 @@ def describe_guaranteed_edits(
     yield "To make it Guaranteed, set each request equal to its limit:"
     yield from format_edit_set(pod, proposal)
     if has_placeholder(proposal):
-        yield PLACEHOLDER_ADVICE
+        yield describe_placeholder(proposal)
     if not proposal["works"]:
         yield _describe_failure(pod, proposal)
     elif proposal["obstacle"]:

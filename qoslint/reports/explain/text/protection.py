@@ -12,19 +12,18 @@ from qoslint.eviction.groups import EvictionGroup
 from qoslint.reports.common.console import Block, Cell, Role, join, styled
 from qoslint.reports.common.prose import format_file_line
 from qoslint.reports.explain.document import PodExplanation
+from qoslint.reports.explain.edits import EditSetJson
 from qoslint.reports.explain.protection import (
     ExposureCauseJson,
     MisplacedValueJson,
     PriorityAdviceJson,
     ProtectionJson,
-    ResizeJson,
 )
 from qoslint.reports.explain.text.edits import (
-    PLACEHOLDER_ADVICE,
     adds_limit,
     describe_cost,
+    describe_placeholder,
     format_edit_set,
-    format_edits,
     has_placeholder,
 )
 
@@ -137,12 +136,12 @@ def _describe_misplaced_values(values: Sequence[MisplacedValueJson]) -> list[Blo
     return [*lines, "Then run this command again, to see whether the pod is protected."]
 
 
-def _summarize_resize(resize: ResizeJson, protection: ProtectionJson) -> str:
+def _summarize_resize(resize: EditSetJson, protection: ProtectionJson) -> str:
     """Return an instruction such as `raise the memory request of app to its limit`."""
     unlimited, raised = [], []
     by_container = group_by(resize["changes"], lambda change: change["container"] or "the pod")
     for name, changes in by_container.items():
-        if adds_limit({"changes": changes, "unchanged": [], "defaults": []}):
+        if adds_limit({**resize, "changes": changes}):
             unlimited.append(name)
         else:
             raised.append(name)
@@ -156,13 +155,14 @@ def _summarize_resize(resize: ResizeJson, protection: ProtectionJson) -> str:
     return ", and ".join(steps)
 
 
-def _suggest_measuring(resize: ResizeJson, protection: ProtectionJson) -> str:
+def _suggest_measuring(resize: EditSetJson, protection: ProtectionJson) -> str:
     """Say where a new limit comes from, and that the whole of an old limit may not be needed."""
     sentences = []
     if has_placeholder(resize):
-        sentences.append(PLACEHOLDER_ADVICE)
+        sentences.append(describe_placeholder(resize))
     elif adds_limit(resize):
-        sentences.append("The new limit is the peak in its history, plus headroom.")
+        peak = "highest peak of them all" if resize["sharers"] else "peak in its history"
+        sentences.append(f"The new limit is the {peak}, plus headroom.")
     has_copied_limit = any(change["after"] for change in resize["changes"])
     if has_copied_limit and not protection["measured"]:
         sentences.append(
@@ -175,7 +175,7 @@ def _suggest_measuring(resize: ResizeJson, protection: ProtectionJson) -> str:
 
 
 def _describe_consequences(
-    pod: PodExplanation, resize: ResizeJson, verbose: bool, advice: str
+    pod: PodExplanation, resize: EditSetJson, verbose: bool, advice: str
 ) -> Iterator[str]:
     effect = describe_cost(pod, resize["cost"], verbose)
     if resize["obstacle"]:
@@ -190,4 +190,4 @@ def describe_priority(pod: PodExplanation, advice: PriorityAdviceJson) -> Iterat
         "To be evicted after similar pods, it needs a PriorityClass with a value above "
         f"{advice['highestRival']}:"
     )
-    yield from format_edits(pod, [advice["change"]], "<name>")
+    yield from format_edit_set(pod, advice, "<name>")

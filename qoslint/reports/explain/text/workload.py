@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from copy import deepcopy
 
 from qoslint.core.grouping import group_by
-from qoslint.core.style import PLAIN_STYLE, Style
+from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
@@ -17,7 +18,10 @@ from qoslint.reports.explain.document import (
     PodExplanation,
     QosJson,
     QosResourceJson,
+    index_edit_sets,
+    iter_edits,
 )
+from qoslint.reports.explain.edits import SharerJson
 from qoslint.reports.explain.text.admission import (
     describe_admission,
     describe_manifest,
@@ -62,37 +66,48 @@ _STATUS_ROLES: dict[str, Role] = {
 
 def render_explanation(document: ExplainDocument, style: Style) -> str:
     """Render a workload's explanation, once for all clusters in which it is the same."""
-    groups: dict[tuple[str, bool, str], list[PodExplanation]] = {}
-    for pod in _allow_common_edits(document["pods"]):
-        body = render(_describe_pod(pod, style.verbosity > 0), style)
-        groups.setdefault((_name_workload(pod), pod["standalone"], body), []).append(pod)
+    verbose = style.verbosity > 0
+
+    def identify(pod: PodExplanation) -> tuple[str, bool, str]:
+        body = render(_describe_pod(_omit_places(pod), verbose), style)
+        return _name_workload(pod), pod["standalone"], body
+
     sections = []
-    for (name, is_variant, body), pods in groups.items():
+    for (name, is_variant, _), pods in group_by(document["pods"], identify).items():
         clusters = format_clusters(dict.fromkeys(pod["cluster"] for pod in pods), is_variant)
-        sections.append(render([join(styled(name, "strong"), clusters)], style) + body)
+        heading = join(styled(name, "strong"), clusters)
+        sections.append(render([heading, *_describe_pod(_merge_advice(pods), verbose)], style))
     return "\n".join(sections)
 
 
-def _allow_common_edits(pods: Sequence[PodExplanation]) -> Iterator[PodExplanation]:
-    """Count a base as shared only with overlays that get other advice, or are not explained."""
-    if not any(pod["overlay"] and pod["overlay"]["sharedFiles"] for pod in pods):
-        yield from pods
-        return
-    bodies = [render(_describe_pod({**pod, "overlay": None}, False), PLAIN_STYLE) for pod in pods]
-    directories: dict[str, set[str]] = {}
-    for pod, body in zip(pods, bodies, strict=True):
-        if pod["overlay"]:
-            directories.setdefault(body, set()).add(pod["overlay"]["directory"])
-    for pod, body in zip(pods, bodies, strict=True):
-        if not (overlay := pod["overlay"]):
-            yield pod
-            continue
-        shared = {
-            file: readers
-            for file, readers in overlay["sharedFiles"].items()
-            if not directories[body].issuperset(readers)
-        }
-        yield {**pod, "overlay": {**overlay, "sharedFiles": shared}}
+def _omit_places(pod: PodExplanation) -> PodExplanation:
+    """Return a copy without the parts that `_merge_advice` combines."""
+    pod = deepcopy(pod)
+    for edit_set in index_edit_sets(pod).values():
+        edit_set["sharers"] = []
+    for edit in iter_edits(pod):
+        if edit["patch"] and edit["patch"]["line"] is None:
+            edit["patch"]["file"] = ""
+    return pod
+
+
+def _merge_advice(pods: Sequence[PodExplanation]) -> PodExplanation:
+    """Return the first of some equal explanations, with the new patches and sharers of all."""
+    merged = deepcopy(pods[0])
+    explained = [{"name": _name_workload(pod), "cluster": pod["cluster"]} for pod in pods]
+    sharers: dict[str, list[SharerJson]] = {}
+    for pod in pods:
+        for name, edit_set in index_edit_sets(pod).items():
+            others = (item for item in edit_set["sharers"] if item not in explained)
+            sharers.setdefault(name, []).extend(others)
+    for name, edit_set in index_edit_sets(merged).items():
+        edit_set["sharers"] = sharers[name]
+    patches = filter(None, (edit["patch"] for pod in pods for edit in iter_edits(pod)))
+    files = join_with_and(dict.fromkeys(item["file"] for item in patches if item["line"] is None))
+    for edit in iter_edits(merged):
+        if edit["patch"] and edit["patch"]["line"] is None:
+            edit["patch"]["file"] = files
+    return merged
 
 
 def _name_workload(pod: PodExplanation) -> str:

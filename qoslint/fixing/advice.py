@@ -1,0 +1,438 @@
+"""The places for the edits that `explain` advises, and what else those edits change.
+
+People paste advice, so it follows the rules of `--fix`, whose planner finds the narrowest source.
+Each source then gets a unique amount in memory, and the project is rendered again to see who else
+gets that amount. Suppose that web and worker read one Helm value, and have no limit:
+
+    measured peak of web   of worker   advice for web
+    300Mi                  1800Mi      a limit that fits worker
+    300Mi                  none        <value>
+
+If an edit has such sharers, its real amounts are tried too, for example against a quota.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from itertools import chain
+from typing import NamedTuple
+
+from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
+from qoslint.analysis.side_effects import find_side_effects
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
+from qoslint.core.fields import get_str
+from qoslint.core.findings import FieldRef, Location
+from qoslint.core.grouping import group_by
+from qoslint.core.measurements import UsageResource
+from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.engine.kinds import Extent
+from qoslint.fixing.draft import index_unseen_readers
+from qoslint.fixing.project_sizes import ProjectSizes
+from qoslint.fixing.resizing.bounds import SizeBounds
+from qoslint.fixing.resizing.patches import PatchField, PatchWriter
+from qoslint.fixing.resizing.planning import Destination, ResizePlanner
+from qoslint.k8s.api.pod import CPU, MEMORY
+from qoslint.k8s.api.quantity import QuantityError, format_bytes, parse_quantity
+from qoslint.project.check import load_measured_requests
+from qoslint.project.helm_values import build_field_sources, describe_helm_value
+from qoslint.project.load import load_run
+from qoslint.project.run_spec import Needs
+from qoslint.project.selection.types import Selection
+from qoslint.project.state import ProjectState
+from qoslint.reports.common.documents import iter_document_refs, resolve_document_refs
+from qoslint.reports.explain.document import ExplainDocument, index_edit_sets, iter_edits
+from qoslint.reports.explain.edits import EditJson, EditSetJson, SharerJson, list_edits_to_make
+from qoslint.source.document import LocationQuery
+from qoslint.source.edit.changes import UnsafeEditError
+from qoslint.source.edit.fields import SourceField, SourceFiles
+from qoslint.source.locations import locate_refs
+from qoslint.source.paths import is_under_any, is_under_templates
+from qoslint.source.remote import is_mounted
+from qoslint.source.worktree import WorkTree
+from qoslint.usage.guards import is_generated
+
+_FIRST_SENTINEL = 70_001
+
+
+class _Field(NamedTuple):
+    """A request, limit or priority class of a workload, by its path in the PodSpec."""
+
+    evaluated: EvaluatedWorkload
+    path: FieldPath
+
+    @property
+    def container(self) -> str | None:
+        return get_str(get_at_path(self.evaluated.workload.pod_spec, self.path[:2]), "name") or None
+
+    @property
+    def ref(self) -> FieldRef:
+        return self.evaluated.workload.field_ref(self.path)
+
+
+@dataclass(eq=False)
+class _Edit:
+    """An advised edit, and what is known about its effect."""
+
+    json: EditJson
+    evaluated: EvaluatedWorkload
+    ref: FieldRef
+    query: LocationQuery
+    location: Location
+    place: Destination | None = None
+    sharers: list[_Field] = field(default_factory=list)
+    """The fields of other containers that get the same value."""
+    followers: list[SharerJson] = field(default_factory=list)
+    """The other pods and objects that change in some other way."""
+
+    @property
+    def resource(self) -> str:
+        return self.json["field"].rpartition(".")[2]
+
+    @property
+    def file(self) -> str:
+        return self.place.file if self.place else self.location.file
+
+    def is_own(self, other: _Field) -> bool:
+        """Return whether a field is in the edited container, or an operator copies it there."""
+        is_same = other.container == self.json["container"] or other.ref == self.ref
+        return is_same and _identify(other.evaluated) == _identify(self.evaluated)
+
+
+def locate_advice(
+    document: ExplainDocument, workloads: Sequence[EvaluatedWorkload], state: ProjectState
+) -> ExplainDocument:
+    """Return an explanation with its locations, and with the place and sharers of each edit.
+
+    `workloads` has the workload of each pod of the document. Nothing is written to disk.
+    """
+    locations = locate_refs(iter_document_refs(document), state.documents)
+    located = resolve_document_refs(document, locations)
+    edits: dict[int, _Edit] = {}
+    for evaluated, draft, pod in zip(workloads, document["pods"], located["pods"], strict=True):
+        for deferred, json in zip(iter_edits(draft), iter_edits(pod), strict=True):
+            [ref] = iter_document_refs(deferred)
+            owner = state.documents[ref.object.source, ref.object.document]
+            query = LocationQuery(owner, (*ref.object.root, *ref.path))
+            # No file has the field of an object that is not in the repository.
+            if json["owner"] is None or json["owner"]["found"]:
+                edits[id(json)] = _Edit(json, evaluated, ref, query, locations[ref])
+    if not edits:
+        return located
+
+    advisor = _Advisor(state, edits.values())
+    advisor.place(list(edits.values()))
+    advice = []
+    for pod in located["pods"]:
+        for edit_set in index_edit_sets(pod).values():
+            own = [edits[id(json)] for json in list_edits_to_make(edit_set) if id(json) in edits]
+            advice.append((edit_set, own))
+    for batch in _list_batches([edit for _, own in advice for edit in own]):
+        advisor.find_sharers(batch)
+    for edit_set, own in advice:
+        advisor.protect_sharers(edit_set, own)
+    return located
+
+
+class _Advisor:
+    """The part of a project that some edits can reach, whatever the command has selected."""
+
+    def __init__(self, state: ProjectState, edits: Collection[_Edit]) -> None:
+        selection = Selection(_list_reachable_paths(state, edits))
+        self._run_spec = replace(state.run_spec, selection=selection, needs=Needs(Extent.NAMESPACE))
+        self._renders = state.loader.shared
+        self._trials: dict[frozenset[tuple[str, str]], ProjectSizes] = {}
+        self._state = self._load({})
+        self._sizes = ProjectSizes(self._state)
+        self._files = SourceFiles(self._state.read_text)
+        self._unseen_readers = index_unseen_readers(self._state)
+        self._planner = ResizePlanner(
+            SizeBounds(self._sizes, load_measured_requests(self._state)[0], ()),
+            build_field_sources(self._state, self._files, self._is_editable),
+            PatchWriter(self._sizes, self._files, self._explain_uneditable, self._readmit),
+            self._explain_uneditable,
+        )
+
+    def place(self, edits: Sequence[_Edit]) -> None:
+        """Send each edit to its narrowest source, even if `--fix` could not write there."""
+        for edit in edits:
+            key = edit.ref.object.source, edit.ref.object.document
+            edit.query = edit.query._replace(
+                document=self._state.documents.get(key, edit.query.document)
+            )
+        # A new limit lowers, and so may a new request that replaces a default.
+        lowered = {edit.query for edit in edits if edit.json["before"] is None}
+        found, _ = self._planner.find_places({edit.query: None for edit in edits}, lowered)
+        for edit in edits:
+            places = found[edit.query]
+            editable = (item for item in places if self._is_editable(item.file))
+            edit.place = place = next(chain(editable, places), None)
+            keys = None
+            if isinstance(place, PatchField):
+                edit.json["patch"] = {"file": place.file, "line": None}
+                if place.document is edit.query.document:
+                    continue  # It patches the workload itself, not the values of its release.
+                keys = place.path
+            elif place and edit.location.values_key and place.keys:
+                keys = place.keys
+            elif place:
+                start, end = self._files.locate(replace(place, path=None))
+                is_there = start.line <= edit.location.span.start.line <= end.line
+                if not (is_there and place.file == edit.location.file):
+                    edit.json["patch"] = {"file": place.file, "line": start.line}
+            if edit.location.values_key:
+                file = place.file if place and keys else None
+                edit.json["helmValue"] = describe_helm_value(edit.location, keys, file, self._state)
+
+    def find_sharers(self, edits: Sequence[_Edit]) -> None:
+        """Give each place a unique value, and record who else gets it."""
+        sentinels: dict[Destination | None, str] = {}
+        for edit in edits:
+            unit = "m" if edit.resource == CPU else "Mi"
+            sentinels.setdefault(edit.place, f"{_FIRST_SENTINEL + len(sentinels)}{unit}")
+        after = self._try_values(sentinels)
+        changes = dict(self._iter_changes(after))
+        changed = {item.evaluated.workload.object.document for item in changes}
+        others = [
+            item
+            for item in self._planner.bounds.iter_other_changes(after)
+            if item.document not in changed and item.value in sentinels.values()
+        ]
+        clusters = {edit.evaluated.cluster for edit in edits}
+        for edit in edits:
+            reached = [item for item in changes if changes[item] == sentinels[edit.place]]
+            if not any(map(edit.is_own, reached)):
+                reached += self._iter_same_sources(edit)
+            edit.sharers = [item for item in reached if not edit.is_own(item)]
+            for item, value in changes.items():
+                # A computed value does not show its source, so any edit of its cluster may be that.
+                cluster = item.evaluated.cluster
+                is_near = cluster == edit.evaluated.cluster or cluster not in clusters
+                is_computed = value not in sentinels.values() and not edit.is_own(item)
+                if is_computed and is_near and item.path[-1] == edit.resource:
+                    edit.followers.append(_name_sharer(item, edit.evaluated))
+            for other in others:
+                if other.value == sentinels[edit.place] and other.document != edit.query.document:
+                    edit.followers.append({"name": other.label, "cluster": None})
+
+    def protect_sharers(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:
+        """Name the sharers of some edits, and change or withhold the amounts that harm them."""
+        sharers = []
+        for edit in edits:
+            foreign = (item for item in edit.sharers if not any(e.is_own(item) for e in edits))
+            sharers += [*(_name_sharer(item, edit.evaluated) for item in foreign), *edit.followers]
+        edit_set["sharers"] = [*{tuple(item.values()): item for item in sharers}.values()]
+
+        amounts = [edit for edit in edits if edit.json["after"]]
+        advised = [edit.json["after"] for edit in amounts]
+        # A request and the limit that it is to equal must keep one amount.
+        pairs = group_by(amounts, lambda e: (e.json["container"], e.resource, e.json["after"]))
+        for (_, _, amount), pair in pairs.items():
+            needs = [self._fit(item, amount) for edit in pair for item in edit.sharers]
+            for edit in pair:
+                edit.json["after"] = _find_largest([amount, *needs])
+        self._protect_unseen(edit_set, edits)
+        is_shared = any(edit.sharers or edit.followers for edit in edits)
+        if is_shared and all(edit.json["after"] for edit in edits):
+            self._try_amounts(edit_set, edits)
+        if edit_set["obstacle"] or advised != [edit.json["after"] for edit in amounts]:
+            edit_set["cost"] = None
+
+    def _protect_unseen(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:
+        """Withhold the amounts that may lower those of a deployment which is not rendered."""
+        for edit in edits:
+            is_new = edit.json["before"] is None and edit.json["container"] is not None
+            reason = self._explain_unseen(edit.file)
+            if is_new and edit.file in self._sizes.unseen.stage_bases:
+                reason = f"production may use {edit.file} too"
+            edit_set["caution"] = reason or edit_set["caution"]
+            is_unmeasured = reason or any(item["cluster"] is None for item in edit.followers)
+            if is_unmeasured and "limits" in edit.json["field"].split("."):
+                _withhold(item for item in edits if item.resource == edit.resource)
+        for own in group_by(edits, lambda edit: edit.json["container"]).values():
+            amounts = {edit.query: edit.json["after"] for edit in own if edit.json["after"]}
+            if reason := self._sizes.unseen.explain_layering(amounts):
+                edit_set["caution"] = reason
+                _withhold(own)
+
+    def _try_amounts(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:
+        after = self._try_values({edit.place: edit.json["after"] or "" for edit in edits})
+        changes = dict(self._iter_changes(after))
+        for item, value in changes.items():
+            is_foreign = not any(edit.is_own(item) for edit in edits)
+            if is_foreign and value and self._fit(item, value) != value:
+                _withhold(edit for edit in edits if edit.resource == item.path[-1])
+                return
+        effects = find_side_effects(self._sizes, after, {})
+        harms = (effects.get(self._sizes.keys[item.evaluated]) for item in changes)
+        edit_set["obstacle"] = next(filter(None, harms), edit_set["obstacle"])
+
+    def _fit(self, sharer: _Field, amount: str | None) -> str | None:
+        """Return `amount`, a larger one that a sharer needs, or None if its need is unknown."""
+        evaluated, (section, resource) = sharer.evaluated, sharer.path[-2:]
+        block = self._sizes.get_resources(self._sizes.keys[evaluated]).get(sharer.container)
+        old = block and getattr(block, str(section)).get(resource)
+        if old and _find_largest([amount, str(old)]) == amount:
+            return amount
+        if not old and section == "requests":
+            return amount
+        key = evaluated, sharer.container, UsageResource.MEMORY
+        measured = self._planner.bounds.measured.get(key) if resource == MEMORY else None
+        size = measured and measured.fit_new_limit()
+        return _find_largest([amount, format_bytes(size), str(old or 0)]) if size else None
+
+    def _iter_same_sources(self, edit: _Edit) -> Iterator[_Field]:
+        """Ask the source maps for the sharers of an edit that cannot be tried."""
+        own, source = edit.location, edit.query.document.source
+        if own.remote_file and not own.values_key:
+            return  # The advice is a patch.
+        fields = []
+        for evaluated in self._sizes.workloads.values():
+            is_reader = edit.file in _list_inputs(evaluated) and not own.remote_file
+            if is_reader or evaluated.workload.object.document.source.id == source.id:
+                paths = [path for path, _ in iter_authored_containers(evaluated.workload.pod_spec)]
+                steps = tuple(edit.json["field"].split("."))
+                if edit.json["container"] is None:
+                    fields.append(_Field(evaluated, steps))
+                else:
+                    fields += (_Field(evaluated, (*path, "resources", *steps)) for path in paths)
+        locations = locate_refs((item.ref for item in fields), self._state.documents)
+        for item in fields:
+            at = locations[item.ref]
+            if (at.file, at.span, at.values_key) == (own.file, own.span, own.values_key):
+                yield item
+
+    def _iter_changes(self, after: ProjectSizes) -> Iterator[tuple[_Field, str]]:
+        """Yield each field that differs, with its new value or "" if it has none."""
+        for key, evaluated in self._sizes.workloads.items():
+            is_copy = evaluated.workload.object.document in self._sizes.copies
+            if is_copy or key not in after.workloads:
+                continue
+            old, new = _index_settings(evaluated), _index_settings(after.workloads[key])
+            for path in old | new:
+                if old.get(path) != new.get(path):
+                    yield _Field(evaluated, path), new.get(path, "")
+
+    def _try_values(self, values: Mapping[Destination | None, str]) -> ProjectSizes:
+        """Load the project with those of the values that can be written."""
+        in_files, in_patches = {}, {}
+        for place, value in values.items():
+            if isinstance(place, PatchField):
+                in_patches[place] = value
+            elif isinstance(place, SourceField):
+                with suppress(UnsafeEditError):
+                    self._files.set_values({place: value})
+                    in_files[place] = value
+        try:
+            texts = self._planner.patches.add_patches(self._files.set_values(in_files), in_patches)
+        except UnsafeEditError:
+            return self._sizes
+        return self._readmit(texts) if texts else self._sizes
+
+    def _readmit(self, texts: Mapping[str, str]) -> ProjectSizes:
+        key = frozenset(texts.items())
+        if key not in self._trials:
+            self._trials[key] = ProjectSizes(self._load(texts))
+        return self._trials[key]
+
+    def _load(self, texts: Mapping[str, str]) -> ProjectState:
+        """Load the reachable targets with new texts, and select all that this has loaded."""
+        config = self._run_spec.config
+        contents = {file: text.encode() for file, text in texts.items()}
+        tree = WorkTree(config.root, contents, config.stdin)
+        state = load_run(replace(self._run_spec, tree=tree), self._renders)
+        return replace(state, run_spec=replace(state.run_spec, selection=Selection()))
+
+    def _explain_unseen(self, file: str) -> str:
+        if reader := self._unseen_readers.get(file):
+            return f"{reader} reads {file} too, but could not be rendered"
+        return self._sizes.unseen.shared_files.get(file, "")
+
+    def _explain_uneditable(self, file: str) -> str:
+        if not is_under_any([self._state.config.directory or "."], file):
+            return f"{file} is outside the project"
+        if is_generated(self._files.read_text(file)):
+            return f"{file} is generated"
+        return self._explain_unseen(file)
+
+    def _is_editable(self, file: str) -> bool:
+        return not self._explain_uneditable(file)
+
+
+def _identify(evaluated: EvaluatedWorkload) -> tuple[object, ...]:
+    """Return what is equal for one workload in two loads of a project."""
+    return evaluated.cluster, evaluated.workload.object.field_ref(()), evaluated.workload.spec_path
+
+
+def _list_inputs(evaluated: EvaluatedWorkload) -> set[str]:
+    source = evaluated.workload.object.document.source
+    if source.rendered is None:
+        return {source.path}
+    declaration = source.rendered.declared_at
+    return {*source.rendered.inputs, *([declaration.file] if declaration else [])}
+
+
+def _list_reachable_paths(state: ProjectState, edits: Collection[_Edit]) -> tuple[str, ...]:
+    """Return the paths that select each target which reads a file that may be edited."""
+    if state.config.directory is None:
+        return state.selection.paths
+    files = {edit.location.file for edit in edits}
+    files.update(*map(_list_inputs, {edit.evaluated for edit in edits}))
+    # A target may read one of them through a symlink.
+    resolve = state.loader.tree.resolve
+    real = set(map(resolve, files))
+    inputs = {file for target in state.discovery.plan.targets for file in target.inputs}
+    files.update(file for file in inputs if resolve(file) in real)
+    # As a PATH, a template would be read as a manifest. Its Chart.yaml selects the same targets.
+    local = (file for file in files if not is_mounted(file) and resolve(file))
+    paths = {file for file in local if not is_under_templates(file)}
+    paths = {file for file in paths if os.path.isfile(state.config.root / file)}
+    if not state.run_spec.has_all_paths:
+        paths.update(state.selection.paths)
+    return tuple(sorted(paths))
+
+
+def _list_batches(edits: Sequence[_Edit]) -> list[list[_Edit]]:
+    """Group the edits that one render can try. Those of one pod may hide those of another."""
+    together: list[_Edit] = []
+    batches = [together]
+    by_pod = group_by(edits, lambda edit: edit.evaluated)
+    for evaluated, own in by_pod.items():
+        files = {edit.file for edit in own}
+        if all(files.isdisjoint(_list_inputs(other)) for other in by_pod if other is not evaluated):
+            together += own
+        else:
+            batches.append(own)
+    return [batch for batch in batches if batch]
+
+
+def _index_settings(evaluated: EvaluatedWorkload) -> dict[FieldPath, str]:
+    settings = {}
+    for path, value in walk_fields(evaluated.workload.pod_spec):
+        is_amount = len(path) > 2 and path[-3] == "resources" and path[-2] in RESOURCE_LISTS
+        if (is_amount and path[0] != "volumes") or path == PRIORITY_CLASS_PATH:
+            settings[path] = str(value or "")
+    return settings
+
+
+def _name_sharer(sharer: _Field, explained: EvaluatedWorkload) -> SharerJson:
+    name = sharer.evaluated.label
+    if sharer.container and _identify(sharer.evaluated) == _identify(explained):
+        name = f"container {sharer.container} of {name}"
+    return {"name": name, "cluster": sharer.evaluated.cluster}
+
+
+def _find_largest(amounts: Sequence[str | None]) -> str | None:
+    """Return the first of the largest quantities, or None if any is unknown."""
+    try:
+        return max(amounts, key=lambda amount: parse_quantity(amount or "").nanos)
+    except QuantityError:
+        return None
+
+
+def _withhold(edits: Iterable[_Edit]) -> None:
+    for edit in edits:
+        edit.json["after"] = None

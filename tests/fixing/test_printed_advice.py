@@ -1,0 +1,360 @@
+"""The edits that `explain` prints are as safe as those of `--fix`, since people paste them.
+
+Each paragraph of advice is read from the text, applied to a copy of the project, and rendered.
+No other container may get a lower limit, or a new one below its peak, and each other workload that
+changes must be named.
+"""
+
+import json
+import math
+import random
+import re
+
+import pytest
+from ruamel.yaml import YAML
+
+import qoslint as api
+from qoslint.analysis.side_effects import ClusterSizes
+from qoslint.core.style import Style
+from qoslint.reports.explain.text.workload import render_explanation
+from tests.builders import deployment
+from tests.fixing.test_safety_property import ENVIRONMENTS, PROJECTS, draw_values_files
+from tests.remote.download.builders import chart_spec, flux_source, release
+from tests.usage.snapshot.builders import HISTORY, memory, snapshot
+
+pytestmark = pytest.mark.slow
+
+URL = "https://git.example/repo"
+PEAKS = {"web": 300, "worker": 1800, "api": 900}
+UNLIMITED, LIMITED = memory(128), memory(128, 512)
+CHOSEN = {"cpu": "7777m", "memory": "7777Mi", "priorityClassName": "system-cluster-critical"}
+"""What the user writes for a placeholder."""
+
+
+def measure(*names, cluster="prod"):
+    usage = {f"shop/{name}": {"memory": f"{PEAKS[name]}Mi", **HISTORY} for name in names}
+    return {f"qoslint-snapshot-{cluster}.yaml": snapshot(usage, cluster=cluster)}
+
+
+def chart(defaults, web="{{ toJson .Values.resources }}", worker="{{ toJson .Values.resources }}"):
+    return {
+        "chart/Chart.yaml": "apiVersion: v2\nname: shop\nversion: 1.0.0\n",
+        "chart/values.yaml": f"resources: {defaults}\n",
+        "chart/templates/all.yaml": deployment("web", web) + deployment("worker", worker),
+        "chart/values-dev.yaml": "tier: a\n",
+        "chart/values-prod.yaml": "tier: b\n",
+    }
+
+
+def overlays(base, prod="", names=("dev", "prod")):
+    files = {"base/all.yaml": base, "base/kustomization.yaml": "resources: [all.yaml]\n"}
+    for name in names:
+        own = prod if name == "prod" else ""
+        files[f"overlays/{name}/kustomization.yaml"] = f"resources: [../../base]\n{own}"
+    return files
+
+
+def configure(**config):
+    return {".qoslint.yaml": json.dumps(config)}
+
+
+BOTH = deployment("web", UNLIMITED) + deployment("worker", UNLIMITED)
+EVERY_DEPLOYMENT = {
+    **overlays(BOTH, "patches: [{path: all.yaml, target: {kind: Deployment}}]"),
+    "overlays/prod/all.yaml": deployment("any", memory(200)),
+}
+RESOURCES = "spec.template.spec.containers.0.resources"
+REPLACEMENTS = f"""\
+replacements:
+  - source: {{name: web, fieldPath: {RESOURCES}}}
+    targets: [{{select: {{name: worker}}, fieldPaths: [{RESOURCES}]}}]
+"""
+ANCHOR = (
+    deployment("web", f"&same {UNLIMITED}")
+    + "      initContainers: [{name: migrate, image: a, resources: *same}]\n"
+)
+QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: small, namespace: shop}
+spec: {hard: {requests.memory: 1400Mi}}
+"""
+HALF = "{limits: {memory: {{ .Values.resources.limits.memory | trimSuffix `Mi` | int | mul 500000 }} }}"
+RELEASES = {
+    **{key: text for key, text in chart(UNLIMITED).items() if "values-" not in key},
+    **configure(remotes={URL: "."}),
+    **overlays(
+        f"{flux_source('GitRepository', URL)}\n---\n"
+        + release(*chart_spec("*", "GitRepository"), "values: {tier: a}", name="a")
+    ),
+}
+RELEASES = {key.replace("chart/", "web/"): text for key, text in RELEASES.items()}
+UNEXPANDED_SET = f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: previews, namespace: argocd}}
+spec:
+  generators: [{{plugin: {{configMapRef: {{name: a}}}}}}]
+  template:
+    metadata: {{name: "{{{{name}}}}"}}
+    spec:
+      source: {{repoURL: "{URL}", path: plain}}
+      destination: {{name: "{{{{name}}}}"}}
+"""
+
+LAYOUTS = {
+    "a key that fits the largest": (
+        chart(UNLIMITED) | measure("web", "worker"),
+        ["limits.memory: 2432Mi", "This also changes Deployment shop/worker in prod."],
+    ),
+    "a key with an unmeasured reader": (
+        chart(UNLIMITED) | measure("web"),
+        ["limits.memory: <value>", "highest peak of all the pods"],
+    ),
+    "a key that nothing sets": (chart("{}") | measure("web"), ["limits.memory: <value>"]),
+    "a key of its own": (
+        chart(UNLIMITED, worker=UNLIMITED) | measure("web"),
+        [
+            "chart/values-prod.yaml resources.requests.memory: 400Mi resources.limits.memory: 400Mi This res"
+        ],
+    ),
+    "a limit that is computed from the key": (
+        chart(UNLIMITED, worker=f"{{{{ if .Values.resources.limits }}}}{HALF}{{{{ end }}}}")
+        | measure("web", "worker"),
+        ["limits.memory: <value>", "This also changes Deployment shop/worker in prod."],
+    ),
+    "defaults that the key switches off": (
+        chart(
+            "{}",
+            web=f"{{{{ .Values.resources | default (fromYaml `x: {LIMITED}`).x | toJson }}}}",
+            worker=f"{{{{ .Values.resources | default (fromYaml `x: {memory(2000, 4000)}`).x | toJson }}}}",
+        ),
+        ["limits.memory: <value>", "Deployment shop/worker"],
+    ),
+    "chart defaults that dev uses too": (
+        chart(UNLIMITED, worker=UNLIMITED)
+        | measure("web")
+        | configure(
+            charts=[
+                {
+                    "path": "chart",
+                    "environments": {"prod": {}, "dev": {"values": ["values-dev.yaml"]}},
+                }
+            ]
+        ),
+        ["chart/values.yaml", "limits.memory: <value>", "also changes Deployment shop/web in dev."],
+    ),
+    "a template without a value": (
+        chart("{}", web=UNLIMITED, worker=UNLIMITED) | measure("web"),
+        ["limits.memory: <value>", "This also changes Deployment shop/web in dev."],
+    ),
+    "a quota": (
+        chart(LIMITED) | {"quota.yaml": QUOTA},
+        ["requests.memory: 512Mi", "But ResourceQuota shop/small would need"],
+    ),
+    "a shared base": (
+        overlays(BOTH) | measure("web"),
+        ["in a new patch in overlays/prod/kustomization.yaml", "400Mi", "edit of base/all.yaml:"],
+    ),
+    "a base with the overlay's own patch": (
+        overlays(BOTH, "patches: [{path: web.yaml}]")
+        | {"overlays/prod/web.yaml": deployment("web")}
+        | measure("web"),
+        ["in the patch at overlays/prod/web.yaml:", "limits.memory: 400Mi"],
+    ),
+    "a patch for every Deployment": (
+        EVERY_DEPLOYMENT | measure("web"),
+        ["in a new patch in overlays/prod/kustomization.yaml", "limits.memory: 400Mi"],
+    ),
+    "replacements": (
+        overlays(BOTH, REPLACEMENTS) | measure("web", "worker"),
+        ["limits.memory: 2432Mi", "This also changes Deployment shop/worker in prod."],
+    ),
+    "a release in a shared base": (
+        RELEASES | measure("web"),
+        ["in a new patch in overlays/prod/kustomization.yaml, for the values of the release"],
+    ),
+    "an anchor": (
+        {"prod/all.yaml": ANCHOR} | measure("web"),
+        ["limits.memory: <value>", "also changes container migrate of Deployment shop/web"],
+    ),
+    "a directory of two clusters": (
+        {"plain/all.yaml": BOTH}
+        | configure(clusters=[{"name": name, "paths": ["plain"]} for name in ("dev", "prod")])
+        | measure("web"),
+        ["limits.memory: <value>", "This also changes Deployment shop/web in dev."],
+    ),
+}
+
+
+def write(root, files):
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+    (root / ".qoslint.yaml").touch()
+    return root
+
+
+def explain(root, path=".", cluster="prod"):
+    document = (
+        api.load(root / path, cluster=cluster).explain("web", cluster=cluster or None).document
+    )
+    return render_explanation(document, Style(verbosity=1, width=1000))
+
+
+def set_key(data, key, value):
+    *parents, last = key.split(".")
+    for step in parents:
+        data = data.setdefault(step, {})
+    data[last] = value
+
+
+def apply_advice(paragraph, files):
+    """Return the files after the edits of a paragraph, made as a reader would make them."""
+    files, title = dict(files), ""
+    for line in paragraph.splitlines():
+        if match := re.fullmatch(r"  (?:(\S+)  |  )(\S+): (\S+)", line):
+            title, key, value = match[1] or title, match[2], match[3]
+            value = CHOSEN[key.rpartition(".")[2]] if value.startswith("<") else value
+            file = re.search(r"[\w/.-]+\.yaml", title)[0]
+            files[file] = edit_file(files[file], title, key, value)
+        elif line.startswith("  "):
+            title = line
+    return files
+
+
+def edit_file(text, title, key, value):
+    documents = list(filter(None, YAML(typ="safe", pure=True).load_all(text)))
+    data = documents[0]
+    if "new patch" in title:
+        patch = YAML(typ="safe", pure=True).load(deployment("web"))
+        target = {"kind": "Deployment", "name": "web"}
+        if "release" in title:
+            target = {"kind": "HelmRelease"}
+            patch = {"apiVersion": "helm.toolkit.fluxcd.io/v2", **target, "metadata": {"name": "a"}}
+        set_field(patch, key, value)
+        data.setdefault("patches", []).append({"target": target, "patch": json.dumps(patch)})
+    else:
+        set_field(data, key, value)  # In each layout, web is the first document of its file.
+    return "\n---\n".join(map(json.dumps, documents))
+
+
+def set_field(data, key, value):
+    if data.get("kind") == "Deployment":
+        pod = data["spec"]["template"]["spec"]
+        set_key(pod["containers"][0] if key.startswith("resources") else pod, key, value)
+    else:
+        set_key(data, f"spec.values.{key}" if "kind" in data else key, value)
+
+
+def check_advice(tmp_path, files, peaks):
+    """Follow each piece of advice for web in prod, and return the explanation."""
+    root = write(tmp_path / "before", files)
+    text = explain(root)
+    before = ClusterSizes(api.load(root).state.clusters)
+    paragraphs = [item for item in text.split("\n\n") if item.startswith("To ")]
+    for number, paragraph in enumerate(paragraphs):
+        if "templates/" in paragraph:
+            continue  # A template is not YAML, so the test cannot edit it.
+        edited = write(tmp_path / str(number), apply_advice(paragraph, files))
+        after = ClusterSizes(api.load(edited).state.clusters)
+        for key, old in before.workloads.items():
+            is_changed = old.workload.pod_spec != after.workloads[key].workload.pod_spec
+            if (old.cluster, old.workload.name) == ("prod", "web"):
+                assert is_changed, paragraph
+                continue
+            named = rf"also changes .*{old.label}.* {old.cluster}\b"
+            assert not is_changed or re.search(named, paragraph), (key, paragraph)
+            for name, block in before.get_resources(key).items():
+                limits = block.limits, after.get_resources(key)[name].limits
+                for resource, new in limits[1].items():
+                    if str(new) in ("0", CHOSEN[resource]):  # A limit of 0 is no limit.
+                        continue
+                    least = math.inf
+                    if resource in limits[0]:
+                        least = limits[0][resource].nanos
+                    elif resource == "memory" and (old.cluster, old.workload.name) in peaks:
+                        least = peaks[old.cluster, old.workload.name] * 2**20 * 10**9
+                    assert new.nanos >= least or "<value>" in paragraph, (key, paragraph)
+    return text
+
+
+@pytest.mark.parametrize("name", LAYOUTS)
+def test_advice_harms_no_other_container_and_names_what_it_changes(tmp_path, name):
+    files, expected = LAYOUTS[name]
+    measured = files.get("qoslint-snapshot-prod.yaml", "")
+    peaks = {("prod", key): peak for key, peak in PEAKS.items() if f"/{key}/" in measured}
+
+    text = " ".join(check_advice(tmp_path, files, peaks).split())
+
+    assert [phrase for phrase in expected if phrase not in text] == [], text
+
+
+@pytest.mark.parametrize("seed", range(PROJECTS // 3))
+def test_advice_for_generated_layers_of_values(tmp_path, seed):
+    rng = random.Random(seed)
+    files, peaks = draw_values_files(rng), {}
+    for cluster in rng.sample(ENVIRONMENTS, 1 + seed % 3):
+        files |= measure("web", "api", cluster=cluster)
+        peaks |= {(cluster, name): PEAKS[name] for name in ("web", "api")}
+    check_advice(tmp_path, files, peaks)
+
+
+@pytest.mark.parametrize(
+    ("files", "path"),
+    [
+        (chart("{}", web=UNLIMITED), "chart/values-prod.yaml"),
+        (overlays(BOTH), "overlays/prod"),
+        (RELEASES, "overlays/prod"),
+    ],
+)
+def test_a_selection_does_not_change_the_advice(history, files, path):
+    root = write(history.root, files)
+    [whole] = (
+        pod for pod in api.load(root).explain("web").document["pods"] if pod["cluster"] == "prod"
+    )
+
+    for project in (api.load(root / path), api.load(root, cluster="prod")):
+        [pod] = project.explain("web").document["pods"]
+        assert pod["eviction"]["resize"] == whole["eviction"]["resize"]
+
+
+def test_equal_advice_for_several_environments_is_printed_once(tmp_path):
+    text = explain(write(tmp_path / "overlays", overlays(BOTH)), cluster="")
+    assert text.count("To protect it") == 1
+    assert "in overlays/dev/kustomization.yaml and overlays/prod/kustomization.yaml" in text
+
+    text = explain(write(tmp_path / "template", chart("{}", web=UNLIMITED)), cluster="")
+    assert text.count("To protect it") == 1
+    assert "also changes" not in text
+
+
+@pytest.mark.parametrize(
+    ("files", "cluster", "expected"),
+    [
+        (
+            chart(UNLIMITED, worker=UNLIMITED)
+            | {
+                "chart/values-prod.yaml": f"resources: {memory(1000, 4000)}",
+                "chart/values-prod-eu.yaml": "tier: c",
+            },
+            "prod-eu",
+            ["limits.memory: <value>", "may be used together with chart/values-prod.yaml"],
+        ),
+        (
+            overlays(BOTH, names=["dev"]),
+            "dev",
+            ["in a new patch in overlays/dev/kustomization.yaml", "limits.memory: 400Mi"],
+        ),
+        (
+            {"plain/all.yaml": BOTH, "set.yaml": UNEXPANDED_SET}
+            | configure(remotes={URL: "."}, clusters=[{"name": "prod", "paths": ["plain"]}]),
+            "prod",
+            ["limits.memory: <value>", "reads plain/all.yaml too, but could not be rendered"],
+        ),
+    ],
+    ids=["layered values", "a lone stage", "an unexpanded set"],
+)
+def test_advice_spares_a_deployment_that_is_not_rendered(tmp_path, files, cluster, expected):
+    text = explain(write(tmp_path, files | measure("web", cluster=cluster)), cluster=cluster)
+    assert [phrase for phrase in expected if phrase not in text] == [], text

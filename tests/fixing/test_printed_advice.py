@@ -308,8 +308,8 @@ def test_advice_for_generated_layers_of_values(tmp_path, seed):
         (RELEASES, "overlays/prod"),
     ],
 )
-def test_a_selection_does_not_change_the_advice(history, files, path):
-    root = write(history.root, files)
+def test_a_selection_does_not_change_the_advice(repository, files, path):
+    root = repository.write(files).commit().root
     [whole] = (
         pod for pod in api.load(root).explain("web").document["pods"] if pod["cluster"] == "prod"
     )

@@ -17,7 +17,7 @@ import os
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from itertools import chain
+from itertools import chain, filterfalse
 from typing import NamedTuple
 
 from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
@@ -244,9 +244,8 @@ class _Advisor:
     def _protect_unseen(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:
         """Withhold the amounts that may lower those of a deployment which is not rendered."""
         for edit in edits:
-            is_new = edit.json["before"] is None and edit.json["container"] is not None
             reason = self._explain_unseen(edit.file)
-            if is_new and edit.file in self._sizes.unseen.stage_bases:
+            if edit.json["before"] is None and edit.file in self._sizes.unseen.stage_bases:
                 reason = f"production may use {edit.file} too"
             edit_set["caution"] = reason or edit_set["caution"]
             is_unmeasured = reason or any(item["cluster"] is None for item in edit.followers)
@@ -272,6 +271,8 @@ class _Advisor:
 
     def _fit(self, sharer: _Field, amount: str | None) -> str | None:
         """Return `amount`, a larger one that a sharer needs, or None if its need is unknown."""
+        if len(sharer.path) < 2 or sharer.path[-2] not in RESOURCE_LISTS:
+            return amount
         evaluated, (section, resource) = sharer.evaluated, sharer.path[-2:]
         block = self._sizes.get_resources(self._sizes.keys[evaluated]).get(sharer.container)
         old = block and getattr(block, str(section)).get(resource)
@@ -340,8 +341,8 @@ class _Advisor:
 
     def _load(self, texts: Mapping[str, str]) -> ProjectState:
         """Load the reachable targets with new texts, and select all that this has loaded."""
-        config = self._run_spec.config
-        contents = {file: text.encode() for file, text in texts.items()}
+        config, resolve = self._run_spec.config, WorkTree(self._run_spec.config.root).resolve
+        contents = {resolve(file) or file: text.encode() for file, text in texts.items()}
         tree = WorkTree(config.root, contents, config.stdin)
         state = load_run(replace(self._run_spec, tree=tree), self._renders)
         return replace(state, run_spec=replace(state.run_spec, selection=Selection()))
@@ -381,18 +382,19 @@ def _list_reachable_paths(state: ProjectState, edits: Collection[_Edit]) -> tupl
         return state.selection.paths
     files = {edit.location.file for edit in edits}
     files.update(*map(_list_inputs, {edit.evaluated for edit in edits}))
-    # A target may read one of them through a symlink.
     resolve = state.loader.tree.resolve
+    files = set(filterfalse(is_mounted, files))
     real = set(map(resolve, files))
     inputs = {file for target in state.discovery.plan.targets for file in target.inputs}
-    files.update(file for file in inputs if resolve(file) in real)
+    if any(resolve(file) in real and resolve(file) != file for file in files | inputs):
+        # A symlink cannot be a PATH, so nothing narrower selects its readers.
+        files = {state.config.directory or "."}
     # As a PATH, a template would be read as a manifest. Its Chart.yaml selects the same targets.
-    local = (file for file in files if not is_mounted(file) and resolve(file))
-    paths = {file for file in local if not is_under_templates(file)}
-    paths = {file for file in paths if os.path.isfile(state.config.root / file)}
+    paths = filterfalse(is_under_templates, files)
+    existing = {path for path in paths if os.path.exists(state.config.root / path)}
     if not state.run_spec.has_all_paths:
-        paths.update(state.selection.paths)
-    return tuple(sorted(paths))
+        existing.update(state.selection.paths)
+    return tuple(sorted(existing))
 
 
 def _list_batches(edits: Sequence[_Edit]) -> list[list[_Edit]]:

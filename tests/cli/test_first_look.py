@@ -190,7 +190,6 @@ def test_explain_says_that_a_base_is_shared(qoslint, repository, path):
     assert "shared" not in result.stdout
     repository.write({"overlays/prod/kustomization.yaml": overlay % "prod"})
     output = qoslint("explain", "stage/web", path).stdout
-    assert "  in a patch in overlays/stage, for container " in output
-    assert "An edit of base/web.yaml also changes overlays/prod, so use a patch.\n" in output
-    assert "patch" not in qoslint("explain", "web").stdout, "both overlays need the same edit"
+    assert "  in a new patch in overlays/stage/kustomization.yaml, for container " in output
+    assert "Use a patch, because an edit of base/web.yaml:" in output
     assert qoslint("explain", "stage/web", path).stdout == output  # with a stored plan

@@ -329,6 +329,17 @@ def test_equal_advice_for_several_environments_is_printed_once(tmp_path):
     assert "also changes" not in text
 
 
+def test_a_file_that_another_environment_reads_through_a_symlink(tmp_path):
+    root = write(tmp_path, chart(UNLIMITED, worker=UNLIMITED) | measure("web"))
+    (root / "chart/values-prod.yaml").unlink()
+    (root / "chart/values-prod.yaml").symlink_to("values-dev.yaml")
+
+    text = explain(root)
+
+    assert "limits.memory: <value>" in text
+    assert "This also changes Deployment shop/web in dev." in text
+
+
 @pytest.mark.parametrize(
     ("files", "cluster", "expected"),
     [

@@ -14,6 +14,7 @@ If an edit has such sharers, its real amounts are tried too, for example against
 from __future__ import annotations
 
 import os
+import posixpath
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -50,7 +51,7 @@ from qoslint.source.document import LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceField, SourceFiles
 from qoslint.source.locations import locate_refs
-from qoslint.source.paths import is_under_any, is_under_templates
+from qoslint.source.paths import PathSet, is_under_any
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import WorkTree
 from qoslint.usage.guards import is_generated
@@ -390,8 +391,9 @@ def _list_reachable_paths(state: ProjectState, edits: Collection[_Edit]) -> tupl
         # A symlink cannot be a PATH, so nothing narrower selects its readers.
         files = {state.config.directory or "."}
     # As a PATH, a template would be read as a manifest. Its Chart.yaml selects the same targets.
-    paths = filterfalse(is_under_templates, files)
-    existing = {path for path in paths if os.path.exists(state.config.root / path)}
+    templates = [posixpath.join(chart, "templates") for chart in state.discovery.plan.layout.charts]
+    paths = filterfalse(PathSet.from_paths(templates).contains, files)
+    existing = {path for path in paths if os.path.lexists(state.config.root / path)}
     if not state.run_spec.has_all_paths:
         existing.update(state.selection.paths)
     return tuple(sorted(existing))

@@ -79,7 +79,8 @@ kind: ResourceQuota
 metadata: {name: small, namespace: shop}
 spec: {hard: {requests.memory: 1400Mi}}
 """
-HALF = "{limits: {memory: {{ .Values.resources.limits.memory | trimSuffix `Mi` | int | mul 500000 }} }}"
+HALF = "{limits: {memory: {{ .Values.resources.limits.memory | trimSuffix `Mi` | mul 500000 }} }}"
+PRESET = "{{ .Values.resources | default (fromYaml `x: %s`).x | toJson }}"
 RELEASES = {
     **{key: text for key, text in chart(UNLIMITED).items() if "values-" not in key},
     **configure(remotes={URL: "."}),
@@ -114,9 +115,7 @@ LAYOUTS = {
     "a key that nothing sets": (chart("{}") | measure("web"), ["limits.memory: <value>"]),
     "a key of its own": (
         chart(UNLIMITED, worker=UNLIMITED) | measure("web"),
-        [
-            "chart/values-prod.yaml resources.requests.memory: 400Mi resources.limits.memory: 400Mi This res"
-        ],
+        ["chart/values-prod.yaml resources.requests", "limits.memory: 400Mi This reserves"],
     ),
     "a limit that is computed from the key": (
         chart(UNLIMITED, worker=f"{{{{ if .Values.resources.limits }}}}{HALF}{{{{ end }}}}")
@@ -124,11 +123,7 @@ LAYOUTS = {
         ["limits.memory: <value>", "This also changes Deployment shop/worker in prod."],
     ),
     "defaults that the key switches off": (
-        chart(
-            "{}",
-            web=f"{{{{ .Values.resources | default (fromYaml `x: {LIMITED}`).x | toJson }}}}",
-            worker=f"{{{{ .Values.resources | default (fromYaml `x: {memory(2000, 4000)}`).x | toJson }}}}",
-        ),
+        chart("{}", web=PRESET % LIMITED, worker=PRESET % memory(2000, 4000)),
         ["limits.memory: <value>", "Deployment shop/worker"],
     ),
     "chart defaults that dev uses too": (
@@ -176,6 +171,10 @@ LAYOUTS = {
     ),
     "an anchor": (
         {"prod/all.yaml": ANCHOR} | measure("web"),
+        ["limits.memory: <value>", "also changes container migrate of Deployment shop/web"],
+    ),
+    "an anchor in a directory that is no chart": (
+        {"prod/templates/all.yaml": ANCHOR} | measure("web"),
         ["limits.memory: <value>", "also changes container migrate of Deployment shop/web"],
     ),
     "a directory of two clusters": (

@@ -49,6 +49,7 @@ class ProjectSizes(ClusterSizes):
         self._tree = state.loader.tree
         self._failures = state.discovery.invalid
         self._targets = state.discovery.plan.targets
+        self._layer_files = {item.file for target in self._targets for item in target.values_layers}
         self.copies = dict(self._iter_copies(state.discovery.plan.graph))
         """For each document that only repeats a deployed workload, the deployed document."""
 
@@ -93,8 +94,10 @@ class ProjectSizes(ClusterSizes):
 
     def carries_values(self, document: Document) -> bool:
         """Return whether a document is an input whose effect shows in the rendered objects."""
-        is_values = document.source.id in self._values_sources
-        return is_values or get_kind(document.data) in _VALUE_CARRIERS
+        kind = get_kind(document.data)
+        if not kind and document.source.id in self._layer_files:
+            return True
+        return document.source.id in self._values_sources or kind in _VALUE_CARRIERS
 
     def iter_siblings(self, target: RenderTarget) -> Iterator[TargetStatus]:
         """Yield the other targets that the same GitOps object declares, even those that failed."""

@@ -35,11 +35,11 @@ from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions
 from qoslint.gate.files import iter_enclosing_lines
 from qoslint.gate.lost_settings import iter_changed_settings, locate_former_settings
-from qoslint.gate.written_values import compare_texts, is_same_setting
+from qoslint.gate.written_values import FileValues, compare_texts, is_same_setting
 from qoslint.project.check import RuleRun
 from qoslint.project.error_evidence import ErrorEvidence, find_subject_document
 from qoslint.project.selection.types import name_target
-from qoslint.renderers.parsing import is_setting_path
+from qoslint.renderers.parsing import has_setting, is_setting_path
 from qoslint.source.document import Document
 
 _IN_HELM_VALUES = (LossKind.UNREAD_VALUE, LossKind.OTHER_BRANCH, LossKind.UNSELECTED)
@@ -109,9 +109,7 @@ class LossEvidence:
         assert error.lost is not None
         if error.lost.kind not in _IN_HELM_VALUES or (error.suggested_keys and error.help):
             return ""
-        file = error.location.file
-        old_text = self._compared.base.read_text(self._history.find_old_path(file))
-        values = compare_texts(old_text or "", self._compared.head.read_text(file) or "")
+        values = self._compare_values(error.location.file)
         move = values.find_move_under(error.location.span.start.line) if values else None
         return describe_key_move(move)[1] if move else ""
 
@@ -173,9 +171,28 @@ class LossEvidence:
         if location.remote_file:
             return False  # The mistake is in a third party's template.
         if violation.lost.kind in _IN_HELM_VALUES:
-            return self._is_block_edited(location) and not self._is_in_new_chart(location.file)
+            if self._is_block_edited(location):
+                return not self._is_in_new_chart(location.file)
+            return not location.exact and self._is_added_elsewhere(violation.lost)
         # An unchanged patch or template can do harm once another file gives it something to lose.
         return self._is_block_edited(location) or self._has_edited_input(violation)
+
+    def _is_added_elsewhere(self, lost: LostValues) -> bool:
+        """Return whether the change adds a Helm value in any file, such as that of a generator."""
+        for file in (*self._files.base_files, *self._files.new_files):
+            if self._is_in_new_chart(file) or not has_setting(
+                self._compared.head.read_text(file) or ""
+            ):
+                continue
+            values = self._compare_values(file)
+            for item in values.added if values else ():
+                if any(item.has_key(key) and item.text == text for key, text in lost.values):
+                    return True
+        return False
+
+    def _compare_values(self, file: str) -> FileValues | None:
+        old_text = self._compared.base.read_text(self._history.find_old_path(file))
+        return compare_texts(old_text or "", self._compared.head.read_text(file) or "")
 
     def _is_block_edited(self, location: Location) -> bool:
         """Return whether the change edits or indents a block, or one of the keys above it."""

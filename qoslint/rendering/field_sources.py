@@ -284,7 +284,8 @@ class FieldSources:
         if target is None or not isinstance(chart := target.spec, ChartSpec):
             return [self._find_existing(query, location)]
         if _is_parameter(chart, key):
-            return [self._find_parameter(target, key)]  # A parameter overrides all values.
+            # A parameter overrides all values.
+            return [self._find_parameter(target, key) or self._find_existing(query, location)]
         current = None
         if not (location.remote_file or _is_chart_file(chart, location.file)):
             current = self._find_existing(query, location)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from qoslint.core.findings import FieldPart, Location, SourceTextLookup
 from qoslint.core.grouping import group_by
 from qoslint.core.parallel import map_parallel
-from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span
+from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span, walk_fields
 from qoslint.gitops.flux.variable_uses import mask_variables, read_unsubstituted
 from qoslint.renderers.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
 from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
@@ -23,7 +23,7 @@ from qoslint.renderers.kustomize.origins import match_identities
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer
 from qoslint.renderers.kustomize.sourcemap import locations as kustomize_locations
 from qoslint.renderers.kustomize.sourcemap.leaves import ADDITIONS_FILE
-from qoslint.renderers.parsing import get_resource_id
+from qoslint.renderers.parsing import get_kind, get_resource_id
 from qoslint.renderers.records import (
     BuiltOverlay,
     ChartOrigin,
@@ -36,7 +36,14 @@ from qoslint.renderers.records import (
 from qoslint.renderers.secrets import read_data_entries
 from qoslint.renderers.target import InlineManifest, RenderResult, RenderTarget
 from qoslint.rendering.checkout import Checkout
-from qoslint.source.document import Document, InvalidDocument, LocationQuery, parse_valid_documents
+from qoslint.source.document import (
+    Document,
+    InvalidDocument,
+    LocationQuery,
+    parse_if_text,
+    parse_valid_documents,
+)
+from qoslint.source.embedded import split_string
 from qoslint.source.locations import (
     guess_query,
     locate_field,
@@ -44,6 +51,8 @@ from qoslint.source.locations import (
     locate_query,
     read_field_text,
 )
+
+_MAX_TEMPLATE_DOCUMENTS = 100
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -55,15 +64,35 @@ class InlineSourceMap:
     """The generated objects by source id."""
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
-        """Return the location of each field in its template."""
-        return [self.guess_location(query) for query in queries]
+        """Return the location of each field in its template. Only a literal value is exact."""
+        fields = [self._find_template(query) for query in queries]
+        found = locate_queries(fields)
+        locations = []
+        for query, field in zip(queries, fields, strict=True):
+            value, location = get_at_path(query.data, query.path), found[field]
+            is_literal = isinstance(value, dict | list) or read_field_text(field) == str(value)
+            locations.append(replace(location, exact=location.exact and is_literal))
+        return locations
 
     def guess_location(self, query: LocationQuery) -> Location:
-        """Return the location of one field, marked inexact because templates are shared."""
+        """Return the most likely location of one field."""
+        return replace(guess_query(self._find_template(query)), exact=False)
+
+    def _find_template(self, query: LocationQuery) -> LocationQuery:
         manifest = self.manifests[query.document.source.id]
-        path = (*manifest.template, *query.path[len(manifest.root) :])
-        location = guess_query(LocationQuery(self.document, path, query.part))
-        return replace(location, exact=False)
+        template, text = manifest.template, get_at_path(self.document.data, manifest.template)
+        count = len(split_string(text)) if isinstance(text, str) else 1
+        if count > 1:  # Only its kind tells which document of the string gives the object.
+            kinds = [
+                read_field_text(LocationQuery(self.document, (*template, number, "kind")))
+                for number in range(min(count, _MAX_TEMPLATE_DOCUMENTS))
+            ]
+            if kinds.count(kind := get_kind(query.data) or "") != 1:
+                # No document has this number, so the location is the whole string.
+                return LocationQuery(self.document, (*template, count), query.part)
+            template = (*template, kinds.index(kind))
+        path = (*template, *query.path[len(manifest.root) :])
+        return LocationQuery(self.document, path, query.part)
 
 
 class TemplateOutput(NamedTuple):
@@ -173,12 +202,27 @@ def _find_template(layer: ValuesLayer, key: FieldPath) -> LocationQuery:
     A later template overrides the others, but only if its conditions hold.
     """
     queries = [item._replace(path=(*item.path, *key)) for item in layer.templates]
-    if len(queries) == 1:
-        return queries[0]
-    value = str(get_at_path(merge_layers([layer]), key))
+    value = get_at_path(merge_layers([layer]), key)
     written = {query: read_field_text(query) for query in queries}
-    literal = [query for query in queries if written[query] == value]
-    return literal[-1] if literal else next(filter(written.get, queries), queries[0])
+    if literal := [query for query in queries if written[query] == str(value)]:
+        return literal[-1]
+    with_key = next(filter(written.get, queries), None)
+    return with_key or _find_in_generators(queries[0].document, key, value) or queries[0]
+
+
+def _find_in_generators(
+    document: Document | InvalidDocument, key: FieldPath, value: object
+) -> LocationQuery | None:
+    """Return the only element of a generator that has a key with this value, or None."""
+    generators = LocationQuery(document, ("spec", "generators"))
+    if not key or value is None:
+        return None
+    found = []
+    for path, item in walk_fields(get_at_path(generators.data, generators.path), generators.path):
+        is_block = isinstance(item, str) and "\n" in item
+        if get_at_path(parse_if_text(item) if is_block else item, key) == value:
+            found.append(LocationQuery(document, (*path, *key)))
+    return found[0] if len(found) == 1 else None
 
 
 def locate_deployer_field(owner: LocationQuery, path: FieldPath, part: FieldPart) -> Location:

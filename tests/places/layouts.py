@@ -106,9 +106,10 @@ def format_application(source, name="web"):
     return format_argo_object("Application", format_application_spec(source), name)
 
 
-def format_set(source, fields=""):
+def format_set(source, fields="", element=""):
     template = "metadata: {name: '{{ .app }}'}\n" + format_application_spec(source)
-    generators = "generators: [{list: {elements: [{app: web}]}}]\n"
+    elements = nest("elements:", item(f"app: web\n{element}"))
+    generators = nest("generators:", item(nest("list:", elements)))
     spec = f"goTemplate: true\n{generators}{nest('template:', template)}{fields}"
     return format_argo_object("ApplicationSet", nest("spec:", spec))
 
@@ -174,6 +175,7 @@ def format_post_renderer(patch):
     return nest("postRenderers:", item(nest("kustomize:", format_patches(patch))))
 
 
+RELEASE = format_release(CHART_REFERENCE + nest("values:", VALUES))
 RELEASE_PATCH = format_patches(format_release(nest("values:", VALUES)), "HelmRelease")
 
 
@@ -245,6 +247,16 @@ PLACES = {
             REMOTE_SOURCE, nest("templatePatch: |", nest("spec:", nest("source:", VALUES_OBJECT)))
         )
     },
+    "element of a generator": {
+        "apps/web.yaml": format_set(
+            REMOTE_SOURCE + "helm: {values: '{{ toYaml .helm }}'}\n", element=nest("helm:", VALUES)
+        )
+    },
+    "override file": {
+        **build_chart("charts/web"),
+        "apps/web.yaml": format_application(format_git_source("charts/web")),
+        "charts/web/.argocd-source-web.yaml": VALUES_STRING,
+    },
     "values of the root chart": {
         **ROOT_CHART,
         "apps/templates/web.yaml": format_application(
@@ -278,6 +290,15 @@ PLACES = {
     },
     "HelmRelease": build_release(nest("values:", VALUES)),
     "HelmRelease in a patch of Flux": {**build_release(), **build_flux("apps", RELEASE_PATCH)},
+    "ResourceSet": {
+        **build_flux("apps"),
+        "apps/web.yaml": REPOSITORY
+        + format_object(
+            "fluxcd.controlplane.io/v1",
+            "ResourceSet",
+            nest("spec:", nest("resources:", item(RELEASE.removeprefix("---\n")))),
+        ),
+    },
     "post renderer": build_release(format_post_renderer(MERGE_PATCH)),
     "post renderer with a JSON patch": build_release(format_post_renderer(JSON_PATCH)),
     "ConfigMap": build_release(

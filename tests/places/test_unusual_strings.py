@@ -1,6 +1,7 @@
 """Strings whose lines cannot be mapped, amounts that a generator computes, and hostile aliases."""
 
 import json
+import re
 
 import pytest
 
@@ -55,8 +56,10 @@ def test_wrong_key_in_a_folded_string_is_blocked(project):
 @pytest.mark.parametrize("key", ["values: |", "valuesObject:"])
 @pytest.mark.parametrize("size", ["200m", "200Mi"])
 def test_parameter_of_a_generator_is_not_replaced(project, home, key, size):
-    text = layouts.format_set(SOURCE + nest("helm:", nest(key, BLOCK % "'{{ .size }}'")))
-    start(project, {**CHART, FILE: text.replace("{app: web}", f"{{app: web, size: {size}}}")})
+    text = layouts.format_set(
+        SOURCE + nest("helm:", nest(key, BLOCK % "'{{ .size }}'")), element=f"size: {size}\n"
+    )
+    start(project, {**CHART, FILE: text})
     lines = [line for line, _ in project.findings("QOS701")]
     assert lines == (["memory: '{{ .size }}'"] if size == "200m" else [])
     assert "memory: '{{ .size }}'" in fix_everything(project, home.root / "top.txt")
@@ -69,12 +72,37 @@ def test_template_patch_counts_only_where_its_condition_holds(project):
     patch = nest("spec:", nest("source:", format_values("300m")))
     patch = nest("templatePatch: |", '{{- if eq .app "big" }}\n' + patch + "{{- end }}\n")
     text = layouts.format_set(SOURCE + format_values("200m"), patch)
-    start(project, {**CHART, FILE: text.replace("{app: web}", "{app: web}, {app: big}")})
+    start(project, {**CHART, FILE: text.replace("- app: web", "- app: big\n          - app: web")})
     found = project.findings("QOS701")
     assert [line for line, message in found if line.split()[-1] in message] == [
         "memory: 200m",
         "memory: 300m",
     ]
+
+
+def test_wrong_key_in_the_file_of_a_generator_is_blocked(project):
+    text = layouts.format_set(SOURCE + "helm: {values: '{{ toYaml .helm }}'}\n")
+    generator = f"git: {{repoURL: '{layouts.GIT_URL}', revision: HEAD, files: [{{path: a.yaml}}]}}"
+    text = re.sub(r"list:\s+elements:\s+- app: web", generator, text)
+    config = "app: web\nhelm:\n  team: shop\n"
+    start(project, {**CHART, FILE: text, "a.yaml": config})
+    project.write({"a.yaml": config + "  resource: {limits: {memory: 1Gi}}\n"})
+    assert project.run("check", "--since", "HEAD").returncode == 1
+    project.commit().write({"a.yaml": config + "  resource: {limits: {memory: 1Gi}}\n  b: c\n"})
+    assert project.run("check", "--since", "HEAD").returncode == 0
+
+
+def test_template_of_a_resource_set_is_located_and_must_parse(project):
+    def build(block):
+        objects = layouts.REPOSITORY + layouts.SIZED.replace("HERE", block)
+        spec = nest("spec:", "inputs: [{app: web}]\n" + nest("resourcesTemplate: |", objects))
+        return {FILE: layouts.format_object("fluxcd.controlplane.io/v1", "ResourceSet", spec)}
+
+    block = "resources: {requests: {memory: 200m}}"
+    start(project, {**layouts.build_flux("apps"), **build(block)})
+    assert [line for line, _ in project.findings("QOS701")] == [block]
+    project.write(build("resources: {requests: {memory: 200Mi}"))
+    assert project.run("check", "--since", "HEAD").returncode == 1
 
 
 def format_aliases(anchor, count):

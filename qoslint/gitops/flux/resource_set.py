@@ -79,7 +79,10 @@ def resolve_resource_set(
     except LimitError as error:
         return obj.build_unresolved(str(error), "spec")
     except YamlError as error:
-        return obj.build_unresolved(f"a template produces invalid YAML: {error.message}", "spec")
+        message = f"a template produces invalid YAML: {error.message}"
+        if get_field(obj.data, "spec", "inputsFrom") or "${" in obj.document.text:
+            return obj.build_unresolved(message, "spec")  # A placeholder may be the cause.
+        return obj.build_error(message, "spec")
     return obj.build_target(InlineSpec(obj.file, obj.document, tuple(manifests.values())), "spec")
 
 

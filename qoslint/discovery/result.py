@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from itertools import chain
+from itertools import chain, filterfalse
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
@@ -215,6 +215,18 @@ class Discovery(NamedTuple):
     def add_notices(self, notices: Iterable[Remark]) -> Discovery:
         """Return the result with further notices and gaps."""
         return self._replace(assumptions=(*self.assumptions, *notices))
+
+    def mark_invalid(self, files: Collection[str]) -> Discovery:
+        """Return the result with the status of files that do not parse, in place of their own."""
+
+        def drop_files(groups: _FilesByReason) -> dict[str, tuple[str, ...]]:
+            kept = {key: tuple(filterfalse(files.__contains__, groups[key])) for key in groups}
+            return {key: group for key, group in kept.items() if group}
+
+        unread = drop_files(self.not_understood)
+        unread[GapCause.INVALID] = tuple(sorted({*unread.get(GapCause.INVALID, ()), *files}))
+        read = tuple(filterfalse(files.__contains__, self.read))
+        return self._replace(read=read, skipped=drop_files(self.skipped), not_understood=unread)
 
     @property
     def notices(self) -> tuple[Remark, ...]:

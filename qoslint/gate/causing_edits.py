@@ -47,6 +47,7 @@ from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.encoding import find_misencoded_line
 from qoslint.source.paths import iter_parents, join_path
 from qoslint.source.remote import is_mounted
 
@@ -226,6 +227,9 @@ class EditFinder:
         """Test only the first line, because a span can be a whole pod template."""
         file, line = location.file, location.span.start.line
         if location.span != FILE_START and line in self._files.index_edits(file).written:
+            return CausingEdit(file, line)
+        is_binary_edit = any(not edit.line for edit in self._list_edits(file))
+        if is_binary_edit and find_misencoded_line(self._head.loader.tree, file) == line:
             return CausingEdit(file, line)
         return None
 

@@ -188,13 +188,14 @@ def _find_unread_parts(state: ProjectState) -> set[TargetName | str]:
 
 
 def _iter_parts(document: Document, state: ProjectState) -> Iterator[TargetName | str]:
-    """Yield the target and file of a document, and of each deployer above the document."""
+    """Yield the target and files of a document, and of each deployer above the document."""
     seen = set()
     current: Document | InvalidDocument | None = document
     while current is not None and id(current) not in seen:
         seen.add(id(current))
         source = current.source
         yield from (name_target(current), source.name or source.path)
+        yield from source.rendered.inputs if source.rendered else ()
         parent = source.rendered and source.rendered.declared_by
         current = state.documents.get(parent) if parent else None
 

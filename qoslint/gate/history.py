@@ -17,6 +17,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.verdicts import DeploymentStatus, History
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.runner import Violation
+from qoslint.gate.broken_files import add_broken_files
 from qoslint.gate.files import ChangedFiles
 from qoslint.project.error_evidence import find_subject_document
 from qoslint.project.selection.types import TargetName, get_route, name_target
@@ -31,6 +32,7 @@ def add_failure_history(
     base: ProjectState, head: ProjectState, files: ChangedFiles
 ) -> ProjectState:
     """Return `head` with the history of each failure, and the failures that it no longer waives."""
+    head = add_broken_files(base, head, files)
     evidence = BaseEvidence(base, head, files)
     invalid = [evidence.complete_failure(failure) for failure in head.discovery.invalid]
     reported = {

@@ -12,6 +12,7 @@ _UTF32_BOMS = (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)
 _GIT_CRYPT_HEADER = b"\0GITCRYPT\0"
 _LFS_HEADER = b"version https://git-lfs.github.com/spec/"
 _SOPS_SECTION = re.compile(r'^(?:sops|[ \t]*"sops")[ \t]*:', re.MULTILINE)
+_WRONG_ENCODINGS = (SkipReason.NOT_UTF8, SkipReason.UTF32, SkipReason.BINARY)
 
 
 class NotTextError(Exception):
@@ -47,6 +48,18 @@ def decode_text(content: bytes) -> str:
         return content.decode(encoding or "utf-8").removeprefix("\ufeff")
     except UnicodeDecodeError as error:
         raise NotTextError(SkipReason.NOT_UTF8) from error
+
+
+def find_misencoded_line(tree: WorkTree, path: str) -> int | None:
+    """Return the first line of a file that is not UTF-8, or None if the encoding is no problem."""
+    try:
+        decode_text(content := tree.read(path))
+    except UnreadableFileError:
+        return None
+    except NotTextError as error:
+        offset = error.__cause__.start if isinstance(error.__cause__, UnicodeDecodeError) else 0
+        return content.count(b"\n", 0, offset) + 1 if error.reason in _WRONG_ENCODINGS else None
+    return None
 
 
 def encode_text(text: str, like: bytes) -> bytes:

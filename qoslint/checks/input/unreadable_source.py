@@ -39,7 +39,7 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
         is_template = document.source.rendered and is_under_templates(document.source.name)
         subject = "the output of this template" if is_template else "this document"
         message = f"Cannot parse {subject}: {message}"
-        advice = INVALID_OUTPUT_HELP if is_template else SYNTAX_HELP
+        advice = document.help or (INVALID_OUTPUT_HELP if is_template else SYNTAX_HELP)
     elif document.reason is GapCause.NO_RENDERER:
         advice, group_key = "Run `qoslint doctor` to see the available renderers.", message
     else:

@@ -26,6 +26,7 @@ from qoslint.gate.written_values import (
     is_same_setting,
 )
 from qoslint.project.state import ProjectState
+from qoslint.source.encoding import find_misencoded_line
 from qoslint.source.locations import locate_refs
 
 
@@ -54,11 +55,13 @@ class MovedAmounts:
 
     def is_deleted(self, item: ChangedSetting, old: Location) -> bool:
         """Return whether the amount on a line that the change replaces is gone from its file."""
+        if find_misencoded_line(self._head.loader.tree, old.file):
+            return False  # Nothing shows what the file has now.
         values = self._read_values(old.file)
         if values is None:  # A template has no parsed values, so its deleted line decides.
             return True
         removed = _list_removed(values, item, old)
-        return any(values.find_successor(value) is None for value in removed)
+        return any(_find_moved_copy(values, value) is None for value in removed)
 
     def find(self, item: ChangedSetting, old: Location) -> tuple[KeyMove, Location] | None:
         """Return how the amount at `old` slipped, and the line of the key at fault.
@@ -72,7 +75,7 @@ class MovedAmounts:
         if values is None:
             return None
         for value in _list_removed(values, item, old):
-            new = values.find_successor(value)
+            new = _find_moved_copy(values, value)
             if new is None or self._is_newly_used(new.text):
                 continue
             is_new_key = all(other.keys != new.keys for other in values.base)
@@ -128,6 +131,44 @@ def _list_removed(values: FileValues, item: ChangedSetting, old: Location) -> li
         if own := [value for value in removed if key and value.has_key(key)]:
             return own
     return removed
+
+
+def _find_moved_copy(values: FileValues, old: WrittenValue) -> WrittenValue | None:
+    """Return the place to which a slip takes a removed value, unless the two only look alike.
+
+    A key that is renamed, added or removed moves the whole block below it. If the rest of
+    `web.resources` stays, an equal limit under `mailer.resources` is another limit.
+    """
+    new = values.find_successor(old)
+    if new is None:
+        return None
+    depth = KeyMove(old.keys, new.keys).depth
+    block_depth = depth + 1 if len(new.keys) > len(old.keys) else depth + 2
+    old_block = _list_block(values.base, old, block_depth)
+    if not set(values.removed).issuperset(old_block):
+        return None
+    key = old.keys[: depth + 1]
+    is_key_gone = _count_key(values.head, key) < _count_key(values.base, key)
+    if is_key_gone or len(new.keys) != len(old.keys):
+        return new
+    # A key that is still there was not renamed, but a line above a block can give it to another.
+    if len(old.keys) == block_depth and old.keys[-2] not in RESOURCE_LISTS:
+        return None  # A single value, such as `web.cpuLimit`, is no block.
+    before = {(item.keys[block_depth:], item.text) for item in old_block}
+    new_block = _list_block(values.head, new, block_depth)
+    return new if before == {(item.keys[block_depth:], item.text) for item in new_block} else None
+
+
+def _list_block(
+    values: Sequence[WrittenValue], member: WrittenValue, depth: int
+) -> list[WrittenValue]:
+    """Return the values under the first keys of `member`. The lines tell list items apart."""
+    block = member.keys[:depth], member.key_lines[:depth]
+    return [item for item in values if (item.keys[:depth], item.key_lines[:depth]) == block]
+
+
+def _count_key(values: Sequence[WrittenValue], key: tuple[str, ...]) -> int:
+    return len({item.key_lines[: len(key)] for item in values if item.keys[: len(key)] == key})
 
 
 def _iter_fields_with(

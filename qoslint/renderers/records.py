@@ -88,6 +88,8 @@ class ChartSpec(NamedTuple):
     """Whether nothing states how it is installed, so that a script may set further values."""
     has_lookup: bool = True
     """Whether a cluster answers `lookup` when the chart is deployed."""
+    refuses_repeated_keys: bool = False
+    """Whether the deployer fails if the output repeats a key, as Flux does."""
     hidden: frozenset[str] = frozenset()
     """The files under the chart that Helm must not see, because the cache key lacks them."""
     unread_after: int | None = None

@@ -284,7 +284,8 @@ def _apply_post_renderer(
         for document in parse_valid_documents(target.get_source_id(name), text, name)
     ]
     try:
-        output = _kustomize_documents(stream, target.post_renderers[stage], renderer)
+        objects = [json.dumps(document.data) for document in stream]
+        output = kustomize_texts(objects, target.post_renderers[stage], renderer)
     except RenderError as error:
         message = f"post renderer failed: {error.message}"
         advice = error.advice if DUPLICATE_KEY.search(message) else None
@@ -341,12 +342,11 @@ class PostRenderSourceMap:
         return replace(location, exact=location.exact and found.is_exact)
 
 
-def _kustomize_documents(
-    stream: Sequence[Document], kustomization: PostRenderer, renderer: KustomizeRenderer
+def kustomize_texts(
+    texts: Sequence[str], kustomization: PostRenderer, renderer: KustomizeRenderer
 ) -> BuiltOverlay:
-    """Build a kustomization with `stream` as its resources. Raise RenderError on failure."""
+    """Build a kustomization with `texts` as its resources. Raise RenderError on failure."""
     with ScratchDirectory() as directory:
-        texts = (json.dumps(document.data) for document in stream)
         (directory / _STREAM_FILE).write_text("\n---\n".join(texts), "utf-8")
         content = json.dumps({**kustomization, "resources": [_STREAM_FILE]})
         (directory / "kustomization.yaml").write_text(content, "utf-8")

@@ -38,6 +38,7 @@ from qoslint.renderers.target import (
 from qoslint.rendering.checkout import Checkout, CopyLimitError
 from qoslint.rendering.context import RenderContext
 from qoslint.rendering.post_rendering import post_render_and_parse, report_joined_workloads
+from qoslint.rendering.repeated_keys import find_refused_key
 from qoslint.rendering.source_maps import (
     ChartSourceMap,
     InlineSourceMap,
@@ -306,6 +307,10 @@ def _parse_chart_output(
     context: RenderContext,
 ) -> RenderResult:
     target = prepared.target
+    if prepared.chart.refuses_repeated_keys and (
+        error := find_refused_key(target, rendered, context)
+    ):
+        return context.fail(target, error)
     release = RenderedRelease(prepared.chart, rendered)
     notices: list[Remark] = [*prepared.values_notices, *prepared.assumptions, *rendered.assumptions]
     for template in rendered.templates:

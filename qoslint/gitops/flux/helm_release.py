@@ -379,6 +379,7 @@ def _build_chart_spec(
         # Flux applies test hooks only if tests are enabled.
         skip_tests=not is_true(spec, "test", "enable"),
         skip_schema=is_true(install, "disableSchemaValidation"),
+        refuses_repeated_keys=True,
         unread_after=values.unread_after,
         has_placeholders=any("${" in parameter.value for parameter in values.parameters)
         or any(map(_has_unknown_value, values.layers)),

@@ -63,6 +63,8 @@ _LONG_RUNNING_KINDS = frozenset(
 _EXCLUDED_TAGS = frozenset(
     {KUSTOMIZED, UNSERVED_TYPE, FINISHED, SUPERSEDED, "hook", "test", "mirror", "static"}
 )
+_MAX_POSSIBLE_QUOTAS = 16
+"""A collection of examples can have hundreds of quotas for one namespace."""
 
 
 class QuotaShare(NamedTuple):
@@ -206,24 +208,58 @@ def compute_quota_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
     if not with_quotas:
         return
     counted = set(_select_running(cluster.workloads))
-    resized = cluster.cluster.vertical_scalers
     loads: dict[tuple[str, KubeObject], tuple[NamespaceScope, QuotaGroup, list[QuotaShare]]] = {}
     for evaluation, workloads, groups in with_quotas:
         scope = evaluation.effective.namespace_scope
-        pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
-        usage = compute_quota_usage(pod, evaluation.features)
-        for evaluated in workloads:
-            is_unknown = not evaluated.scaled and _get_workload_key(evaluated) in resized
-            if evaluated not in counted or is_unknown:
-                continue
-            pods = count_pods(evaluated, evaluation.effective.pod, cluster)
-            share = _build_share(evaluated, usage, pods)
+        for share in _iter_shares(evaluation, filter(counted.__contains__, workloads), cluster):
             for group in groups:
-                key = evaluated.namespace, scope.quotas[group.indexes[0]]
+                key = share.evaluated.namespace, scope.quotas[group.indexes[0]]
                 _, _, shares = loads.setdefault(key, (scope, group, []))
                 shares.append(share)
     for scope, group, shares in loads.values():
         yield from _split_group(scope, group, tuple(shares), cluster)
+
+
+def compute_possible_loads(cluster: EvaluatedCluster) -> Iterator[QuotaLoad]:
+    """Yield the load that the replicas would put on each quota that only may apply to them."""
+    namespaces = {item.namespace for item in cluster.workloads if _find_possible(item, cluster)}
+    if not namespaces:
+        return
+    cluster = shrink_cluster(include_context(cluster, frozenset(namespaces)))
+    counted = set(filter(_is_long_running, _select_running(cluster.workloads)))
+    loads: dict[tuple[str, KubeObject], tuple[ResourceQuota, list[QuotaShare]]] = {}
+    for evaluation, workloads in cluster.evaluations:
+        for share in _iter_shares(evaluation, filter(counted.__contains__, workloads), cluster):
+            evaluated = share.evaluated
+            for obj in _find_possible(evaluated, cluster):
+                scope = cluster.cluster.get_object_scope(evaluated.workload.object, obj)
+                quota = dict(zip(scope.quotas, scope.scope.quotas, strict=True)).get(obj)
+                if not (quota and _shares_namespace(obj, share, cluster)):
+                    continue
+                if quota_matches_pod(quota, evaluation.effective.pod, evaluation.qos):
+                    loads.setdefault((evaluated.namespace, obj), (quota, []))[1].append(share)
+    for (_, obj), (quota, shares) in loads.items():
+        yield QuotaLoad(obj, quota, tuple(shares))
+
+
+def _find_possible(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> list[KubeObject]:
+    possible = cluster.cluster.find_reach(evaluated.workload.object).possible
+    quotas = [obj for obj in possible if obj.kind == "ResourceQuota" and obj.namespace]
+    if cluster.cluster.variant == "":  # The quota of a variant already counts these workloads.
+        quotas = [obj for obj in quotas if cluster.cluster.contains(obj.route)]
+    return quotas[:_MAX_POSSIBLE_QUOTAS]
+
+
+def _iter_shares(
+    evaluation: PodEvaluation, workloads: Iterable[EvaluatedWorkload], cluster: EvaluatedCluster
+) -> Iterator[QuotaShare]:
+    """Yield the share of each workload with this pod, unless an autoscaler hides its size."""
+    pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
+    usage = compute_quota_usage(pod, evaluation.features)
+    for evaluated in workloads:
+        if evaluated.scaled or _get_workload_key(evaluated) not in cluster.cluster.vertical_scalers:
+            pods = count_pods(evaluated, evaluation.effective.pod, cluster)
+            yield _build_share(evaluated, usage, pods)
 
 
 def _split_group(

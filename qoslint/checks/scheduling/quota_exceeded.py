@@ -11,6 +11,7 @@ from qoslint.analysis.quotas import (
     QuotaShare,
     QuotaShortfall,
     compute_checked_loads,
+    compute_possible_loads,
     format_quota_amount,
 )
 from qoslint.analysis.smallest_pods import find_largest_growth, suggest_less_growth
@@ -40,6 +41,34 @@ def check_quotas(cluster: EvaluatedCluster) -> Iterator[Problem]:
             if blocked.share.evaluated.workload.object in checked:
                 problem = _report_stalled_rollout(load, name, blocked)
                 yield _blame_autoscaler(problem, load, [blocked.shortfall])
+    for load in compute_possible_loads(cluster):
+        yield from _report_possible_quota(load, checked)
+
+
+def _report_possible_quota(load: QuotaLoad, checked: set[KubeObject]) -> Iterator[Problem]:
+    """Report the replicas that exceed a quota that may apply. A change does not fail for that."""
+    quota, shortfalls = load.object, tuple(load.find_shortfalls())
+    workloads = [share.evaluated for share in load.shares]
+    if not shortfalls or any(quota in dict(item.alternatives) for item in workloads):
+        return  # QOS216 reports a quota that would reject even one pod.
+    key = shortfalls[0].key
+    own = [share for share in load.shares if share.evaluated.workload.object in checked]
+    if not own:
+        return
+    largest = max(own, key=lambda share: share.compute_usage(key)).evaluated
+    name = f"ResourceQuota {quota.namespace}/{quota.name}"
+    yield Problem(
+        _locate_amount(largest, key),
+        f"qoslint cannot tell whether {name} in {quota.file} is deployed together with {OBJECT}. "
+        "If it is, it has no room for the pods of the namespace: they need "
+        f"{join_with_and(map(_describe_shortfall, shortfalls))}.",
+        (RelatedField(quota.field_ref(("spec", "hard", key)), name),),
+        object_label=largest.label,
+        help=f"If they are deployed together, raise the quota or reduce {key}, and add "
+        f"`context: [{quota.file}]` to .qoslint.yaml. "
+        "Otherwise, list the directories of each cluster under `clusters` there.",
+        contributors=(quota.id, *(item.workload.object.id for item in workloads)),
+    )
 
 
 def _blame_autoscaler(

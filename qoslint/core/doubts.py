@@ -28,6 +28,8 @@ class DoubtKind(Enum):
     IGNORED_FILE = auto()
     FRAGMENT = auto()
     ASSUMED_VERSION = auto()
+    NO_PODS = auto()
+    """The workload is suspended or scaled to zero, so no pod reaches the quota."""
 
 
 class Doubt(NamedTuple):
@@ -37,7 +39,7 @@ class Doubt(NamedTuple):
     reason: str
     """A clause that follows "because"."""
     remedy: str
-    """An instruction that removes the doubt, in lower case."""
+    """An instruction that removes the doubt, in lower case; "" if there is nothing to remove."""
     digest: str = ""
     """It identifies the placeholder, or the content of the unreadable values."""
     is_in_complaint: bool = False

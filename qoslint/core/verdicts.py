@@ -224,6 +224,7 @@ _BEYOND_GIT = (
     DoubtKind.IGNORED_FILE,
     DoubtKind.FRAGMENT,
     DoubtKind.ASSUMED_VERSION,
+    DoubtKind.NO_PODS,
 )
 """The doubts that may explain a problem even if the base revision worked."""
 _MISPLACED = (
@@ -317,7 +318,7 @@ def _find_maximum(deployment_status: DeploymentStatus, evidence: Evidence) -> Se
 
 
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:
-    if fault in RENDER_FAULTS or doubt.kind is DoubtKind.ASSUMED_VERSION:
+    if fault in RENDER_FAULTS or doubt.kind in (DoubtKind.ASSUMED_VERSION, DoubtKind.NO_PODS):
         return True
     if doubt.kind is DoubtKind.UNREADABLE_VALUES:
         return fault is Fault.INVALID_OBJECT or doubt.may_set_amounts
@@ -342,6 +343,7 @@ def _is_ruled_out(doubt: Doubt, evidence: Evidence) -> bool:
 
 
 def _lower(reason: str, remedy: str) -> Verdict:
-    return Verdict(
-        _WARNING, f"This is only a warning because {reason}. To make it an error, {remedy}."
-    )
+    explanation = f"This is only a warning because {reason}."
+    if remedy:
+        explanation += f" To make it an error, {remedy}."
+    return Verdict(_WARNING, explanation)

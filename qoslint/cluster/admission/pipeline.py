@@ -89,6 +89,11 @@ _ASSUMED_DEFAULTS = Doubt(
     "qoslint assumed the operator's default requests and limits",
     "set the requests and limits in the object",
 )
+_NO_PODS = Doubt(
+    DoubtKind.NO_PODS,
+    "the workload is suspended or has no replicas. It becomes an error once it asks for a pod",
+    "",
+)
 _DEFAULTS_CONDITION = ", if the operator has its default configuration"
 
 
@@ -412,6 +417,9 @@ class _ClusterAdmission:
         # A missing PriorityClass ends admission before the resources are validated.
         if workload.built and reported and effective.primary_outcome.validated is None:
             reported += tuple(check_declared_fields(workload, effective.namespace_scope))
+        scalers = cluster.find_scalers(workload.object)
+        if reported and not scalers and _asks_for_no_pod(workload):
+            reported = tuple(map(_doubt_quota_rejection, reported))
         # An autoscaler of an object with several roles sizes only the pods of one.
         vertical_scalers = [] if workload.role else cluster.find_vertical_scalers(workload.object)
         return EvaluatedWorkload(
@@ -421,7 +429,7 @@ class _ClusterAdmission:
             reported,
             effective,
             alternatives=tuple(self._iter_alternatives(workload, metadata_rejections, effective)),
-            scalers=cluster.find_scalers(workload.object),
+            scalers=scalers,
             scaled=tuple(iter_scaled_amounts(vertical_scalers, effective)),
             find_config_maps=partial(cluster.find_config_maps, workload.object),
             find_unbuilt_definer=cluster.find_unbuilt_definer,
@@ -460,6 +468,20 @@ def _build_effective_pod(
     outcomes = tuple(drop_uncertain_rejections(outcome, gaps, scope) for outcome in outcomes)
     primary = next((outcome for outcome in outcomes if outcome.admitted is not False), outcomes[0])
     return EffectivePod(authored, namespace_scope, outcomes, primary, namespace, injection, gaps)
+
+
+def _asks_for_no_pod(workload: Workload) -> bool:
+    obj = workload.object
+    if obj.group == "batch":
+        return get_field(obj.data, "spec", "suspend") is True
+    # Without the field, an operator may scale up from zero by itself, as Knative does.
+    return workload.replicas == 0 and get_field(obj.data, "spec", "replicas") == 0
+
+
+def _doubt_quota_rejection(rejection: WorkloadRejection) -> WorkloadRejection:
+    if rejection.stage is not AdmissionStage.RESOURCE_QUOTA:
+        return rejection
+    return replace(rejection, doubts=(_NO_PODS, *rejection.doubts))
 
 
 def _has_final_amounts(workload: Workload, injection: InjectionPlan) -> bool:

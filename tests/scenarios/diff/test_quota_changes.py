@@ -149,3 +149,71 @@ def test_a_placeholder_counts_unless_the_chart_only_prints_it(history, values, s
 
     assert list_severities(history, chart, after) == [severity]
     assert ("${LARGE}" in history.run("check", "--since=HEAD~1").stdout) == (severity == "warning")
+
+
+SCRIPTED = {
+    "argocd/shop.yaml": builders.application("shop", "apps"),
+    "apps/api.yaml": WORKLOAD % 2,
+    "platform/quota.yaml": QUOTA,
+}
+
+
+def test_replicas_that_exceed_a_quota_that_may_apply_only_warn(history):
+    history.git("remote", "add", "origin", builders.URL)
+    assert list_severities(history, SCRIPTED, {"apps/api.yaml": WORKLOAD % 3}) == ["warning"]
+
+    for arguments in (["--since=HEAD~1"], ["."], ["apps/api.yaml"]):
+        [finding] = (
+            item for item in check(history, *arguments)[1]["findings"] if item["rule"] == "QOS803"
+        )
+        assert "shop/team" in finding["message"]
+        assert "`context: [platform/quota.yaml]`" in finding["help"]
+
+    configured = SCRIPTED | {".qoslint.yaml": "context: [platform/quota.yaml]"}
+    assert list_severities(history, configured, {"apps/api.yaml": WORKLOAD % 3}) == ["error"]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"apps/job.yaml": JOB},
+        {"apps/api.yaml": (WORKLOAD % 3).replace("shop", "other")},
+        {"apps/api.yaml": WORKLOAD % 3, "platform/quota.yaml": QUOTA + "  scopes: [Terminating]\n"},
+    ],
+)
+def test_a_quota_that_may_apply_counts_only_its_own_replicas(history, change):
+    history.git("remote", "add", "origin", builders.URL)
+    assert list_severities(history, SCRIPTED, change) == []
+
+
+SUSPENDED = JOB.replace("spec:\n", "spec:\n  suspend: true\n", 1)
+SCALER = """\
+apiVersion: keda.sh/v1alpha1
+kind: ScaledObject
+metadata: {name: api, namespace: shop}
+spec: {scaleTargetRef: {kind: StatefulSet, name: api}}
+"""
+
+
+@pytest.mark.parametrize("hard", ["limits.memory: 1Mi", "limits.cpu: 1"])
+@pytest.mark.parametrize(
+    ("idle", "active"),
+    [
+        (WORKLOAD % 0, WORKLOAD % 1),
+        (WORKLOAD % 0, f"{WORKLOAD % 0}---\n{SCALER}"),
+        (SUSPENDED, JOB),
+    ],
+    ids=["replicas", "autoscaler", "suspended"],
+)
+def test_a_quota_fails_a_workload_only_once_it_asks_for_a_pod(history, hard, idle, active):
+    frozen = {"api.yaml": idle, "quota.yaml": QUOTA.replace("limits.memory: 1Gi", hard)}
+    history.commit({"api.yaml": active, "quota.yaml": QUOTA}).commit(frozen)
+
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == 0
+    assert history.status("check") == 0
+    assert history.commit({"api.yaml": active}).status("check", "--since=HEAD~1") == 1
+
+
+def test_a_limit_range_fails_a_workload_without_replicas(history):
+    history.commit({"api.yaml": WORKLOAD % 0, "limits.yaml": builders.limit_range("1Mi")})
+    assert history.status("check") == 1

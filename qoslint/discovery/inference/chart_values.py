@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -38,6 +38,7 @@ from qoslint.renderers.records import ChartSpec, ValuesLayer
 from qoslint.renderers.target import RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.rendering.checkout import Checkout
 from qoslint.source.annotated_yaml import format_flow_value
+from qoslint.source.document import InvalidDocument
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.recorder import Recorder
 
@@ -123,6 +124,7 @@ class StandaloneCharts:
         if default.errors and not working:
             # One failure stands for all variants, so its digest must cover all values.
             digests = [result.digest for result in (default, *alternatives)]
+            default = _adopt_failure(default, alternatives)
             if sum(bool(result.target.variant) for result in alternatives) > 1:
                 advice = self._suggest_layers(default.target.directory, alternatives)
                 default = _add_help(default, f"No values file renders alone, so one {advice}")
@@ -310,6 +312,42 @@ def _find_lower_layer(file: str, others: Iterable[str]) -> str:
         if other != file and file.startswith((f"{stem}-", f"{stem}.")):
             fitting.append(other)
     return max(fitting, key=len, default="")
+
+
+def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) -> RenderResult:
+    """Give failed defaults the error of an environment that gets past the defaults' own error.
+
+    The defaults of many charts never render, so their error says nothing about a new mistake.
+    The evidence stays that of the defaults, because the values of the environment are a guess.
+    """
+    own, others = default.failures[0], []
+    for result in alternatives:
+        failure = result.failures[0]
+        if failure.depends_on_values and _locate(failure) != _locate(own):
+            others.append(result)
+    if not (own.depends_on_values and others) or own.evidence.fault.is_unavoidable:
+        return default
+    counts = Counter(_locate(result.failures[0]) for result in others)
+
+    def rank(result: RenderResult) -> tuple[bool, int]:
+        return result.failures[0].evidence.fault.is_unavoidable, counts[_locate(result.failures[0])]
+
+    chosen = max(others, key=rank)
+    failure = chosen.failures[0]
+    assert failure.source.rendered is not None
+    rendered = failure.source.rendered._replace(target=default.target.name)
+    failure = replace(
+        failure,
+        source=failure.source._replace(rendered=rendered),
+        message=f"With {_get_layers(chosen)[-1].file}, {failure.message}",
+        route=own.route,
+        evidence=own.evidence,
+    )
+    return default._replace(failures=(failure,), output=chosen.output)
+
+
+def _locate(failure: InvalidDocument) -> tuple[str, int, Fault]:
+    return failure.file, failure.span.start.line, failure.evidence.fault
 
 
 def _add_help(result: RenderResult, advice: str) -> RenderResult:

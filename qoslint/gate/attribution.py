@@ -14,7 +14,8 @@ from itertools import chain
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.wording import capitalize_first
 from qoslint.config.rule_pages import RuleTrait
-from qoslint.core.findings import LossKind, Severity
+from qoslint.core.fields import as_list, get_str
+from qoslint.core.findings import Location, LossKind, Severity
 from qoslint.core.grouping import group_by
 from qoslint.core.span import format_field_path
 from qoslint.core.text import join_with_and
@@ -26,8 +27,10 @@ from qoslint.engine.consequences import is_harmed_by
 from qoslint.engine.deduplication import pick_primary
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions
+from qoslint.gate.written_values import compare_texts
 from qoslint.project.selection.types import name_target
 
+_POD_LEVEL_RULE = "QOS210"
 _RESTORE = "If you did not mean to change this, restore what was there."
 _MOVE_BACK = "This change puts `resources` on the pod. If it is for a container, move it there."
 
@@ -114,6 +117,43 @@ def _has_same_target(
     if not (evaluated and document and document.source.rendered):
         return False
     return name_target(document) == name_target(evaluated.workload.object.document)
+
+
+def explain_slipped_block(violation: Violation, compared: ComparedRevisions) -> Violation:
+    """Name the container whose `resources` a change moves to a pod that is rejected for them.
+
+    The errors of all environments get the same key, so that the edit is reported once.
+    """
+    evaluated = violation.affected.evaluated
+    is_error = violation.rule.page.code == _POD_LEVEL_RULE and violation.severity is Severity.ERROR
+    if not (evaluated and is_error):
+        return violation
+    causes = (item.causes for item in compared.comparison.workloads if item.after is evaluated)
+    edits = [edit for cause in chain(*causes) for edit in cause.edits if len(edit.setting) > 1]
+    added = [edit for edit in edits if not edit.owner and edit.before is None]
+    amounts = {(edit.setting, edit.after) for edit in added}
+    lost = [edit for edit in edits if edit.owner and (edit.setting, edit.before) in amounts]
+    if not added:
+        return violation
+    place = compared.locations[added[0].ref]
+    if not (lost or _has_moved_setting(place, compared)):
+        return violation
+    # If an overlay replaces the whole block, no container changes. The block follows the last one.
+    last = (as_list(evaluated.workload.pod_spec.get("containers")) or [{}])[-1]
+    owner = lost[0].owner if lost else f"container {get_str(last, 'name')!r}"
+    return replace(
+        violation,
+        group_key=f"{place.file}:{place.span.start.line}",
+        details=(f"This change moves `resources` from {owner} to the pod",),
+        help=f"Move the block back into {owner}, beside its `name`.",
+    )
+
+
+def _has_moved_setting(place: Location, compared: ComparedRevisions) -> bool:
+    old_text = compared.base.read_text(compared.files.find_origin(place.file))
+    values = compare_texts(old_text or "", compared.head.read_text(place.file) or "")
+    move = values.find_move_under(place.span.start.line) if values else None
+    return move is not None and "containers" in move.before
 
 
 def add_former_amounts(group: Sequence[Violation], compared: ComparedRevisions) -> list[Violation]:

@@ -15,6 +15,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple
 
+from qoslint.core.doubts import DoubtKind
 from qoslint.core.errors import QoslintError
 from qoslint.core.findings import (
     Finding,
@@ -35,6 +36,7 @@ from qoslint.engine.suppression.filtering import filter_suppression_rules
 from qoslint.gate.attribution import (
     add_accounted_workloads,
     add_former_amounts,
+    explain_slipped_block,
     merge_upgrade_errors,
 )
 from qoslint.gate.causing_edits import EditFinder
@@ -255,8 +257,9 @@ def _merge_causes(
     """Leave one finding for each cause."""
     violations = merge_upgrade_errors(chain(*groups), compared.upgrades)
     attributed = [add_accounted_workloads(violation, compared) for violation in violations]
-    causes = _drop_consequences(group_violations(attributed), run, compared)
-    return [add_former_amounts(group, compared) for group in causes]
+    causes = chain(*_drop_consequences(group_violations(attributed), run, compared))
+    groups = group_violations(explain_slipped_block(violation, compared) for violation in causes)
+    return [add_former_amounts(group, compared) for group in groups]
 
 
 def _drop_consequences(
@@ -347,7 +350,8 @@ def _is_lowered_by_change(group: Sequence[Violation], *, was_error: bool) -> boo
         return False
     for violation in group:
         evidence, doubt = violation.evidence, violation.verdict.doubt
-        if evidence is None or doubt is None:
+        # Without pods, nothing is left unchecked.
+        if evidence is None or doubt is None or doubt.kind is DoubtKind.NO_PODS:
             continue
         if was_error or (evidence.history is History.BROKEN and evidence.is_new(doubt)):
             return True

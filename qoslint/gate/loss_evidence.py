@@ -168,8 +168,9 @@ class LossEvidence:
     def _is_written(self, violation: Violation) -> bool:
         assert violation.lost is not None
         location = violation.location
-        if location.remote_file:
-            return False  # The mistake is in a third party's template.
+        # A third party's template is at fault, but it may discard what the change writes.
+        if location.remote_file and violation.lost.kind is not LossKind.REPEATED_KEY:
+            return False
         if violation.lost.kind in _IN_HELM_VALUES:
             if self._is_block_edited(location):
                 return not self._is_in_new_chart(location.file)

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from qoslint.reports.check.gaps import summarize_groups
 from tests.builders import deployment, pod
 from tests.cli.builders import APPLICATION as PINNED_APPLICATION
 from tests.cli.builders import LIMIT_RANGE, PROW_JOB
@@ -114,6 +115,21 @@ def test_unlisted_context_comes_first_and_downloads_last(qoslint, repository):
         "Application argocd/db",
         "1 file and 1 object for other reasons",
     ]
+
+
+def test_the_last_gap_names_the_cause_that_leaves_most_applications_out(qoslint, repository):
+    source = '{repoURL: "https://git.example/deploy", path: prod, plugin: {name: secrets}}'
+    spec = f"spec: {{source: {source}, destination: {{name: prod}}}}"
+    header = "apiVersion: argoproj.io/v1alpha1\nkind: Application\n"
+    repository.write(
+        {f"{name}.yaml": f"{header}metadata: {{name: {name}}}\n{spec}" for name in "ab"}
+    )
+    repository.write({"prod/notes.txt": ""})
+    groups = repository.check().coverage.unchecked
+
+    [entry] = summarize_groups([*groups, *groups], 1)
+
+    assert "(qoslint does not run config management plugins)" in entry.text
 
 
 def test_long_report_keeps_its_gaps_and_drops_the_excerpts_of_warnings(qoslint, repository):

@@ -9,6 +9,7 @@ from itertools import groupby
 from qoslint.analysis.rejections import report_rejection
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import locate_defaults
+from qoslint.core.findings import BuiltinProblem
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.pod_resources import aggregate_container_limits
 from qoslint.k8s.api.quantity import ZERO
@@ -19,6 +20,7 @@ from qoslint.plugin import (
     Problem,
     RejectionReason,
     Severity,
+    WorkloadRejection,
     WorkloadView,
     join_truncated,
     join_with_and,
@@ -28,10 +30,8 @@ from qoslint.plugin import (
 def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     """Report pod-level rejections, and container values that defeat pod-level resources."""
     defaults = list(_iter_container_defaults(workload))
-    for rejection in workload.find_rejections(RejectionReason.POD_LEVEL):
-        steps = (step for step in defaults if step.path[-1] == rejection.path[-1])
-        problem = report_rejection(workload.evaluated, rejection, steps)
-        yield replace(problem, severity=Severity.ERROR)
+    if rejections := workload.find_rejections(RejectionReason.POD_LEVEL):
+        yield _report_rejections(workload, rejections, defaults)
     if workload.pod is None:
         return
     limits = [step for step in defaults if step.path[-2] == "limits"]
@@ -53,6 +53,22 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         f"container{consequence}.",
         related=tuple(locate_defaults(defaults)),
         severity=None if limits else Severity.NOTE,
+    )
+
+
+def _report_rejections(
+    workload: WorkloadView, rejections: list[WorkloadRejection], defaults: list[AdmissionStep]
+) -> Problem:
+    """Report one error, because one misplaced block conflicts with up to four amounts."""
+    first, *others = sorted(rejections, key=lambda item: len(item.path))  # The pod's field leads.
+    resources = {item.path[-1] for item in rejections}
+    steps = [step for step in defaults if step.path[-1] in resources]
+    problem = BuiltinProblem.from_problem(report_rejection(workload.evaluated, first, steps))
+    return replace(
+        problem,
+        severity=Severity.ERROR,
+        help="" if steps else "Set container requests and limits that fit the pod's.",
+        details=tuple(f"It also rejects {item.message.rstrip('.')}" for item in others),
     )
 
 

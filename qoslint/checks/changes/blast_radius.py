@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from qoslint.cluster.admission.wording import capitalize_first
 from qoslint.core.findings import FieldRef, Problem, RelatedField, Severity
-from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.core.text import format_count, join_truncated, join_with_and, join_with_or
 from qoslint.diff.impact import CauseImpact, ChangeSet
 from qoslint.diff.messages import (
     NO_MEMORY_EVICTION,
@@ -65,6 +65,8 @@ def _report_cause(impact: CauseImpact, changes: ChangeSet) -> Problem:
     ref = next(changes.iter_head_refs(cause.edits), None)
     clause = capitalize_first(describe_change_cause(cause, changes.locations, changes.base))
     message = f"{clause}. {_describe_impact(impact)}"
+    if impact.cause.kind is CauseKind.LIMIT_RANGE:
+        message += _describe_imposed_limits(affected)
     if exposed := sum(change.exposure is ExposureChange.EXPOSED for change in affected):
         message += f" {format_count(exposed, 'workload')} can now use more memory than requested."
     related = tuple(
@@ -92,6 +94,22 @@ def _describe_impact(impact: CauseImpact) -> str:
     if others := labels[1:]:
         return f"{result} The edit also affects {join_truncated(others, limit=_MAX_LISTED - 1)}."
     return result
+
+
+def _describe_imposed_limits(changes: Sequence[WorkloadChange]) -> str:
+    """Name the memory limits of containers that had none, which a new QoS class would hide."""
+    limits = set()
+    for change in changes:
+        for item in change.differences:
+            is_limit = item.key.container and item.key.field == "limits.memory"
+            if is_limit and item.before is None:
+                limits.add(str(item.after))
+    if not limits:
+        return ""
+    return (
+        f" Containers without a memory limit now get one of {join_with_or(sorted(limits))}, "
+        "and are killed if they use more."
+    )
 
 
 def _is_improvement(change: WorkloadChange) -> bool:

@@ -15,6 +15,7 @@ from qoslint.analysis.misplaced_fields import (
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, KubeObject
 from qoslint.cluster.manifests.quantities import AuthoredQuantity, find_requests_above_limits
 from qoslint.cluster.manifests.resource_blocks import is_custom_resource
+from qoslint.core.errors import find_closest_match
 from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import (
     OBJECT,
@@ -33,6 +34,7 @@ from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_l
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.source.document import parse_if_text
 from qoslint.source.locations import locate_field
+from qoslint.source.paths import is_under_templates
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
@@ -58,7 +60,23 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
         yield replace(report(obj, key.path, key.lost), group_key=f"{key.location} {key.path}")
     elif not declared.is_values:
         for path, lost in find_duplicate_fields(obj):
-            yield _report_repeated_key(obj, path, lost)
+            is_template = obj.is_rendered and is_under_templates(obj.origin_file)
+            if is_template and path[-1] == "resources":
+                yield _report_repeated_block(obj, path, lost)
+            else:
+                yield _report_repeated_key(obj, path, lost)
+
+
+def _report_repeated_block(obj: KubeObject, path: FieldPath, lost: LostValues) -> BuiltinProblem:
+    """Point at the template. The values that fill the two blocks are not at fault."""
+    return BuiltinProblem(
+        obj.field_ref(path, FieldPart.PLACEMENT),
+        f"The chart's template writes `resources` twice {_describe_place(path[:-1])}, "
+        f"so {OBJECT} does not get {_join_settings(lost)}.",
+        help="In the template, move one block to the container that it is for, or remove it. "
+        "If the chart is not yours, use another version of it, or patch the rendered manifest.",
+        lost=lost,
+    )
 
 
 def _report_repeated_key(obj: KubeObject, path: FieldPath, lost: LostValues) -> BuiltinProblem:
@@ -84,11 +102,15 @@ def _report_repeated_key(obj: KubeObject, path: FieldPath, lost: LostValues) -> 
 
 
 def _report_operation_field(obj: KubeObject, path: FieldPath, lost: LostValues) -> BuiltinProblem:
+    key = str(path[-1])
+    advice = f"Indent `{key}` so that it is inside `value`. Add `value:` above it if there is none."
+    if find_closest_match(key.lower(), ["value"]):
+        advice = f"Rename `{key}` to `value`."
     return BuiltinProblem(
         obj.field_ref(path),
-        f"`{path[-1]}` is beside the `value` of a JSON patch, where Kustomize ignores it, "
+        f"Kustomize ignores `{key}` in an operation of a JSON patch, "
         f"so {OBJECT} does not get {_join_settings(lost)}.",
-        help=f"Indent `{path[-1]}` so that it is inside `value`.",
+        help=advice,
         lost=lost,
     )
 

@@ -7,7 +7,7 @@ two: the finding if something must be fixed, and otherwise the entry.
 from __future__ import annotations
 
 import posixpath
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
@@ -118,13 +118,33 @@ def summarize_groups(groups: Sequence[GapGroup], limit: int) -> list[GapEntry]:
             entry = entry._replace(remedy=f"{escape_hidden(group.first_remedy)} {hint}")
         entries.append(entry)
     if rest := [group for group in groups if group not in shown]:
-        entries.append(GapEntry(f"{count_gaps(rest)} for other reasons. Add -v for the list.", ""))
+        entries.append(GapEntry(f"{_summarize_rest(rest)}. Add -v for the list.", ""))
     return entries
+
+
+def _summarize_rest(groups: Sequence[GapGroup]) -> str:
+    """Count the groups that have no entry, and name the cause that leaves most targets out."""
+    by_cause = defaultdict(list)
+    for group in (item for item in groups if item.kind == "target"):
+        for gap in group.gaps:
+            is_limit = gap.cause is GapCause.UNSUPPORTED and not gap.wording
+            by_cause[gap.message if is_limit else group.description].append(gap)
+    if not by_cause:
+        return f"{count_gaps(groups)} for other reasons"
+    cause = max(by_cause, key=lambda item: len(by_cause[item]))
+    named = set(map(id, by_cause[cause]))
+    others = _count_by_kind(gap for group in groups for gap in group.gaps if id(gap) not in named)
+    text = sanitize_text(f"{_count_by_kind(by_cause[cause])} ({cause})")
+    return f"{text}, and {others} for other reasons" if others else text
 
 
 def count_gaps(groups: Iterable[GapGroup]) -> str:
     """Return a text such as `2 files and 1 pod`, or "" if there are no gaps."""
-    counts = Counter(gap.cause.kind for group in groups for gap in group.gaps)
+    return _count_by_kind(gap for group in groups for gap in group.gaps)
+
+
+def _count_by_kind(gaps: Iterable[Gap]) -> str:
+    counts = Counter(gap.cause.kind for gap in gaps)
     return join_with_and(_count_subjects(count, kind) for kind, count in counts.items())
 
 

@@ -90,6 +90,10 @@ SIDECAR = HELM | {
     "web/templates/web.yaml": WITH_SIDECAR,
     "web/values.yaml": f"{SMALL}metrics: none\nexporter: {{resources: {{}}}}\n",
 }
+SIBLINGS = SIDECAR | {
+    "web/templates/web.yaml": WITH_SIDECAR.replace(".Values.resources", ".Values.server.resources"),
+    "web/values.yaml": "server: {resources: {}}\nmetrics: none\nexporter: {resources: {}}\n",
+}
 TIERS = CHART | {
     "web/templates/web.yaml": TEMPLATE.replace(
         ".Values.resources", "(index .Values.tiers .Values.tier).resources"
@@ -645,6 +649,18 @@ DELIBERATE = {
         UNSIZED,
         {"web/prod.yaml": "resources:\n  requests: {memory: 1Gi}\nheap:\n    memory: 2Gi\n"},
     ),
+    "limit deleted while a new component gets its amount": (
+        SIDECAR | {"web/prod.yaml": f"{SIZED}    cpu: 2\n"},
+        {"web/prod.yaml": SIZED + indent("exporter", f"{SMALL}    cpu: 2\n")},
+    ),
+    "limit deleted while a sibling component gets its amount": (
+        SIBLINGS | {"web/prod.yaml": indent("server", f"{SIZED}    cpu: 2\n")},
+        {"web/prod.yaml": indent("server", SIZED) + indent("exporter", f"{SMALL}    cpu: 2\n")},
+    ),
+    "block deleted while a sibling component gets one of its amounts": (
+        SIBLINGS | {"web/prod.yaml": indent("server", f"tag: 1\n{SIZED}    cpu: 2\n")},
+        {"web/prod.yaml": "server: {tag: 1}\n" + indent("exporter", f"{SMALL}    cpu: 2\n")},
+    ),
     "limit deleted beside an equal request": (
         UNSIZED | {"web/prod.yaml": EQUAL},
         {"web/prod.yaml": "resources:\n  requests:\n    memory: 2Gi\n"},
@@ -768,6 +784,54 @@ def test_a_block_that_takes_fields_of_its_container_to_the_pod_is_told_to_go_bac
     [finding] = check({"web.yaml": before}, {"web.yaml": after})
 
     assert "If `resources` is for the container above it, indent it" in finding["help"]
+
+
+def test_a_whole_block_under_another_component_has_slipped(check):
+    before = SIBLINGS | {"web/prod.yaml": indent("server", f"tag: 1\n{SIZED}")}
+
+    assert list_errors(
+        check(before, {"web/prod.yaml": "server:\n  tag: 1\n" + indent("exporter", SIZED)})
+    )
+
+
+def test_a_rejected_block_at_the_pod_is_one_error_that_names_its_container(check):
+    sidecar = "    - name: proxy\n      image: proxy:1\n"
+    block = "resources:\n  requests: {memory: 8Mi}\n  limits: {memory: 16Mi}\n"
+    overlays = {f"{name}/kustomization.yaml": "resources: [../base]\n" for name in ("dev", "prod")}
+    before = BASE | overlays | {"base/web.yaml": POD + sidecar + textwrap.indent(block, " " * 6)}
+
+    findings = check(before, {"base/web.yaml": POD + sidecar + textwrap.indent(block, "  ")})
+
+    [error] = (item for item in findings if item["severity"] == "error")
+    assert error["help"] == "Move the block back into container 'proxy', beside its `name`."
+
+
+def test_a_conflict_with_the_pod_is_one_error_without_a_limit_range(check):
+    block = "  resources: {requests: {memory: 8Mi}, limits: {memory: 16Mi}}\n"
+
+    [error] = check({"web.yaml": POD}, {"web.yaml": POD + block})
+
+    assert "LimitRange" not in error["help"]
+    assert "back" not in error["help"]
+
+
+def test_a_misspelled_value_of_an_operation_is_told_to_be_renamed(check):
+    patch = json_patch("0/resources", {"limits": {"memory": "2Gi"}})
+
+    findings = check(BASE | overlay(patch), overlay(patch.replace("value", "vlue")))
+
+    assert any(item["help"].startswith("Rename `vlue` to `value`.") for item in findings)
+
+
+def test_a_template_that_repeats_resources_does_not_blame_the_values(check):
+    repeated = TEMPLATE + "      resources: {{ toJson .Values.job }}\n"
+    values = {"web/prod.yaml": f"{SIZED}job: {{limits: {{memory: 1Gi}}}}\n"}
+
+    findings = check(HELM | values, {"web/templates/web.yaml": repeated})
+
+    [error] = (item for item in findings if item["severity"] == "error")
+    assert error["at"]["file"] == "web/templates/web.yaml"
+    assert "merge" not in error["help"]
 
 
 def test_an_accepted_loss_is_not_called_a_warning(check):

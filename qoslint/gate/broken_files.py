@@ -7,6 +7,7 @@ run therefore only lists both. If the file was deployable at the base, the chang
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cache, partial
 from itertools import chain
 
 from qoslint.core.span import Position, Span, get_at_path, get_line_span
@@ -36,10 +37,11 @@ def add_broken_files(base: ProjectState, head: ProjectState, files: ChangedFiles
     """Return `head` with the syntax errors that only the base can show."""
     misencoded = _find_misencoded_files(base, head, files)
     failures, broken = [*misencoded.values()], {*misencoded}
+    has_lost_set = cache(partial(_has_lost_set, base=base, head=head))
     for failure in head.discovery.invalid:
         is_set = failure.reason is SkipReason.TEMPLATE and failure.kind == _SET_KIND
         file = failure.source.name or failure.source.path
-        if is_set and files.is_edited(file) and _has_lost_set(file, base, head):
+        if is_set and file not in broken and has_lost_set(file):
             failures.append(_report_syntax_error(failure))
             broken.add(file)
         # A deployer takes a values file that it cannot read for a missing one.

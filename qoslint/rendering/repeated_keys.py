@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from qoslint.core.fields import get_str
 from qoslint.core.gaps import Advice
@@ -21,7 +21,8 @@ from qoslint.renderers.records import RenderedChart, RenderedTemplate
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.context import RenderContext
 from qoslint.rendering.post_rendering import kustomize_texts
-from qoslint.source.document import Document, parse_valid_documents
+from qoslint.source.document import Document, Source, parse_documents
+from qoslint.source.loader import AliasBudget
 from qoslint.source.locations import find_repeated_keys
 
 _CAUSE = HelmCause("Flux refuses the output")
@@ -38,11 +39,15 @@ def find_refused_key(
     """Return the error of a HelmRelease whose chart repeats a key in a workload, or else None."""
     if rendered.omitted:
         return None  # The output may lack the values and helpers of a subchart.
+    budget, templates = AliasBudget(), {}
     for template in rendered.templates:
-        for document in parse_valid_documents(template.name, template.text):
-            if path := next(_iter_refused_keys(document, context), ()):
-                is_repaired = _is_repaired(target, rendered, context)
-                return None if is_repaired else _build_error(template, document, path, context)
+        for item in parse_documents(Source(template.name, template.file, template.text), budget):
+            if isinstance(item, Document):
+                templates[item] = template
+    for document, template in templates.items():
+        if path := next(_iter_refused_keys(document, context), ()):
+            is_repaired = _is_repaired(target, templates, context)
+            return None if is_repaired else _build_error(template, document, path, context)
     return None
 
 
@@ -57,16 +62,15 @@ def _iter_refused_keys(document: Document, context: RenderContext) -> Iterator[F
                 yield key.path
 
 
-def _is_repaired(target: RenderTarget, rendered: RenderedChart, context: RenderContext) -> bool:
+def _is_repaired(target: RenderTarget, output: Iterable[Document], context: RenderContext) -> bool:
     """Ask Kustomize whether the first post renderer deletes the repeated keys or their objects."""
     if not target.post_renderers:
         return False
     texts = []
-    for template in rendered.templates:
-        for document in parse_valid_documents(template.name, template.text):
-            # Any other repeated key is not qoslint's to judge.
-            is_asked = any(_iter_refused_keys(document, context))
-            texts.append(document.text if is_asked else json.dumps(document.data))
+    for document in output:
+        # Any other repeated key is not qoslint's to judge.
+        is_asked = any(_iter_refused_keys(document, context))
+        texts.append(document.text if is_asked else json.dumps(document.data))
     try:
         kustomize_texts(texts, target.post_renderers[0], context.renderers.kustomize)
     except RenderError as error:

@@ -102,11 +102,12 @@ def _was_parsed(file: str, base: ProjectState) -> bool:
     text, plan = base.read_text(file), base.discovery.plan
     if not text:
         return False
+    is_input = any(file in target.inputs for target in plan.targets)
     for target in plan.targets:
         for layer in target.values_layers:
             # The values in a generated ConfigMap have no file, but the same text.
             embedded = layer.document and get_at_path(layer.document.data, layer.path)
-            if file == layer.file or text in (layer.text, embedded):
+            if file == layer.file or (is_input and text in (layer.text, embedded)):
                 return True
     declarations = (target.files for target in plan.targets)
     return file in {*chain(*declarations), *(part.file for part in plan.parts)}

@@ -11,13 +11,18 @@ from itertools import chain, product
 
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FindingKey, Severity
+from qoslint.core.span import FieldPath, walk_fields
 from qoslint.diff.matching import pair_clusters
+from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.state import ProjectState
+from qoslint.renderers.errors import RenderError
+from qoslint.renderers.helm.values import merge_layers
+from qoslint.renderers.parsing import is_setting_path
 from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
@@ -62,13 +67,32 @@ def _is_blocking(failure: InvalidDocument, is_error: bool, compared: ComparedRev
     rendered = failure.source.rendered
     if not is_error or rendered is None or failure.route is None:
         return False
-    inputs: list[str] = []
+    if not head.discovery.plan.graph.is_deployed(failure.route):
+        return False
     for target in head.discovery.plan.unrendered:
         is_same = (target.name, target.route) == (rendered.target, failure.route)
         if is_same or target.blocked_by == failure.source.path:
-            inputs += target.inputs
-    is_deployed = head.discovery.plan.graph.is_deployed(failure.route)
-    return is_deployed and any(map(compared.files.is_edited, inputs))
+            if any(map(compared.files.is_edited, target.inputs)):
+                return True
+            if is_same and _has_new_setting(target, compared.base):
+                return True
+    return False
+
+
+def _has_new_setting(target: TargetStatus, base: ProjectState) -> bool:
+    """Return whether a release gets another request or limit, as from values in a HelmRelease."""
+    for old in base.discovery.plan.unrendered:
+        if (old.name, old.route) == (target.name, target.route) and not old.is_skipped:
+            return not _list_settings(target) <= _list_settings(old)
+    return False
+
+
+def _list_settings(target: TargetStatus) -> set[tuple[FieldPath, str]]:
+    try:
+        values = merge_layers(target.values_layers)
+    except RenderError:
+        return set()
+    return {(path, str(value)) for path, value in walk_fields(values) if is_setting_path(path)}
 
 
 class RepairedInput:

@@ -16,6 +16,7 @@ from qoslint.core.gaps import Advice
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.renderers.errors import LOOKUP, HelmCause, RenderError, RendererUnavailableError
 from qoslint.renderers.helm.sourcemap.template_lines import guess_template_span
+from qoslint.renderers.kustomize.syntax_errors import DUPLICATE_KEY
 from qoslint.renderers.parsing import get_kind, has_setting
 from qoslint.renderers.records import RenderedChart, RenderedTemplate
 from qoslint.renderers.target import RenderTarget
@@ -74,7 +75,7 @@ def _is_repaired(target: RenderTarget, output: Iterable[Document], context: Rend
     try:
         kustomize_texts(texts, target.post_renderers[0], context.renderers.kustomize)
     except RenderError as error:
-        return "already defined" not in error.message  # Any other failure is reported as such.
+        return not DUPLICATE_KEY.search(error.message)  # Any other failure is reported as such.
     except RendererUnavailableError:
         return True
     return True

@@ -43,7 +43,7 @@ from qoslint.source.document import (
     parse_if_text,
     parse_valid_documents,
 )
-from qoslint.source.embedded import split_string
+from qoslint.source.embedded import StringReader, split_string
 from qoslint.source.locations import (
     guess_query,
     locate_field,
@@ -217,9 +217,9 @@ def _find_in_generators(
     generators = LocationQuery(document, ("spec", "generators"))
     if not key or value is None:
         return None
-    found = []
+    found, strings = [], StringReader()
     for path, item in walk_fields(get_at_path(generators.data, generators.path), generators.path):
-        is_block = isinstance(item, str) and "\n" in item
+        is_block = isinstance(item, str) and "\n" in item and strings.spend_budget(item)
         if get_at_path(parse_if_text(item) if is_block else item, key) == value:
             found.append(LocationQuery(document, (*path, *key)))
     return found[0] if len(found) == 1 else None

@@ -19,7 +19,7 @@ def test_release_uses_its_namespace_and_skips_tests(flux, release):
     assert target == RenderTarget(
         "HelmRelease shop/web",
         "release.yaml",
-        ChartSpec("charts/web", "web", "shop", "", skip_tests=True),
+        ChartSpec("charts/web", "web", "shop", "", skip_tests=True, refuses_repeated_keys=True),
         line=9,
         declaration=("release.yaml", 9),
         declared_by=("release.yaml", 0),

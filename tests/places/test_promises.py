@@ -145,11 +145,13 @@ def syntax_error_is_reported_at_its_line(place):
         assert [item["edit"]["file"] for item in findings if item["severity"] == "error"] == [
             place.file
         ]
+        return
+    assert place.list_error_lines(findings) == {4}
+    if "An ApplicationSet must be YAML" in findings[0]["help"]:
+        # Only the base revision shows that the file is not a template.
+        assert f"Not checked: {place.file}" in place.run("check").stdout
     else:
-        assert place.list_error_lines(findings) == {4}
-        assert (place.file, findings[0]["at"]["line"]) in {
-            (item["at"]["file"], item["at"]["line"]) for item in place.check()
-        }
+        assert place.list_error_lines(place.check()) == {4}
 
 
 @promise

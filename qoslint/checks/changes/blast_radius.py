@@ -107,8 +107,8 @@ def _describe_imposed_limits(changes: Sequence[WorkloadChange]) -> str:
     if not limits:
         return ""
     return (
-        f" Containers without a memory limit now get one of {join_with_or(sorted(limits))}, "
-        "and are killed if they use more."
+        " Containers without a memory limit now get a limit of "
+        f"{join_with_or(sorted(limits))}, and are killed if they use more."
     )
 
 

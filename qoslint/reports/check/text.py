@@ -238,7 +238,7 @@ def _format_finding(
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
     is_shown = location.exact or _shows_key(finding, lines)
-    remark = "" if is_shown else f" {_describe_inexact_line(finding.field)}"
+    remark = "" if is_shown else f" {_describe_inexact_line(finding)}"
     if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
     yield from (f"  - {sanitize_text(line)}" for line in finding.details)
@@ -261,10 +261,10 @@ def _shows_key(finding: Finding, lines: LineLookup) -> bool:
     return bool(key) and any(key in lines(location.file).line(number) for number in numbers)
 
 
-def _describe_inexact_line(field: str) -> str:
-    if not field:
+def _describe_inexact_line(finding: Finding) -> str:
+    if not finding.field or finding.location.remote_file:
         return "the object comes from here"
-    name = sanitize_text(field.rpartition("].")[2])
+    name = sanitize_text(finding.field.rpartition("].")[2])
     return f"`{name}` is not set here; this is the nearest line"
 
 

@@ -109,6 +109,7 @@ def test_a_file_that_is_no_longer_utf8_is_one_error(judge, history, before, file
             {"set.yaml": f"# A comment.\n{SET}---\n{UNQUOTED}"},
         ),
         ({"web.yaml": POD.replace("{{ toJson .Values.resources }}", "{}")}, {"web.yaml": POD}),
+        pytest.param(CHART | {PROD: SIZE, "size.txt": SIZE}, {"size.txt": LATIN}, marks=slow),
         pytest.param(GENERATED, {"apps/data.yaml": LATIN}, marks=slow),
     ],
 )
@@ -148,6 +149,28 @@ def test_flux_refuses_a_repeated_key(judge, patches):
 
     assert list_places(errors) == [("QOS901", TEMPLATE, 10)]
     assert "`resources` twice" in errors[0]["message"]
+
+
+@slow
+@pytest.mark.parametrize(
+    ("name", "values", "rules"),
+    [
+        ("web", {"resources": {"requests": {"memory": "2Gi"}}}, ["QOS901"]),
+        ("web", {"tag": "2"}, []),
+        ("api", {"resources": {"requests": {"memory": "512Mi"}}}, []),
+    ],
+)
+def test_a_release_that_already_fails_blocks_only_its_own_new_settings(judge, name, values, rules):
+    def write(edited):
+        web = builders.helm_release("web", values=edited.get("web", {}))
+        api = builders.helm_release("api", values=edited.get("api", {}))
+        return {"apps/r.yaml": f"{web}\n---\n{api.replace('charts/web', 'charts/api')}"}
+
+    other = {path.replace("web", "api"): text.replace("web", "api") for path, text in CHART.items()}
+    cluster = {path: text for path, text in GENERATED.items() if path.startswith("clusters/")}
+    before = CHART | other | cluster | write({}) | {TEMPLATE: REPEATED}
+
+    assert [item["rule"] for item in judge(before, write({name: values}))] == rules
 
 
 @slow
@@ -194,4 +217,4 @@ def test_a_new_limit_range_names_the_memory_limit_that_it_imposes(history):
     findings = check(history, "--since=HEAD~1")[1]["findings"]
 
     [warning] = (item for item in findings if item["rule"] == "QOS003")
-    assert "without a memory limit now get one of 512Mi" in warning["message"]
+    assert "without a memory limit now get a limit of 512Mi" in warning["message"]

@@ -165,7 +165,7 @@ def _to_outline(item: object) -> object:
             remote=item.remote and RemoteDependency(""),
             release=item.release._replace(layers=layers, parameters=()),
             field=None,
-            digest=compute_digest(item.message, item.remote, values),
+            digest=compute_digest(item.message, item.remote, values, item.patch_digest),
         )
     return item
 

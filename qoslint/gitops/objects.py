@@ -10,7 +10,7 @@ from qoslint.core.doubts import Doubt, Doubts
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.findings import FieldPart, Remark
 from qoslint.core.gaps import GapCause
-from qoslint.core.serialization import register_types
+from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FieldPath, FileLine, get_at_path
 from qoslint.gitops.applying import find_apply_method, list_null_fields
 from qoslint.gitops.doubts import OTHER_REVISION, SUSPENDED, UNKNOWN_INPUT, list_placeholder_doubts
@@ -24,6 +24,7 @@ from qoslint.source.locations import find_field_line
 from qoslint.source.text_fields import find_kinds
 
 PIPE_ADVICE = "pipe the rendered manifests into `qoslint check -`"
+_FLUX_PATCH_FIELDS = ("patches", "components", "postBuild", "postRenderers")
 TargetResolution: TypeAlias = RenderTarget | UnresolvedTarget | Remark
 
 
@@ -210,12 +211,14 @@ class GitOpsObject(NamedTuple):
         # Tracing renders again, which is not worthwhile for a source that only needs fetching.
         field = self.build_query(*path) if self.document.source.rendered and not remote else None
         kind = GapCause.REMOTE if remote else GapCause.UNSUPPORTED
+        patches = [get_field(self.data, "spec", name) for name in _FLUX_PATCH_FIELDS]
         return UnresolvedTarget(
             self.title,
             file,
             message,
             remote,
             line=line,
+            patch_digest=compute_digest(patches),
             parent_file=parent_file,
             field=field,
             failure_kind=kind,

@@ -129,12 +129,15 @@ class TemplateError(Exception):
         is_certain: bool = False,
         is_syntax_error: bool = False,
         template: str = "",
+        line: int = 0,
     ) -> None:
         """Store whether the controller fails too, given the same parameters or given any.
 
-        `template` is the text of the template that is at fault, if that is known.
+        `template` is the text of the template that is at fault, and `line` is the 1-based line
+        in that text, if they are known.
         """
         super().__init__(message)
         self.template = template
+        self.line = line
         self.is_certain = is_certain
         self.is_syntax_error = is_syntax_error

@@ -257,6 +257,8 @@ class UnresolvedTarget(TargetDeclaration):
     remote: RemoteDependency | None = None
     """The dependency that the repository lacks; None for any other problem."""
     release: UnresolvedRelease = dataclasses.field(default_factory=UnresolvedRelease)
+    patch_digest: str = ""
+    """The identity of the deployer's patches and variables. If it changes, `remote` is needed."""
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
     directory: str | None = None

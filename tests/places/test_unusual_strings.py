@@ -154,3 +154,38 @@ def test_aliases_in_strings_do_not_stop_the_check(project, qoslint_process, hold
     ]
     if build_bomb is build_many_bombs:  # The copies of one string need not be read again.
         assert "too many YAML aliases in a string" in json.dumps(report["coverage"]["unchecked"])
+
+
+PATCH = layouts.MERGE_PATCH.replace("HERE", "resources: {limits: {memory: 1Gi}}")
+REMOTE = "https://git.example/vendor.git"
+PATCHED_REMOTE_SOURCES = {
+    "Application": layouts.format_application(
+        f"repoURL: {REMOTE}\npath: base\n" + nest("kustomize:", layouts.format_patches(PATCH))
+    ),
+    "Kustomization": layouts.format_object(
+        "source.toolkit.fluxcd.io/v1", "GitRepository", f"spec: {{url: '{REMOTE}'}}\n"
+    )
+    + layouts.format_object(
+        "kustomize.toolkit.fluxcd.io/v1",
+        "Kustomization",
+        nest(
+            "spec:",
+            "path: base\nsourceRef: {kind: GitRepository, name: web}\n"
+            + layouts.format_patches(PATCH),
+        ),
+    ),
+    "HelmRelease": layouts.build_release(layouts.format_post_renderer(PATCH))[FILE],
+}
+
+
+@pytest.mark.parametrize("kind", PATCHED_REMOTE_SOURCES)
+def test_edited_patch_needs_a_source_that_was_never_downloaded(project, kind):
+    text = PATCHED_REMOTE_SOURCES[kind]
+    start(project, {**layouts.build_flux("apps"), FILE: text})
+    command = "check", "--since", "HEAD", "--require-complete"
+
+    project.write({FILE: f"{text}# A comment.\n"})
+    assert project.run(*command).returncode == 0
+
+    project.write({FILE: text.replace("1Gi", "2Gi")})
+    assert f"Not checked: {kind}" in project.run(*command).stdout

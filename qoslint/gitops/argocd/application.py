@@ -12,6 +12,7 @@ from typing import NamedTuple, NoReturn
 from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str, iter_strings
 from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.applying import list_null_fields
 from qoslint.gitops.argocd.clusters import PLACEHOLDER_VALUE, is_hub
@@ -129,7 +130,8 @@ class ApplicationSource(NamedTuple):
         """Describe why the source cannot be rendered, pointing at the field `path`."""
         owner = self.application.object
         unresolved = owner.build_unresolved(message, *self.path, *path, remote=remote)
-        return replace(unresolved, name=self.title)
+        patch_digest = compute_digest(self.data.get("kustomize"))
+        return replace(unresolved, name=self.title, patch_digest=patch_digest)
 
     def reject(
         self, message: str, *path: str | int, remote: RemoteDependency | None = None

@@ -199,11 +199,11 @@ class Expander:
             has_string_values(generator),
         )
         context = GeneratorContext(argo, evaluator, spec, {}, set(), set())
-        remote, is_mistake = None, False
+        remote, is_mistake, line = None, False, 0
         try:
             applications = self._list_applications(obj, number, generator, context)
         except TemplateError as error:
-            message = str(error)
+            message, line = str(error), error.line
             is_exact = not context.assumed and _has_exact_parameters(obj, context)
             is_mistake = obj.is_mistake(error, has_exact_parameters=is_exact)
             path = _find_template(obj, error.template) or path
@@ -231,6 +231,8 @@ class Expander:
                 return [notice, _build_gap(obj, ())]
         if is_mistake:
             unresolved = obj.build_error(message, *path)
+            if line:
+                unresolved = replace(unresolved, field=obj.build_query(*path), field_line=line)
         else:
             owner = obj.add_doubts(_ASSUMED_CLUSTER) if context.assumed else obj
             unresolved = owner.build_unresolved(message, *path, remote=remote)
@@ -402,7 +404,9 @@ def _apply_template_patch(data: Fields, patch: str, template: str) -> Fields:
         change = load_yaml(patch)
     except YamlError as error:
         message = f"templatePatch is not valid YAML: {error.message}"
-        raise TemplateError(message, is_certain=True, template=template) from error
+        # A loop or a condition moves the lines of the output.
+        line = error.position.line if patch.count("\n") == template.count("\n") else 0
+        raise TemplateError(message, is_certain=True, template=template, line=line) from error
     if "$patch" in patch or "$retainKeys" in patch or "$setElementOrder" in patch:
         raise TemplateError("strategic merge directives in templatePatch are not supported")
     # Nulls replace the fields that they delete, so that a null in Helm values can be reported.

@@ -11,7 +11,7 @@ from itertools import chain, product
 
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FindingKey, Severity
-from qoslint.core.span import FieldPath, walk_fields
+from qoslint.core.span import FieldPath, Span, walk_fields
 from qoslint.diff.matching import pair_clusters
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
@@ -35,6 +35,8 @@ def is_touched(group: Sequence[Violation], compared: ComparedRevisions) -> bool:
         if violation.untraced:
             continue  # It would have been traced if its line could be edited.
         file, span = violation.location.file, violation.location.span
+        if not violation.location.exact:  # It may span a whole string, with other settings in it.
+            span = Span(span.start, span.start)
         is_error = violation.severity is Severity.ERROR
         if violation.location.remote_file and not is_error:
             continue  # The line only refers to the source. An upgrade has its own summary.

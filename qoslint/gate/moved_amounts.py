@@ -153,10 +153,19 @@ def _find_moved_copy(values: FileValues, old: WrittenValue) -> WrittenValue | No
         return new
     # A key that is still there was not renamed, but a line above a block can give it to another.
     if len(old.keys) == block_depth and old.keys[-2] not in RESOURCE_LISTS:
-        return None  # A single value, such as `web.cpuLimit`, is no block.
-    before = {(item.keys[block_depth:], item.text) for item in old_block}
-    new_block = _list_block(values.head, new, block_depth)
-    return new if before == {(item.keys[block_depth:], item.text) for item in new_block} else None
+        # A single value, such as `web.cpuLimit`, is no block, unless a sibling moves with it.
+        before = _index_block(_list_block(values.removed, old, depth + 1), depth + 1)
+        after = _index_block(_list_block(values.added, new, depth + 1), depth + 1)
+        return new if len(before.items() & after.items()) > 1 else None
+    before = _index_block(old_block, block_depth)
+    after = _index_block(_list_block(values.head, new, block_depth), block_depth)
+    # The change may also edit one amount of the block.
+    is_same = before.keys() == after.keys() and len(before.items() - after.items()) <= 1
+    return new if is_same else None
+
+
+def _index_block(block: Sequence[WrittenValue], depth: int) -> dict[tuple[str, ...], str]:
+    return {item.keys[depth:]: item.text for item in block}
 
 
 def _list_block(

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain
+from functools import lru_cache
+from itertools import chain, islice
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location, SourceTextLookup
 from qoslint.core.grouping import group_by
 from qoslint.core.parallel import map_parallel
+from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span, walk_fields
 from qoslint.gitops.flux.variable_uses import mask_variables, read_unsubstituted
 from qoslint.renderers.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
@@ -80,19 +83,26 @@ class InlineSourceMap:
 
     def _find_template(self, query: LocationQuery) -> LocationQuery:
         manifest = self.manifests[query.document.source.id]
-        template, text = manifest.template, get_at_path(self.document.data, manifest.template)
-        count = len(split_string(text)) if isinstance(text, str) else 1
-        if count > 1:  # Only its kind tells which document of the string gives the object.
-            kinds = [
-                read_field_text(LocationQuery(self.document, (*template, number, "kind")))
-                for number in range(min(count, _MAX_TEMPLATE_DOCUMENTS))
-            ]
-            if kinds.count(kind := get_kind(query.data) or "") != 1:
+        template = manifest.template
+        # Only its kind tells which of several documents in a string gives the object.
+        if kinds := _list_kinds(self.document, template):
+            if kinds.count(kind := get_kind(query.data)) != 1:
                 # No document has this number, so the location is the whole string.
-                return LocationQuery(self.document, (*template, count), query.part)
+                return LocationQuery(self.document, (*template, len(kinds)), query.part)
             template = (*template, kinds.index(kind))
         path = (*template, *query.path[len(manifest.root) :])
         return LocationQuery(self.document, path, query.part)
+
+
+@lru_cache(maxsize=8)
+def _list_kinds(document: Document, path: FieldPath) -> Sequence[str | None]:
+    """Return the kind of each document in a string that has several, or "" if it is not known."""
+    text = get_at_path(document.data, path)
+    count = len(split_string(text)) if isinstance(text, str) else 0
+    if count > _MAX_TEMPLATE_DOCUMENTS:
+        return [""] * count
+    numbers = range(count if count > 1 else 0)
+    return [read_field_text(LocationQuery(document, (*path, number, "kind"))) for number in numbers]
 
 
 class TemplateOutput(NamedTuple):
@@ -214,15 +224,25 @@ def _find_in_generators(
     document: Document | InvalidDocument, key: FieldPath, value: object
 ) -> LocationQuery | None:
     """Return the only element of a generator that has a key with this value, or None."""
-    generators = LocationQuery(document, ("spec", "generators"))
     if not key or value is None:
         return None
-    found, strings = [], StringReader()
+    candidates = _index_generators(document).get((key[-1], compute_digest(value)), ())
+    found = list(islice((path for path in candidates if path[-len(key) :] == key), 2))
+    return LocationQuery(document, found[0]) if len(found) == 1 else None
+
+
+@lru_cache(maxsize=8)
+def _index_generators(
+    document: Document | InvalidDocument,
+) -> Mapping[tuple[str | int, str], Sequence[FieldPath]]:
+    """Return the paths in the generators and their strings, by the last key and the value."""
+    generators = LocationQuery(document, ("spec", "generators"))
+    index, strings = defaultdict(list), StringReader()
     for path, item in walk_fields(get_at_path(generators.data, generators.path), generators.path):
         is_block = isinstance(item, str) and "\n" in item and strings.spend_budget(item)
-        if get_at_path(parse_if_text(item) if is_block else item, key) == value:
-            found.append(LocationQuery(document, (*path, *key)))
-    return found[0] if len(found) == 1 else None
+        for field, value in walk_fields(parse_if_text(item), path) if is_block else [(path, item)]:
+            index[field[-1], compute_digest(value)].append(field)
+    return index
 
 
 def locate_deployer_field(owner: LocationQuery, path: FieldPath, part: FieldPart) -> Location:

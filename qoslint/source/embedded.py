@@ -82,12 +82,14 @@ def find_string_content(text: str, node: YamlNode) -> TextRange | None:
     return find_block(text, node.start, node.end)
 
 
-def split_string(text: str, content: TextRange | None = None) -> list[TextRange]:
+@lru_cache(maxsize=8)  # Each field in a string asks.
+def split_string(text: str, content: TextRange | None = None) -> Sequence[TextRange]:
     """Return the nonempty documents in the `content` of a string, which defaults to all text."""
     start, end = content or (0, len(text))
     string = text[start:end]
     first_line = _INDENT.search(string)
-    separator = re.compile(rf"^{first_line[1] if first_line else ''}---(?!\S)", re.MULTILINE)
+    indent = first_line[1] if first_line else ""
+    separator = re.compile(rf"^{indent}(?:---|\.\.\.)(?!\S)", re.MULTILINE)
     starts, ends = [0], []
     for match in separator.finditer(string):
         ends.append(match.start())

@@ -43,6 +43,15 @@ def test_unmapped_string_is_reported_at_its_key_and_not_edited(project, home, st
     assert fix_everything(project, home.root / "top.txt") == text
 
 
+def test_old_error_in_a_folded_string_does_not_block_another_edit(project):
+    values = nest("values: >", "{tag: 1,\nresources: {requests: {memory: 200m}}}\n")
+    text = layouts.format_application(SOURCE + nest("helm:", values))
+    start(project, {**CHART, FILE: text})
+    assert project.run("check").returncode == 1
+    project.write({FILE: text.replace("tag: 1", "tag: 2")})
+    assert project.run("check", "--since", "HEAD").returncode == 0
+
+
 def test_wrong_key_in_a_folded_string_is_blocked(project):
     def build(values):
         helm = nest("helm:", nest("values: >", values))

@@ -27,6 +27,7 @@ def read_location(text, path):
         ("a: 1\n---\nvalues: |- # memory\n\n    limits: {memory: 1Gi}\n", MEMORY),
         ("values: |\r\n  limits:\r\n    memory: 1Gi\r\n", MEMORY),
         ("values: |\n  ---\n  limits: {memory: 1Gi}\n", MEMORY),
+        ("values: |\n  limits: {memory: 1Gi}\n  ...\n", MEMORY),
         ("a: &a |\n  limits: {memory: 1Gi}\nvalues: *a\n", MEMORY),
         ("values: '{limits: {memory: 1Gi}}'\n", MEMORY),
         (

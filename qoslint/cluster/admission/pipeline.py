@@ -418,7 +418,8 @@ class _ClusterAdmission:
         if workload.built and reported and effective.primary_outcome.validated is None:
             reported += tuple(check_declared_fields(workload, effective.namespace_scope))
         scalers = cluster.find_scalers(workload.object)
-        if reported and not scalers and _asks_for_no_pod(workload):
+        is_idle = reported and not scalers and _asks_for_no_pod(workload)
+        if is_idle and not cluster.has_pod_starter(workload.object):
             reported = tuple(map(_doubt_quota_rejection, reported))
         # An autoscaler of an object with several roles sizes only the pods of one.
         vertical_scalers = [] if workload.role else cluster.find_vertical_scalers(workload.object)

@@ -36,6 +36,7 @@ from qoslint.cluster.assembly.scopes import (
 )
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.autoscalers import (
+    POD_STARTERS,
     SCALER_KINDS,
     VPA_GROUP,
     VPA_KIND,
@@ -52,6 +53,7 @@ from qoslint.cluster.manifests.workloads import Workload, build_operator_workloa
 from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.cluster.mutation.webhooks import Webhooks
 from qoslint.cluster.nodes.profile import NodeProfile
+from qoslint.core.fields import get_field
 from qoslint.core.findings import FieldRef, Notice, NoticeKind, Remark
 from qoslint.core.grouping import group_by
 from qoslint.core.progress import stage
@@ -239,6 +241,15 @@ class Cluster:
         """Return the horizontal autoscalers of a workload."""
         named = self._scaling.get((self.resolve_namespace(workload), workload.kind, workload.name))
         return tuple(item for item in named or () if self._is_meant_for(item.object, workload))
+
+    def has_pod_starter(self, workload: KubeObject) -> bool:
+        """Return whether an object such as a Rollout starts pods from a workload's template."""
+        namespace = self.resolve_namespace(workload)
+        for obj in self._finder.list_present(*POD_STARTERS):
+            name = get_field(obj.data, "spec", POD_STARTERS[obj.group, obj.kind], "name")
+            if name == workload.name and self.resolve_namespace(obj) == namespace:
+                return True
+        return False
 
     def find_vertical_scalers(self, workload: KubeObject) -> list[VerticalAutoscaler]:
         """Return the VerticalPodAutoscalers that set the requests of a workload."""

@@ -226,6 +226,11 @@ _METRIC_SOURCES = {"Resource": "resource", "ContainerResource": "containerResour
 
 SCALER_KINDS = tuple(_REPLICA_FIELDS)
 """The API group and kind of each horizontal autoscaler."""
+POD_STARTERS = {
+    ("argoproj.io", "Rollout"): "workloadRef",
+    ("http.keda.sh", "HTTPScaledObject"): "scaleTargetRef",
+}
+"""Other kinds that start the pods of a workload without replicas, and the field that names it."""
 
 
 def index_horizontal_autoscalers(

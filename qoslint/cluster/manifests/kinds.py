@@ -22,7 +22,7 @@ from types import MappingProxyType
 from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.cluster.manifests.api_types import is_builtin_kind
-from qoslint.cluster.manifests.autoscalers import SCALER_KINDS
+from qoslint.cluster.manifests.autoscalers import POD_STARTERS, SCALER_KINDS
 from qoslint.core.fields import as_list
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import Json
@@ -169,7 +169,7 @@ class KindRegistry:
         kubelet configurations.
         """
         workloads = frozenset(kind for _, kind in self.table)
-        return workloads | CONTEXT_KINDS
+        return workloads | CONTEXT_KINDS | {kind for _, kind in POD_STARTERS}
 
     @functools.cached_property
     def looked_up_kinds(self) -> Mapping[str, set[str]]:

@@ -794,6 +794,34 @@ def test_a_whole_block_under_another_component_has_slipped(check):
     )
 
 
+@pytest.mark.parametrize(
+    ("expression", "old", "new"),
+    [
+        (
+            "{{ toJson .Values.web.resources }}",
+            "resources:\n  limits: {cpu: 1, memory: 2Gi}\n",
+            "resources:\n  limits: {cpu: 2, memory: 2Gi}\n",
+        ),
+        (
+            "{limits: {cpu: {{ .Values.web.cpu }}, memory: {{ .Values.web.memory }} }}",
+            "cpu: 2\nmemory: 2Gi\n",
+            "cpu: 2\nmemory: 2Gi\n",
+        ),
+    ],
+    ids=["block with an edit", "two values"],
+)
+def test_a_key_that_is_inserted_above_amounts_takes_them(check, expression, old, new):
+    template = TEMPLATE.replace("{{ toJson .Values.resources }}", expression)
+    before = HELM | {
+        "web/templates/web.yaml": f"{template}# {{{{ toJson .Values.config }}}}\n",
+        "web/values.yaml": "web: {cpu: 1, memory: 64Mi, resources: {limits: {memory: 64Mi}}}\n",
+        "web/prod.yaml": indent("web", f"tag: 1\n{old}"),
+    }
+    after = {"web/prod.yaml": "web:\n  tag: 1\n" + indent("config", f"debug: true\n{new}")}
+
+    assert list_errors(check(before, after))
+
+
 def test_a_rejected_block_at_the_pod_is_one_error_that_names_its_container(check):
     sidecar = "    - name: proxy\n      image: proxy:1\n"
     block = "resources:\n  requests: {memory: 8Mi}\n  limits: {memory: 16Mi}\n"

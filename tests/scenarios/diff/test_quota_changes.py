@@ -214,6 +214,23 @@ def test_a_quota_fails_a_workload_only_once_it_asks_for_a_pod(history, hard, idl
     assert history.commit({"api.yaml": active}).status("check", "--since=HEAD~1") == 1
 
 
+@pytest.mark.parametrize(
+    ("api_version", "kind", "field"),
+    [
+        ("argoproj.io/v1alpha1", "Rollout", "workloadRef"),
+        ("http.keda.sh/v1alpha1", "HTTPScaledObject", "scaleTargetRef"),
+    ],
+)
+@pytest.mark.parametrize(("name", "status"), [("api", 1), ("other", 0)])
+def test_another_object_can_start_the_pods(history, api_version, kind, field, name, status):
+    starter = builders.dump_object(api_version, kind, "web", "shop", spec={field: {"name": name}})
+    history.commit({"api.yaml": WORKLOAD % 0, "quota.yaml": QUOTA, "starter.yaml": starter})
+    history.commit({"quota.yaml": QUOTA.replace("1Gi", "1Mi")})
+
+    assert history.status("check", "--since=HEAD~1") == status
+    assert history.status("check", "api.yaml") == status
+
+
 def test_a_limit_range_fails_a_workload_without_replicas(history):
     history.commit({"api.yaml": WORKLOAD % 0, "limits.yaml": builders.limit_range("1Mi")})
     assert history.status("check") == 1

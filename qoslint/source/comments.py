@@ -30,7 +30,7 @@ _OBJECT_KEYS = {"apiVersion", "kind"}
 
 
 class _CommentScope(NamedTuple):
-    """The offsets of a collection's first and last character.
+    """The offsets of the first and last character of a collection or a block scalar.
 
     A comment on the line of `head` covers the collection. That is its key or, for a list item, its
     first key or its `name`.
@@ -104,6 +104,7 @@ def _read_outline(text: str, next_event: NextEvent) -> _DocumentOutline:
             if event.style in ("|", ">"):
                 # Exclude trailing line breaks, and the header line, which may have a comment.
                 end = start + len(text[start:end].rstrip())
+                scopes.append(_CommentScope(start, start, end - 1))
                 start = min(text.find("\n", start) % (len(text) + 1), end)
             strings.append((start, end))
         last = max(last, end - 1)

@@ -55,7 +55,7 @@ def iter_repeated_keys(
     for target in targets:
         for document in _list_declarations(target, parse):
             yield from _iter_repeated_lists(target, document, read_text)
-        layers = list(target.values_layers)
+        layers = [*target.values_layers, *_iter_template_patches(target.values_layers)]
         layers += [ValuesLayer(file, read_text(file) or "") for file in list_own_defaults(target)]
         for _, chart in iter_chart_specs(target.inputs, read_text):
             layers += chart.layers
@@ -66,6 +66,15 @@ def iter_repeated_keys(
                 file = location.remote_file or location.file
                 if not (is_mounted(file) or is_vendored(file)):
                     yield DiscardingKey(target, key, lost, location)
+
+
+def _iter_template_patches(layers: Iterable[ValuesLayer]) -> Iterator[ValuesLayer]:
+    """Yield an ApplicationSet's `templatePatch`, whose repeated keys the generated values lack."""
+    for layer in layers:
+        for document, path, _ in layer.templates:
+            if path[:2] == ("spec", "templatePatch") and isinstance(document, Document):
+                text = as_str(get_at_path(document.data, path[:2]))
+                yield ValuesLayer(layer.file, text, path[:2], document=document)
 
 
 def _list_declarations(

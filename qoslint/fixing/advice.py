@@ -15,27 +15,32 @@ from __future__ import annotations
 
 import os
 import posixpath
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from itertools import chain, filterfalse
+from itertools import filterfalse
 from typing import NamedTuple
 
 from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
 from qoslint.analysis.side_effects import find_side_effects
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
-from qoslint.core.fields import get_str
+from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.engine.kinds import Extent
-from qoslint.fixing.draft import index_unseen_readers
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.bounds import SizeBounds
 from qoslint.fixing.resizing.patches import PatchField, PatchWriter
-from qoslint.fixing.resizing.planning import Destination, ResizePlanner
+from qoslint.fixing.resizing.planning import (
+    Destination,
+    ResizePlanner,
+    explain_computed,
+    find_expression,
+)
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import QuantityError, format_bytes, parse_quantity
 from qoslint.project.check import load_measured_requests
@@ -44,14 +49,20 @@ from qoslint.project.load import load_run
 from qoslint.project.run_spec import Needs
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
-from qoslint.reports.common.documents import iter_document_refs, resolve_document_refs
+from qoslint.renderers.records import ChartSpec
+from qoslint.rendering.field_sources import get_document_target
+from qoslint.reports.common.documents import (
+    iter_document_refs,
+    resolve_document_refs,
+    serialize_location,
+)
 from qoslint.reports.explain.document import ExplainDocument, index_edit_sets, iter_edits
 from qoslint.reports.explain.edits import EditJson, EditSetJson, SharerJson, list_edits_to_make
-from qoslint.source.document import LocationQuery
+from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
-from qoslint.source.edit.fields import SourceField, SourceFiles
+from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
 from qoslint.source.locations import locate_refs
-from qoslint.source.paths import PathSet, is_under_any
+from qoslint.source.paths import PathSet, is_under_any, join_path
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import WorkTree
 from qoslint.usage.guards import is_generated
@@ -84,6 +95,8 @@ class _Edit:
     query: LocationQuery
     location: Location
     place: Destination | None = None
+    candidates: list[Destination | None] = field(default_factory=list)
+    """The places to try next, if something overrides `place`."""
     sharers: list[_Field] = field(default_factory=list)
     """The fields of other containers that get the same value."""
     followers: list[SharerJson] = field(default_factory=list)
@@ -96,6 +109,14 @@ class _Edit:
     @property
     def file(self) -> str:
         return self.place.file if self.place else self.location.file
+
+    def is_unchanged(self, after: ProjectSizes) -> bool:
+        """Return whether the field still has its old value after a trial."""
+        old, path = self.query.document, self.query.path
+        new = after.documents.get((old.source.id, old.number))
+        if not isinstance(new, Document):
+            return False
+        return get_at_path(new.data, path) == get_at_path(self.query.data, path)
 
     def is_own(self, other: _Field) -> bool:
         """Return whether a field is in the edited container, or an operator copies it there."""
@@ -149,12 +170,12 @@ class _Advisor:
         self._state = self._load({})
         self._sizes = ProjectSizes(self._state)
         self._files = SourceFiles(self._state.read_text)
-        self._unseen_readers = index_unseen_readers(self._state)
         self._planner = ResizePlanner(
             SizeBounds(self._sizes, load_measured_requests(self._state)[0], ()),
             build_field_sources(self._state, self._files, self._is_editable),
             PatchWriter(self._sizes, self._files, self._explain_uneditable, self._readmit),
             self._explain_uneditable,
+            self._files,
         )
 
     def place(self, edits: Sequence[_Edit]) -> None:
@@ -168,25 +189,101 @@ class _Advisor:
         lowered = {edit.query for edit in edits if edit.json["before"] is None}
         found, _ = self._planner.find_places({edit.query: None for edit in edits}, lowered)
         for edit in edits:
-            places = found[edit.query]
-            editable = (item for item in places if self._is_editable(item.file))
-            edit.place = place = next(chain(editable, places), None)
-            keys = None
-            if isinstance(place, PatchField):
-                edit.json["patch"] = {"file": place.file, "line": None}
-                if place.document is edit.query.document:
-                    continue  # It patches the workload itself, not the values of its release.
-                keys = place.path
-            elif place and edit.location.values_key and place.keys:
-                keys = place.keys
-            elif place:
-                start, end = self._files.locate(replace(place, path=None))
-                is_there = start.line <= edit.location.span.start.line <= end.line
-                if not (is_there and place.file == edit.location.file):
-                    edit.json["patch"] = {"file": place.file, "line": start.line}
-            if edit.location.values_key:
-                file = place.file if place and keys else None
-                edit.json["helmValue"] = describe_helm_value(edit.location, keys, file, self._state)
+            places = sorted(found[edit.query], key=lambda item: not self._is_editable(item.file))
+            places[:0] = self._find_helmfile_values(edit, places)
+            edit.candidates = list(dict.fromkeys([*places[:2], *self._guess_sources(edit)]))
+            default = next(iter(places), None)
+            if edit.candidates != [default]:
+                edit.candidates.append(default)  # It remains if no place has an effect.
+            self._move_to_next(edit)
+
+    def _find_helmfile_values(self, edit: _Edit, places: list[Destination]) -> list[SourceField]:
+        """Return a new item in the `values` of a helmfile release, to spare shared defaults."""
+        target, key = get_document_target(edit.query.document), edit.location.values_key
+        if not (target and target.deployer == "helmfile" and isinstance(target.spec, ChartSpec)):
+            return []
+        defaults = join_path(target.directory, "values.yaml")
+        is_default = key and places and places[0].file == defaults
+        if not (is_default and self._sizes.is_shared(defaults, target)):
+            return []
+        root = self._files.find_document(*target.declared_at)
+        releases = as_list(get_at_path(self._files.get_value(root), ("releases",)))
+        found = []
+        for index, release in enumerate(releases):
+            is_named = get_str(release, "name") == target.spec.release
+            if is_named and get_str(release, "namespace") in ("", target.namespace):
+                path = "releases", index, "values", NewItem(()), *key
+                # Through an alias, the item would go to a list that other releases use too.
+                if (place := self._files.descend(root, path)) and place.path == path:
+                    found.append(place)
+        return found if len(found) == 1 else []
+
+    def _guess_sources(self, edit: _Edit) -> list[SourceField]:
+        """Return the located line if it has the value, or else the parameter that it may use."""
+        location, value = edit.location, edit.json["before"]
+        if value is None or location.remote_file:
+            return []
+        if not (expression := find_expression(location, self._files)):
+            found = self._files.find_at(location.file, location.span.start)
+            return [found] if found and self._files.get_value(found) == value else []
+        target = get_document_target(edit.query.document)
+        if not (target and location.values_key):
+            return []
+        root = self._files.find_document(location.file, location.span.start.line)
+        data, words = self._files.get_value(root), re.findall(r"[\w-]+", expression)
+
+        def count_names(path: FieldPath) -> int:
+            """Favor the element with `env: prod` for the Application web-prod."""
+            siblings = as_mapping(get_at_path(data, path[:-1])).values()
+            return sum(isinstance(item, str) and item in target.name for item in siblings)
+
+        paths = [path for path, item in walk_fields(data) if item == value and path[-1] in words]
+        return [replace(root, path=max(paths, key=count_names))] if paths else []
+
+    def _move_to_next(self, edit: _Edit) -> None:
+        """Describe an edit as one of its next candidate."""
+        is_fallback = edit.place is not None
+        edit.place = place = edit.candidates.pop(0)
+        location, keys = edit.location, None
+        edit.json.update({"at": serialize_location(location), "patch": None, "helmValue": None})
+        if isinstance(place, PatchField):
+            edit.json["patch"] = {"file": place.file, "line": None}
+            if place.document is edit.query.document:
+                return  # It patches the workload itself, not the values of its release.
+            keys = place.path
+        elif place and location.values_key and (keys := self._list_keys(place)):
+            # The line must be that of the printed key, even if the old value is on another.
+            if place.file == location.file:
+                self._point_at(edit, replace(place, path=keys))
+        elif place and is_fallback:
+            self._point_at(edit, place)  # It may be another workload, which `replacements` copy.
+        elif place:
+            start, end = self._files.locate(replace(place, path=None))
+            is_there = start.line <= location.span.start.line <= end.line
+            if not (is_there and place.file == location.file):
+                edit.json["patch"] = {"file": place.file, "line": start.line}
+        if location.values_key:
+            file = place.file if place and keys else None
+            if find_expression(location, self._files):
+                location = replace(location, exact=True)  # The line does set the value.
+                file = file if place else location.file
+            edit.json["helmValue"] = describe_helm_value(location, keys, file, self._state)
+
+    def _point_at(self, edit: _Edit, place: SourceField) -> None:
+        while place.path and self._files.get_value(place) is None:
+            place = replace(place, path=place.path[:-1])
+        if place.path:
+            at = replace(edit.location, file=place.file, span=self._files.locate(place))
+            edit.json["at"] = serialize_location(at)
+
+    def _list_keys(self, place: SourceField) -> FieldPath | None:
+        """Return the path of a place, with the index that a new item of values would have."""
+        path = list(place.path or ())
+        if NewItem(()) in path:
+            depth = path.index(NewItem(()))
+            items = self._files.get_value(replace(place, path=tuple(path[:depth])))
+            path[depth] = len(as_list(items))
+        return replace(place, path=tuple(path)).keys
 
     def find_sharers(self, edits: Sequence[_Edit]) -> None:
         """Give each place a unique value, and record who else gets it."""
@@ -195,6 +292,12 @@ class _Advisor:
             unit = "m" if edit.resource == CPU else "Mi"
             sentinels.setdefault(edit.place, f"{_FIRST_SENTINEL + len(sentinels)}{unit}")
         after = self._try_values(sentinels)
+        overridden = [edit for edit in edits if edit.candidates and edit.is_unchanged(after)]
+        if overridden and after is not self._sizes:
+            for edit in overridden:
+                self._move_to_next(edit)
+            self.find_sharers(edits)
+            return
         changes = dict(self._iter_changes(after))
         changed = {item.evaluated.workload.object.document for item in changes}
         others = [
@@ -245,10 +348,11 @@ class _Advisor:
     def _protect_unseen(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:
         """Withhold the amounts that may lower those of a deployment which is not rendered."""
         for edit in edits:
-            reason = self._explain_unseen(edit.file)
+            reason = self._sizes.unseen.explain_reader(edit.file)
             if edit.json["before"] is None and edit.file in self._sizes.unseen.stage_bases:
                 reason = f"production may use {edit.file} too"
-            edit_set["caution"] = reason or edit_set["caution"]
+            computed = "" if edit.place else explain_computed(edit.location, self._files)
+            edit_set["caution"] = reason or edit_set["caution"] or computed or None
             is_unmeasured = reason or any(item["cluster"] is None for item in edit.followers)
             if is_unmeasured and "limits" in edit.json["field"].split("."):
                 _withhold(item for item in edits if item.resource == edit.resource)
@@ -269,6 +373,11 @@ class _Advisor:
         effects = find_side_effects(self._sizes, after, {})
         harms = (effects.get(self._sizes.keys[item.evaluated]) for item in changes)
         edit_set["obstacle"] = next(filter(None, harms), edit_set["obstacle"])
+        for item in changes:
+            edited = after.workloads[self._sizes.keys[item.evaluated]]
+            is_foreign = not any(edit.is_own(item) for edit in edits)
+            if is_foreign and edited.rejections and not item.evaluated.rejections:
+                _withhold(edit for edit in edits if edit.resource == item.path[-1])
 
     def _fit(self, sharer: _Field, amount: str | None) -> str | None:
         """Return `amount`, a larger one that a sharer needs, or None if its need is unknown."""
@@ -348,17 +457,12 @@ class _Advisor:
         state = load_run(replace(self._run_spec, tree=tree), self._renders)
         return replace(state, run_spec=replace(state.run_spec, selection=Selection()))
 
-    def _explain_unseen(self, file: str) -> str:
-        if reader := self._unseen_readers.get(file):
-            return f"{reader} reads {file} too, but could not be rendered"
-        return self._sizes.unseen.shared_files.get(file, "")
-
     def _explain_uneditable(self, file: str) -> str:
         if not is_under_any([self._state.config.directory or "."], file):
             return f"{file} is outside the project"
         if is_generated(self._files.read_text(file)):
             return f"{file} is generated"
-        return self._explain_unseen(file)
+        return self._sizes.unseen.explain_reader(file)
 
     def _is_editable(self, file: str) -> bool:
         return not self._explain_uneditable(file)

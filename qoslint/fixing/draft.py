@@ -192,7 +192,6 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
     """Plan the edits that the findings suggest, try them, and keep those that work."""
     before, files = ProjectSizes(draft.state), SourceFiles(draft.read_text)
     requests, _ = load_measured_requests(draft.state.with_cluster(""))
-    unseen_readers = index_unseen_readers(draft.state)
 
     @cache
     def explain_uneditable(file: str) -> str:
@@ -200,10 +199,8 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
             return f"{file} is outside the paths being checked"
         if draft.state.is_secret(file):
             return f"{file} is encrypted with git-crypt"
-        if file in before.unseen.shared_files:
-            return before.unseen.shared_files[file]
-        if file in unseen_readers:
-            return f"{unseen_readers[file]} reads {file} too, but could not be rendered"
+        if reason := before.unseen.explain_reader(file):
+            return reason
         if is_read_only(draft.state.config.root / file):
             return f"{file} is read-only"
         return f"{file} is generated" if is_generated(files.read_text(file)) else ""
@@ -218,6 +215,7 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
         build_field_sources(draft.state, files, lambda file: not explain_uneditable(file)),
         PatchWriter(before, files, explain_uneditable, readmit),
         explain_uneditable,
+        files,
     )
     trials = ResizeTrials(planner, files, readmit)
     texts = trials.verify(planner.plan(proposals, downsize=downsize))
@@ -230,25 +228,3 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
     if texts:
         draft.apply_edits(texts)
     return result
-
-
-def index_unseen_readers(state: ProjectState) -> dict[str, str]:
-    """Return, by file, a target without output, whose change by an edit would go unseen."""
-    rendered = {
-        target.id for target in map(get_document_target, state.documents.values()) if target
-    }
-    inputs = {file for target in state.discovery.plan.targets for file in target.inputs}
-    readers = {}
-    for target in state.discovery.plan.unrendered:
-        if target.definition is None or target.definition.id not in rendered:
-            readers.update(dict.fromkeys(set(target.inputs) - set(target.files), target.name))
-        if target.directory is not None:  # It is unknown which of the files a plugin reads.
-            files = filter(PathSet.from_paths([target.directory or "."]).contains, inputs)
-            readers.update(dict.fromkeys(files, target.name))
-    # A failed overlay that includes a release would deploy that release's directory too.
-    for target in state.discovery.plan.targets:
-        release = target.definition
-        if release and release.deployer and (reader := readers.get(release.declared_at.file)):
-            files = filter(PathSet.from_paths([release.directory]).contains, target.inputs)
-            readers.update(dict.fromkeys(files, reader))
-    return readers

@@ -139,8 +139,8 @@ class Installations:
         if config and "charts" in config.data:
             addition = f"`- {format_flow_value(entry)}` to `charts` in {config.name}"
         return (
-            f"to say which files go together, add {addition}, and remove any file that "
-            f"{chart.variant} does not use from its list"
+            f"to say which files go together, add {addition}, and under {chart.variant} keep only "
+            "the files that you pass to Helm for that environment"
         )
 
     def describe_split(self, cluster: str, parts: Mapping[str, Sequence[str]]) -> str:

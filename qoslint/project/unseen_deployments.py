@@ -48,6 +48,33 @@ class UnseenDeployments:
         self._plan = state.discovery.plan
         self._variants = self._plan.graph.variants
 
+    def explain_reader(self, file: str) -> str:
+        """Return a clause if something that is not rendered may read a file, or else ""."""
+        reader = self._failed_readers.get(file)
+        reason = f"{reader} reads {file} too, but could not be rendered" if reader else ""
+        return self.shared_files.get(file, reason)
+
+    @cached_property
+    def _failed_readers(self) -> Mapping[str, str]:
+        """For each file, a target without output, whose change by an edit would go unseen."""
+        documents = self._state.documents.values()
+        rendered = {target.id for target in map(get_document_target, documents) if target}
+        inputs = {file for target in self._plan.targets for file in target.inputs}
+        readers = {}
+        for target in self._plan.unrendered:
+            if target.definition is None or target.definition.id not in rendered:
+                readers.update(dict.fromkeys(set(target.inputs) - set(target.files), target.name))
+            if target.directory is not None:  # It is unknown which of the files a plugin reads.
+                files = filter(PathSet.from_paths([target.directory or "."]).contains, inputs)
+                readers.update(dict.fromkeys(files, target.name))
+        # A failed overlay that includes a release would deploy that release's directory too.
+        for target in self._plan.targets:
+            release = target.definition
+            if release and release.deployer and (reader := readers.get(release.declared_at.file)):
+                files = filter(PathSet.from_paths([release.directory]).contains, target.inputs)
+                readers.update(dict.fromkeys(files, reader))
+        return readers
+
     @cached_property
     def shared_files(self) -> Mapping[str, str]:
         """For each file that an unchecked deployer may read, a clause that says so."""

@@ -108,3 +108,30 @@ def copy_resources(source, target):
         "targets": [{"select": {"kind": "Deployment", "name": target}, "fieldPaths": [path]}],
     }
     return f"replacements: [{json.dumps(entry)}]\n"
+
+
+def parameter_set(amount="{{mem}}", dev="100Mi", prod="100Mi"):
+    """Return an ApplicationSet whose elements, on lines 8 and 9, give the request of `chart`."""
+    return f"""\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: web, namespace: argocd}}
+spec:
+  generators:
+    - list:
+        elements:
+          - {{env: dev, mem: "{dev}"}}
+          - {{env: prod, mem: "{prod}"}}
+  template:
+    metadata: {{name: "web-{{{{env}}}}"}}
+    spec:
+      destination: {{name: "{{{{env}}}}", namespace: shop}}
+      source:
+        repoURL: {URL}
+        path: chart
+        helm:
+          values: |
+            resources:
+              requests:
+                memory: {amount}
+"""

@@ -18,9 +18,10 @@ from qoslint.analysis.side_effects import ClusterSizes
 from qoslint.core.style import Style
 from qoslint.reports.explain.text.workload import render_explanation
 from tests.builders import deployment
+from tests.fixing.builders import REMOTES, argo_application, copy_resources, parameter_set
 from tests.fixing.test_safety_property import ENVIRONMENTS, PROJECTS, draw_values_files
 from tests.remote.download.builders import chart_spec, flux_source, release
-from tests.usage.snapshot.builders import HISTORY, memory, snapshot
+from tests.usage.snapshot.builders import HISTORY, PEAK, memory, snapshot
 
 pytestmark = pytest.mark.slow
 
@@ -368,3 +369,104 @@ def test_a_file_that_another_environment_reads_through_a_symlink(tmp_path):
 def test_advice_spares_a_deployment_that_is_not_rendered(tmp_path, files, cluster, expected):
     text = explain(write(tmp_path, files | measure("web", cluster=cluster)), cluster=cluster)
     assert [phrase for phrase in expected if phrase not in text] == [], text
+
+
+RELEASED = {
+    "chart/Chart.yaml": "apiVersion: v2\nname: shop\nversion: 1.0.0\n",
+    "chart/values.yaml": f"resources: {LIMITED}\n",
+    "chart/templates/web.yaml": deployment("{{ .Release.Name }}", "{{ toJson .Values.resources }}"),
+}
+WEB = RELEASED | {"chart/templates/web.yaml": deployment("web", "{{ toJson .Values.resources }}")}
+HELMFILE = """\
+releases:
+  - {name: web, namespace: shop, chart: ./chart, values: VALUES}
+  - name: worker
+    namespace: shop
+    chart: ./chart
+    values: VALUES
+    set: [{name: resources.limits.memory, value: 256Mi}]
+"""
+FLEET = f"""\
+helm:
+  chart: chart
+  values:
+    resources: {memory(150)}
+targetCustomizations:
+  - clusterName: prod
+    helm:
+      values: {{tier: a}}
+  - clusterName: dev
+"""
+PARAMETERS = {"parameters": [{"name": "resources.requests.memory", "value": "200Mi"}]}
+OVERRIDDEN = WEB | REMOTES | {"chart/.argocd-source.yaml": json.dumps({"helm": PARAMETERS})}
+PLACES = {
+    "the element of a generator": (
+        WEB | REMOTES | {"set.yaml": parameter_set()},
+        "set.yaml:9 spec.generators[0].list.elements[1].mem: 512Mi This reserves",
+    ),
+    "a parameter that is only a part of the value": (
+        WEB | REMOTES | {"set.yaml": parameter_set("{{mem}}Mi", "100", "200")},
+        "set.yaml:21 takes the value from a parameter or variable",
+    ),
+    "a helmfile release": (
+        RELEASED | {"helmfile.yaml": HELMFILE.replace("VALUES", "[]")},
+        "helmfile.yaml releases[0].values[0].resources.requests.memory: 512Mi This reserves",
+    ),
+    "a shared file whose edit would get another pod rejected": (
+        RELEASED
+        | {"helmfile.yaml": HELMFILE.replace("VALUES", "[common.yaml]")}
+        | {"common.yaml": f"resources: {memory(100)}"},
+        "requests.memory: <value> This also changes Deployment shop/worker. But the API server",
+    ),
+    "an override file": (
+        OVERRIDDEN | {"app.yaml": argo_application("prod", {"path": "chart"})},
+        "chart/.argocd-source.yaml:1 helm.parameters[0].value: 512Mi",
+    ),
+    "an override file that replaces a parameter": (
+        OVERRIDDEN | {"app.yaml": argo_application("prod", {"path": "chart", "helm": PARAMETERS})},
+        "chart/.argocd-source.yaml:1 helm.parameters[0].value: 512Mi",
+    ),
+    "a Fleet customization": (
+        WEB | {"fleet.yaml": FLEET},
+        "fleet.yaml:8 targetCustomizations[0].helm.values.resources.requests.memory: 512Mi",
+    ),
+    "the workload that replacements copy": (
+        {
+            "app/web.yaml": deployment("web", UNLIMITED),
+            "app/worker.yaml": deployment("worker", UNLIMITED),
+            "app/kustomization.yaml": "resources: [web.yaml, worker.yaml]\n"
+            + copy_resources("worker", "web"),
+        },
+        "an equal limit: app/worker.yaml:",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", PLACES)
+def test_advice_names_the_narrowest_place_that_has_an_effect(tmp_path, name):
+    files, expected = PLACES[name]
+    has_clusters = any(file in files for file in ("set.yaml", "fleet.yaml"))
+
+    text = explain(write(tmp_path, files), cluster="prod" if has_clusters else "")
+
+    assert expected in " ".join(text.split()), text
+
+
+def test_fix_names_the_line_that_uses_a_parameter(resize):
+    files = WEB | REMOTES | {"set.yaml": parameter_set()}
+    changed, output = resize(files, {"shop/web": PEAK}, cluster="prod")
+    assert not changed
+    assert "because set.yaml:21 takes the value from a parameter or variable" in output
+
+
+def test_fix_edits_the_parameter_in_an_override_file(resize):
+    files = OVERRIDDEN | {"app.yaml": argo_application("prod", {"path": "chart"})}
+    changed, _ = resize(files, {"shop/web": PEAK})
+    assert list(changed) == ["chart/.argocd-source.yaml"]
+
+
+def test_fix_names_the_workload_that_replacements_copy(resize):
+    files, _ = PLACES["the workload that replacements copy"]
+    changed, output = resize(files, {"shop/web": PEAK})
+    assert not changed
+    assert re.search(r"from app/worker.yaml:\d+, which belongs to Deployment worker", output)

@@ -9,6 +9,7 @@ Containers that are connected by shared fields form a `Resize`, applied whole or
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -22,7 +23,7 @@ from qoslint.cluster.assembly.names import append_place
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.fields import as_mapping, as_str
-from qoslint.core.findings import FieldRef
+from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.bounds import SizeBounds
@@ -30,12 +31,16 @@ from qoslint.fixing.resizing.patches import PatchField, PatchWriter
 from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery
-from qoslint.source.edit.fields import NewItem, SourceField
+from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
+from qoslint.source.locations import locate_query
+from qoslint.source.paths import is_under_templates
 from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import MeasuredRequest
 
 Destination: TypeAlias = SourceField | PatchField
 """Where an amount is written."""
+
+_EXPRESSION = re.compile(r"(?:\{\{|\$\{|<<).+")
 
 
 @dataclass(frozen=True, eq=False)
@@ -122,6 +127,7 @@ class ResizePlanner:
         sources: FieldSources,
         patches: PatchWriter,
         explain_uneditable: Callable[[str], str],
+        files: SourceFiles,
     ) -> None:
         """Edit only the files for which `explain_uneditable` gives no reason."""
         self.bounds = bounds
@@ -133,6 +139,7 @@ class ResizePlanner:
         self._obstacles: dict[Proposal, str] = {}
         """The reason why a proposal does not get the patch that it needs."""
         self._sources = sources
+        self._files = files
         self._explain_uneditable = explain_uneditable
 
     def plan(self, proposals: Iterable[Proposal], *, downsize: bool) -> list[Resize]:
@@ -287,12 +294,15 @@ class ResizePlanner:
                 if "" in reasons:
                     by_query[query] = sources[reasons.index("")]
                 else:
-                    reason = next(iter(reasons), "no Helm value, patch or manifest sets it")
-                    self.refuse(proposal, reason)
+                    self.refuse(proposal, reasons[0] if reasons else self._explain_no_source(query))
                     break
             else:
                 fields[proposal] = by_query
         return fields
+
+    def _explain_no_source(self, query: LocationQuery) -> str:
+        reason = explain_computed(locate_query(query), self._files)
+        return reason or "qoslint found no Helm value, patch or manifest that it can edit"
 
     def _explain_unlowerable(self, file: str) -> str:
         if overlay := self.bounds.sizes.unseen.stage_bases.get(file):
@@ -337,6 +347,24 @@ class ResizePlanner:
 def build_query(evaluated: EvaluatedWorkload, ref: FieldRef) -> LocationQuery:
     """Return the query for a field of a workload."""
     return LocationQuery(evaluated.workload.object.document, (*ref.object.root, *ref.path))
+
+
+def find_expression(location: Location, files: SourceFiles) -> str:
+    """Return the parameter or variable at a location, such as `{{size}}`, outside a chart."""
+    if location.remote_file or is_under_templates(location.file):
+        return ""
+    start, end = location.span
+    line = "".join(files.read_text(location.file).split("\n")[start.line - 1 : start.line])
+    match = _EXPRESSION.search(line, start.column - 1, end.column - 1)
+    return match[0] if match and start.line == end.line else ""
+
+
+def explain_computed(location: Location, files: SourceFiles) -> str:
+    """Return a clause if a parameter or variable fills in the value at a location, or else ""."""
+    if not find_expression(location, files):
+        return ""
+    line = f"{location.file}:{location.span.start.line}"
+    return f"{line} takes the value from a parameter or variable, which you must change instead"
 
 
 def _is_parent_addition(source: SourceField) -> bool:

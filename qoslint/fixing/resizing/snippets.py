@@ -201,7 +201,7 @@ def _draft_values_snippet(
     """Choose a place that only this release reads. `source` is the file with the current value."""
     layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
     if stage := project.unseen.stage_bases.get(source):
-        place = f"the Helm values that only {stage} gives to {target.name}"
+        place = f"the Helm values of {target.name}, using a patch in {stage}"
         return Snippet(place, tuple(_format_values(values)))
     is_values_file = any(layer.is_file and layer.file == source for layer in layers)
     if is_values_file and _is_own_file(source, target, files, project):
@@ -219,7 +219,7 @@ def _draft_values_snippet(
     place = f"the Helm values of {target.name} alone, which {file} declares"
     if target.deployer == "ApplicationSet":
         owner = f"ApplicationSet {target.deployer_name} in {file}"
-        place = f"the Helm values that {owner} gives to {target.name} alone"
+        place = f"the Helm values of {target.name} only, using a generator parameter of {owner}"
     elif not target.deployer:
         place = f"a values file of {target.directory or '.'} that only this environment uses"
     return Snippet(place, tuple(_format_values(values)))

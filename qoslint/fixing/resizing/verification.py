@@ -17,9 +17,12 @@ from qoslint.fixing.project_sizes import ProjectSizes, Readmit
 from qoslint.fixing.resizing.patches import PatchField, explain_other_change
 from qoslint.fixing.resizing.planning import Destination, Proposal, Resize, ResizePlanner
 from qoslint.k8s.api.pod import Resources
-from qoslint.source.document import Document
+from qoslint.renderers.parsing import get_resource_id
+from qoslint.rendering.field_sources import get_document_target
+from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceField, SourceFiles
+from qoslint.source.locations import locate_query
 from qoslint.usage.sizing import get_amounts
 
 _LOGGER = logging.getLogger(__name__)
@@ -80,7 +83,10 @@ class ResizeTrials:
             for resize, reason in culprits.items():
                 # If a new patch has no effect, the same patch must not be printed as advice.
                 tried = [item.document for item in resize.values if isinstance(item, PatchField)]
-                self._refuse([resize], reason, [*harmed, *tried] if reason == NO_EFFECT else harmed)
+                if reason == NO_EFFECT:
+                    self._refuse([resize], self._explain_no_effect(resize), [*harmed, *tried])
+                else:
+                    self._refuse([resize], reason, harmed)
             rest = [item for item in batch if item not in culprits and item not in suspects]
             postponed = [item for item in batch if item in suspects and item not in culprits]
             return [rest, postponed]
@@ -98,6 +104,22 @@ class ResizeTrials:
         self._accepted += batch
         self._texts = texts
         return []
+
+    def _explain_no_effect(self, resize: Resize) -> str:
+        """Name the object from which `replacements` copy an amount over its new patch."""
+        for field in (item for item in resize.values if isinstance(item, PatchField)):
+            target = get_document_target(field.document)
+            at = locate_query(LocationQuery(field.document, field.path))
+            line = at.span.start.line
+            owner = get_resource_id(self._files.get_value(self._files.find_document(at.file, line)))
+            own = get_resource_id(field.document.data)
+            is_other = owner.name and (owner.kind, owner.name) != (own.kind, own.name)
+            if target and is_other and self._planner.patches.has_replacements(target):
+                return (
+                    f"`replacements` copy the value from {at.file}:{line}, which belongs to "
+                    f"{owner.kind} {owner.name} (to size it separately, remove that replacement)"
+                )
+        return NO_EFFECT
 
     def _may_complete(self, resize: Resize) -> bool:
         """Return whether the neighbors may be written too, and skip the resize if not."""

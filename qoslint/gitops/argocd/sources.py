@@ -32,7 +32,7 @@ from qoslint.core.fields import (
     iter_mappings,
     iter_strings,
 )
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.findings import FieldPart, Location, Notice, NoticeKind
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.gitops.argocd.application import (
     Application,
@@ -96,7 +96,7 @@ from qoslint.renderers.target import (
     UnresolvedTarget,
 )
 from qoslint.source.document import ApplyMethod, RemoteDependency, parse_valid_documents
-from qoslint.source.locations import locate_query
+from qoslint.source.locations import locate_in_text, locate_query
 from qoslint.source.paths import iter_parents, join_under_root
 from qoslint.source.remote import RemoteSource, is_mounted, redact_url
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
@@ -142,7 +142,7 @@ def _build_chart_spec(
         )
     layers = (*collect_layers(files.iter_layers(helm)), *merged.iter_inline_layers(source))
     parameters = (*_iter_helm_parameters(helm, source), *files.iter_file_parameters(helm))
-    parameters = tuple(_locate_parameter(item, source) for item in parameters)
+    parameters = tuple(_locate_parameter(item, source, merged) for item in parameters)
     texts = (*(layer.text for layer in layers), *(item.value for item in parameters))
     return ChartSpec(
         directory=directory,
@@ -252,9 +252,11 @@ def _iter_helm_parameters(helm: Fields, source: ApplicationSource) -> Iterator[H
         yield HelmParameter(name, value, force_string=True)
 
 
-def _locate_parameter(parameter: HelmParameter, source: ApplicationSource) -> HelmParameter:
+def _locate_parameter(
+    parameter: HelmParameter, source: ApplicationSource, merged: MergedSource
+) -> HelmParameter:
     """Add the line of a parameter. A finding would otherwise blame the value that it overrides."""
-    entries = as_list(get_field(source.data, "helm", "parameters"))
+    entries = as_list(get_field(merged.data, "helm", "parameters"))
     last_indexes = {
         get_str(entry, "name"): index
         for index, entry in enumerate(islice(entries, _MAX_LOCATED_PARAMETERS))
@@ -262,9 +264,12 @@ def _locate_parameter(parameter: HelmParameter, source: ApplicationSource) -> He
     index = last_indexes.get(parameter.name)
     if index is None:
         return parameter
-    query = source.application.object.build_query(
-        *source.path, "helm", "parameters", index, "value"
-    )
+    path = "helm", "parameters", index, "value"
+    for file in reversed(merged.files):  # A merge patch replaces the whole list.
+        if get_field(file.data, "helm", "parameters"):
+            span, exact = locate_in_text(file.text, 1, path, FieldPart.ENTRY)
+            return parameter._replace(location=Location(file.file, span, exact))
+    query = source.application.object.build_query(*source.path, *path)
     rendered = query.document.source.rendered
     location = rendered.source_map.guess_location(query) if rendered else locate_query(query)
     return parameter._replace(location=location)

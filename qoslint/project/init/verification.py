@@ -51,13 +51,16 @@ class _Outcome(NamedTuple):
     errors: frozenset[_Fact]
 
 
+_Comparison: TypeAlias = Callable[[_Outcome, _Outcome], list[_Fact]]
+
+
 def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadProposal) -> None:
     """Set the `doubt` of the entries that change the result of `baseline`."""
     expected = _describe_outcome(baseline)
 
-    def list_changes(trial: Proposal) -> list[_Fact]:
+    def list_changes(trial: Proposal, compare: _Comparison = _compare_outcomes) -> list[_Fact]:
         try:
-            return _compare_outcomes(expected, _describe_outcome(load(trial)))
+            return compare(expected, _describe_outcome(load(trial)))
         except ConfigError:  # A name or a path that the configuration cannot hold.
             return [_Fact("the result")]
 
@@ -69,8 +72,8 @@ def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadPr
     if layered := {
         file: chart for file, chart in charts.items() if chart.layered and not chart.doubt
     }:
-        trial, known = Proposal([], proposal.charts), expected.errors
-        _comment_out_entries(layered, lambda: list(_describe_outcome(load(trial)).errors - known))
+        trial = Proposal([], proposal.charts)
+        _comment_out_entries(layered, partial(list_changes, trial, _list_new_errors))
         expected = _describe_outcome(load(trial))
     clusters = {entry.cluster.name: entry for entry in proposal.clusters if entry.paths}
     _comment_out_entries(clusters, partial(list_changes, proposal))
@@ -95,6 +98,10 @@ def _comment_out_entries(
 def _compare_outcomes(expected: _Outcome, actual: _Outcome) -> list[_Fact]:
     changed = (expected.required - actual.required) + (actual.required - expected.required)
     return sorted([*changed, *(expected.findings - actual.findings)], key=lambda fact: fact.label)
+
+
+def _list_new_errors(expected: _Outcome, actual: _Outcome) -> list[_Fact]:
+    return list(actual.errors - expected.errors)
 
 
 def _describe_outcome(state: ProjectState) -> _Outcome:

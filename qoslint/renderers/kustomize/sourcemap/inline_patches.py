@@ -20,7 +20,7 @@ from qoslint.source.embedded import build_string_path
 _LITERAL = re.compile(r"[\w-]+")
 
 
-class PatchField(NamedTuple):
+class PatchMatch(NamedTuple):
     """A field of a patch, by its path in the kustomization."""
 
     path: FieldPath
@@ -28,7 +28,7 @@ class PatchField(NamedTuple):
     """Whether it is the built field itself, and not only a parent."""
 
 
-def find_patch_field(kustomization: object, field: LocationQuery) -> PatchField | None:
+def find_patch_field(kustomization: object, field: LocationQuery) -> PatchMatch | None:
     """Return where the `patches` of a kustomization set or remove a built field, or None."""
     # A patch ranks by whether it has the field's value, and then by the steps that it matches.
     best, best_rank = None, (False, 1)
@@ -42,7 +42,7 @@ def find_patch_field(kustomization: object, field: LocationQuery) -> PatchField 
                 rank = value is not None and get_at_path(document.data, path) == value, depth
                 if rank >= best_rank:  # A later patch wins.
                     steps = build_string_path(text, document.number, path)
-                    best = PatchField(("patches", index, "patch", *steps), depth == len(field.path))
+                    best = PatchMatch(("patches", index, "patch", *steps), depth == len(field.path))
                     best_rank = rank
     return best
 

@@ -61,9 +61,9 @@ def format_edit_set(
     """List the keys to set under each file, and say what else the edits change."""
     yield from _format_edits(pod, list_edits_to_make(edit_set), placeholder)
     if edit_set["defaults"]:
-        yield "This may replace the operator's defaults, so it also repeats the other defaults."
+        yield "The operator may drop its defaults once you set one value, so set all of these."
     if list_presets(edit_set):
-        yield "This may replace the chart's preset or defaults, so it repeats their other values."
+        yield "The chart may drop its defaults once you set one value, so set all of these."
     if edit_set["sharers"]:
         yield f"This also changes {join_with_and(_name_sharers(edit_set['sharers']))}."
     if edit_set["caution"]:

@@ -30,7 +30,7 @@ from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import UsageResource
-from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.engine.kinds import Extent
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.bounds import SizeBounds
@@ -94,6 +94,8 @@ class _Edit:
     ref: FieldRef
     query: LocationQuery
     location: Location
+    original: EditJson
+    """A copy of `json` from before it had a place."""
     place: Destination | None = None
     candidates: list[Destination | None] = field(default_factory=list)
     """The places to try next, if something overrides `place`."""
@@ -141,7 +143,7 @@ def locate_advice(
             query = LocationQuery(owner, (*ref.object.root, *ref.path))
             # No file has the field of an object that is not in the repository.
             if json["owner"] is None or json["owner"]["found"]:
-                edits[id(json)] = _Edit(json, evaluated, ref, query, locations[ref])
+                edits[id(json)] = _Edit(json, evaluated, ref, query, locations[ref], json.copy())
     if not edits:
         return located
 
@@ -227,15 +229,14 @@ class _Advisor:
             found = self._files.find_at(location.file, location.span.start)
             return [found] if found and self._files.get_value(found) == value else []
         target = get_document_target(edit.query.document)
-        if not (target and location.values_key):
-            return []
+        names = f"{target.name if target else ''} {edit.evaluated.label}"
         root = self._files.find_document(location.file, location.span.start.line)
         data, words = self._files.get_value(root), re.findall(r"[\w-]+", expression)
 
         def count_names(path: FieldPath) -> int:
             """Favor the element with `env: prod` for the Application web-prod."""
             siblings = as_mapping(get_at_path(data, path[:-1])).values()
-            return sum(isinstance(item, str) and item in target.name for item in siblings)
+            return sum(isinstance(item, str) and item in names for item in siblings)
 
         paths = [path for path, item in walk_fields(data) if item == value and path[-1] in words]
         return [replace(root, path=max(paths, key=count_names))] if paths else []
@@ -245,7 +246,8 @@ class _Advisor:
         is_fallback = edit.place is not None
         edit.place = place = edit.candidates.pop(0)
         location, keys = edit.location, None
-        edit.json.update({"at": serialize_location(location), "patch": None, "helmValue": None})
+        is_computed = bool(find_expression(location, self._files))
+        edit.json.update(edit.original)
         if isinstance(place, PatchField):
             edit.json["patch"] = {"file": place.file, "line": None}
             if place.document is edit.query.document:
@@ -255,6 +257,9 @@ class _Advisor:
             # The line must be that of the printed key, even if the old value is on another.
             if place.file == location.file:
                 self._point_at(edit, replace(place, path=keys))
+        elif place and place.keys and place.file == location.file and is_computed:
+            self._point_at(edit, place)
+            edit.json["objectField"] = format_field_path(place.keys)
         elif place and is_fallback:
             self._point_at(edit, place)  # It may be another workload, which `replacements` copy.
         elif place:
@@ -264,7 +269,7 @@ class _Advisor:
                 edit.json["patch"] = {"file": place.file, "line": start.line}
         if location.values_key:
             file = place.file if place and keys else None
-            if find_expression(location, self._files):
+            if is_computed:
                 location = replace(location, exact=True)  # The line does set the value.
                 file = file if place else location.file
             edit.json["helmValue"] = describe_helm_value(location, keys, file, self._state)

@@ -20,7 +20,7 @@ from itertools import filterfalse
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path
-from qoslint.discovery.inference.values_files import is_partial_name
+from qoslint.discovery.inference.values_files import add_likely_layers, is_partial_name
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
@@ -168,23 +168,36 @@ class UnseenDeployments:
         chart = get_document_target(next(iter(amounts)).document) if amounts else None
         if not (chart and isinstance(chart.spec, ChartSpec) and chart.is_standalone_chart):
             return ""
-        if not is_partial_name(chart.variant, chart.directory):
-            return ""
         layers = [layer.file for layer in chart.spec.layers]
         files = self._state.discovery.values_files.get(chart.directory, ())
-        others = [file for file in files if file.path not in layers]
-        others.sort(key=lambda file: (not is_production(file.variant), len(file.variant)))
+        pairs = []  # Another file, and the render that has the upper one of the two files.
+        if is_partial_name(chart.variant, chart.directory):
+            others = [file for file in files if file.path not in layers]
+            others.sort(key=lambda file: (not is_production(file.variant), len(file.variant)))
+            pairs = [(other.path, chart) for other in others]
+        for upper in filter(None, (target.definition for target in self._plan.targets)):
+            if upper.is_standalone_chart and isinstance(upper.spec, ChartSpec) and layers:
+                used = [layer.file for layer in upper.spec.layers]
+                if layers[-1] not in used and layers[-1] in add_likely_layers(used, files):
+                    pairs.append((used[-1], upper))
+        if not pairs:
+            return ""
         limits = {query: _build_limit_query(query) for query in amounts}
         locations = locate_queries([*amounts, *limits.values()])
         own = self._read_values(layers[-1])
-        for other in others:
-            values = self._read_values(other.path)
+        for other, top in pairs:
+            values = self._read_values(other)
             for query, amount in amounts.items():
                 key, limit_key = locations[query].values_key, locations[limits[query]].values_key
-                if key and _has_conflict(query, amount, key, limit_key, own, values):
-                    remedy = self._state.installations.describe_layering(chart, other.path)
+                if top is chart:
+                    is_harmful = _has_conflict(query, amount, key, limit_key, own, values)
+                else:
+                    is_harmful = _harms_upper_file(query, amount, key, limit_key, values)
+                if key and is_harmful:
+                    remedy = self._state.installations.describe_layering(top, other)
+                    verb = "sets" if top is chart else "may need"
                     return (
-                        f"{layers[-1]} may be used together with {other.path}, which sets other "
+                        f"{layers[-1]} may be used together with {other}, which {verb} other "
                         f"requests or limits ({remedy})"
                     )
         return ""
@@ -220,6 +233,19 @@ def _has_conflict(
     # Without any request, the other file's limit is the request too.
     is_defaulted = not same and get_at_path(query.data, query.path) is None
     return is_defaulted and new < limit
+
+
+def _harms_upper_file(
+    query: LocationQuery, amount: str, key: FieldPath, limit_key: FieldPath, upper: object
+) -> bool:
+    """Return whether the `upper` values inherit a new limit, or a request above their limit."""
+    old = _parse_amount(get_at_path(query.data, query.path))
+    if get_at_path(upper, key) is not None:
+        return False
+    if key == limit_key:
+        return not old
+    limit = _parse_amount(get_at_path(upper, limit_key))
+    return bool(limit) and old <= limit < _parse_amount(amount)
 
 
 def _parse_amount(value: object) -> int:

@@ -9,6 +9,7 @@ import json
 import math
 import random
 import re
+import textwrap
 
 import pytest
 from ruamel.yaml import YAML
@@ -397,6 +398,16 @@ targetCustomizations:
       values: {{tier: a}}
   - clusterName: dev
 """
+RESOURCE_SET = """\
+apiVersion: fluxcd.controlplane.io/v1
+kind: ResourceSet
+metadata: {name: apps, namespace: shop}
+spec:
+  inputs: [{name: worker, size: 100Mi}, {name: web, size: 100Mi}]
+  resources:
+    - """ + textwrap.indent(
+    deployment("'<< inputs.name >>'", LIMITED.replace("128Mi", "'<< inputs.size >>'")), " " * 6
+).lstrip("- \n")
 PARAMETERS = {"parameters": [{"name": "resources.requests.memory", "value": "200Mi"}]}
 OVERRIDDEN = WEB | REMOTES | {"chart/.argocd-source.yaml": json.dumps({"helm": PARAMETERS})}
 PLACES = {
@@ -407,6 +418,17 @@ PLACES = {
     "a parameter that is only a part of the value": (
         WEB | REMOTES | {"set.yaml": parameter_set("{{mem}}Mi", "100", "200")},
         "set.yaml:21 takes the value from a parameter or variable",
+    ),
+    "the input of a ResourceSet": (
+        {"inputs.yaml": RESOURCE_SET},
+        "inputs.yaml:5 spec.inputs[1].size: 512Mi This reserves",
+    ),
+    "a lower values file": (
+        WEB
+        | {"chart/values.yaml": "{}", "chart/values-prod-eu.yaml": f"resources: {memory(3000)}"}
+        | {"chart/values-prod.yaml": "tier: a"}
+        | measure("web"),
+        "chart/values-prod.yaml may be used together with chart/values-prod-eu.yaml",
     ),
     "a helmfile release": (
         RELEASED | {"helmfile.yaml": HELMFILE.replace("VALUES", "[]")},
@@ -445,7 +467,9 @@ PLACES = {
 @pytest.mark.parametrize("name", PLACES)
 def test_advice_names_the_narrowest_place_that_has_an_effect(tmp_path, name):
     files, expected = PLACES[name]
-    has_clusters = any(file in files for file in ("set.yaml", "fleet.yaml"))
+    has_clusters = any(
+        file in files for file in ("set.yaml", "fleet.yaml", "chart/values-prod.yaml")
+    )
 
     text = explain(write(tmp_path, files), cluster="prod" if has_clusters else "")
 

@@ -6,6 +6,10 @@ import re
 
 import pytest
 
+import qoslint as api
+from qoslint.core.errors import ConfigError
+from qoslint.project.init.proposal import ChartEntry, Proposal
+from qoslint.project.init.verification import comment_out_changes
 from qoslint.source.document import load_yaml
 from tests.builders import deployment
 from tests.fixing.builders import (
@@ -307,3 +311,27 @@ def test_two_applications_under_a_root_get_a_remedy_that_works(repository, resiz
     assert "Delete the ones that do not run" in output
     (repository.root / "argo/old.yaml").unlink()
     assert list(resize(files, USAGE, "--downsize", cluster="prod")[0]) == [LIVE]
+
+
+def test_lower_file_gets_no_request_above_the_limit_of_the_upper_file(resize):
+    files = build_layers(resources=memory(100, 4000)) | {EU: "resources: {limits: {memory: 300Mi}}"}
+    changed, output = resize(files, USAGE, cluster="prod")
+    assert not changed
+
+    setting = read_setting(output)
+    setting["charts"][0]["environments"]["prod-eu"]["values"].remove("values-prod.yaml")
+    changed, _ = resize(files | {CONFIG: json.dumps(setting)}, USAGE, cluster="prod")
+    assert list(changed) == [PROD]
+
+
+def test_layering_that_cannot_be_loaded_is_commented_out(repository):
+    state = api.load(repository.write(build_layers()).root).state
+    chart = ChartEntry("web/Chart.yaml", {"prod-eu": [EU]}, {"prod-eu": [PROD, EU]})
+
+    def load(_):
+        if not chart.doubt and PROD in chart.environments["prod-eu"]:
+            raise ConfigError("invalid")
+        return state
+
+    comment_out_changes(Proposal([], [chart]), state, load)
+    assert chart.doubt

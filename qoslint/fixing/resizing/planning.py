@@ -302,7 +302,7 @@ class ResizePlanner:
 
     def _explain_no_source(self, query: LocationQuery) -> str:
         reason = explain_computed(locate_query(query), self._files)
-        return reason or "qoslint found no Helm value, patch or manifest that it can edit"
+        return reason or "no Helm value, patch or manifest that qoslint can edit sets it"
 
     def _explain_unlowerable(self, file: str) -> str:
         if overlay := self.bounds.sizes.unseen.stage_bases.get(file):

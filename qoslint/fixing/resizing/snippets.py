@@ -13,7 +13,12 @@ from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.patches import draft_patch, format_patch, nest_values
-from qoslint.fixing.resizing.planning import Proposal, ResizePlanner, iter_block_amounts
+from qoslint.fixing.resizing.planning import (
+    Proposal,
+    ResizePlanner,
+    find_expression,
+    iter_block_amounts,
+)
 from qoslint.fixing.resizing.selectors import NewPatch, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
 from qoslint.renderers.kustomize.kustomization import (
@@ -148,6 +153,8 @@ def _draft_snippet(
     place = f"{location.file}:{location.span.start.line}"
     if location.remote_file:
         place = f"a copy of {location.remote_file}, because its chart has no such value"
+    elif find_expression(location, files):
+        place = f"the parameter or variable that {place} uses"
     elif is_generated(files.read_text(location.file)):
         place = f"the input of the tool that generates {location.file}"
     elif location.file in project.unseen.shared_files or (

@@ -64,7 +64,7 @@ class EditJson(TypedDict):
     helmValue: HelmValueJson | None
     """The Helm value that controls the field; None if there is none."""
     objectField: str | None
-    """The field that sets it, if an operator builds the pod."""
+    """The field that sets it, if an operator builds the pod or a parameter has the value."""
     owner: OwnerJson | None
     """What has `objectField`, if that is not the field which usually sizes the workload."""
 

@@ -197,6 +197,8 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
     def explain_uneditable(file: str) -> str:
         if not draft.editable.contains(file):
             return f"{file} is outside the paths being checked"
+        if (config := draft.state.config.file) and file == config.name:
+            return f"{file} only repeats a parameter that your deploy script sets"
         if draft.state.is_secret(file):
             return f"{file} is encrypted with git-crypt"
         if reason := before.unseen.explain_reader(file):

@@ -20,7 +20,7 @@ from tests.remote.download.builders import (
     flux_source,
     release,
 )
-from tests.usage.snapshot.builders import memory
+from tests.usage.snapshot.builders import PEAK, memory
 
 pytestmark = pytest.mark.slow
 
@@ -64,10 +64,11 @@ def test_generated_patch_gives_way_to_an_earlier_patch(place):
     assert place(files, "prod-web")[0] == PROD
 
 
-def test_template_of_a_resource_set_is_not_edited(place):
+def test_template_of_a_resource_set_is_edited(place):
     spec = {"resources": [load_yaml(deployment("a", memory(100)))]}
     owner = build_object("ResourceSet", "all", "shop", "fluxcd.controlplane.io/v1", spec=spec)
-    assert place({"set.yaml": json.dumps(owner)}) is None
+    file, path = place({"set.yaml": json.dumps(owner)})
+    assert (file, path.partition(".spec")[0]) == ("set.yaml", "spec.resources[0]")
 
 
 def test_values_that_resemble_the_workload_are_no_manifest(place):
@@ -78,13 +79,15 @@ def test_values_that_resemble_the_workload_are_no_manifest(place):
     assert place(files, "web", POD_SPEC) == ("web/values.yaml", KEY)
 
 
-def test_parameter_in_the_config_is_held_back(place):
+def test_parameter_in_the_config_is_held_back(resize):
     config = {
         "charts": [
             {"path": "web", "environments": {"prod": {"release": "a", "set": {KEY: "100Mi"}}}}
         ]
     }
-    assert place({**chart(), ".qoslint.yaml": json.dumps(config)}) is None
+    changed, output = resize({**chart(), ".qoslint.yaml": json.dumps(config)}, {"shop/a": PEAK})
+    assert not changed
+    assert "only repeats a parameter that your deploy script sets" in output
 
 
 def test_top_level_key_belongs_to_no_block_of_a_values_file(place):

@@ -13,7 +13,12 @@ from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.patches import draft_patch, format_patch, nest_values
-from qoslint.fixing.resizing.planning import Proposal, ResizePlanner, iter_block_amounts
+from qoslint.fixing.resizing.planning import (
+    Proposal,
+    ResizePlanner,
+    find_expression,
+    iter_block_amounts,
+)
 from qoslint.fixing.resizing.selectors import NewPatch, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
 from qoslint.renderers.kustomize.kustomization import (
@@ -148,6 +153,8 @@ def _draft_snippet(
     place = f"{location.file}:{location.span.start.line}"
     if location.remote_file:
         place = f"a copy of {location.remote_file}, because its chart has no such value"
+    elif find_expression(location, files):
+        place = f"the parameter or variable that {place} uses"
     elif is_generated(files.read_text(location.file)):
         place = f"the input of the tool that generates {location.file}"
     elif location.file in project.unseen.shared_files or (
@@ -201,7 +208,7 @@ def _draft_values_snippet(
     """Choose a place that only this release reads. `source` is the file with the current value."""
     layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
     if stage := project.unseen.stage_bases.get(source):
-        place = f"the Helm values that only {stage} gives to {target.name}"
+        place = f"the Helm values of {target.name}, using a patch in {stage}"
         return Snippet(place, tuple(_format_values(values)))
     is_values_file = any(layer.is_file and layer.file == source for layer in layers)
     if is_values_file and _is_own_file(source, target, files, project):
@@ -219,7 +226,7 @@ def _draft_values_snippet(
     place = f"the Helm values of {target.name} alone, which {file} declares"
     if target.deployer == "ApplicationSet":
         owner = f"ApplicationSet {target.deployer_name} in {file}"
-        place = f"the Helm values that {owner} gives to {target.name} alone"
+        place = f"the Helm values of {target.name} only, using a generator parameter of {owner}"
     elif not target.deployer:
         place = f"a values file of {target.directory or '.'} that only this environment uses"
     return Snippet(place, tuple(_format_values(values)))

@@ -100,6 +100,9 @@ def find_lost_objects(
             name = old.qualified_name(obj)
             if (obj.kind, name) in kept or (obj.kind, obj.origin_file) in kept:
                 continue
+            contexts = (item.cluster.context_paths for item in ([after] if after else head))
+            if is_scope_object(obj) and any(map(obj.is_under, contexts)):
+                continue  # It still applies, and qoslint's advice may have put it there.
             loss = CoverageLoss(truncate_label(f"{obj.kind} {name}"), obj, old.name, None, new.name)
             same_file = by_file.get((obj.kind, obj.origin_file))
             if same_file and is_scope_object(obj) and old.variant is None:

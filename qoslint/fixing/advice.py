@@ -223,7 +223,7 @@ class _Advisor:
     def _guess_sources(self, edit: _Edit) -> list[SourceField]:
         """Return the located line if it has the value, or else the parameter that it may use."""
         location, value = edit.location, edit.json["before"]
-        if value is None or location.remote_file:
+        if value is None or location.remote_file or not self._files.read_text(location.file):
             return []
         if not (expression := find_expression(location, self._files)):
             found = self._files.find_at(location.file, location.span.start)

@@ -20,7 +20,7 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             (RelatedField(obj.field_ref(("metadata", "name")), name),),
             group_key=f"{name} in {obj.file}: {effect}",
             help=f"If they are deployed together, add `context: [{obj.file}]` to .qoslint.yaml. "
-            "Otherwise, list the directories of each cluster under `clusters` there.",
+            "Otherwise, list each cluster under `clusters` there, with its `name` and `paths`.",
         )
 
 

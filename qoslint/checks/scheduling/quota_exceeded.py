@@ -64,9 +64,9 @@ def _report_possible_quota(load: QuotaLoad, checked: set[KubeObject]) -> Iterato
         f"{join_with_and(map(_describe_shortfall, shortfalls))}.",
         (RelatedField(quota.field_ref(("spec", "hard", key)), name),),
         object_label=largest.label,
-        help=f"If they are deployed together, raise the quota or reduce {key}, and add "
-        f"`context: [{quota.file}]` to .qoslint.yaml. "
-        "Otherwise, list the directories of each cluster under `clusters` there.",
+        help=f"If they are deployed together, raise the quota or reduce the replicas or {key}, "
+        f"and add `context: [{quota.file}]` to .qoslint.yaml. "
+        "Otherwise, list each cluster under `clusters` there, with its `name` and `paths`.",
         contributors=(quota.id, *(item.workload.object.id for item in workloads)),
     )
 

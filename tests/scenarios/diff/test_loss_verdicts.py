@@ -843,8 +843,12 @@ def test_a_conflict_with_the_pod_is_one_error_without_a_limit_range(check):
     assert "back" not in error["help"]
 
 
-def test_a_misspelled_value_of_an_operation_is_told_to_be_renamed(check):
-    patch = json_patch("0/resources", {"limits": {"memory": "2Gi"}})
+@pytest.mark.parametrize(
+    ("path", "value"),
+    [("0/resources", {"limits": {"memory": "2Gi"}}), ("0/resources/requests/memory", "128Mi")],
+)
+def test_a_misspelled_value_of_an_operation_is_told_to_be_renamed(check, path, value):
+    patch = json_patch(path, value)
 
     findings = check(BASE | overlay(patch), overlay(patch.replace("value", "vlue")))
 

@@ -170,6 +170,7 @@ def test_replicas_that_exceed_a_quota_that_may_apply_only_warn(history):
         assert "`context: [platform/quota.yaml]`" in finding["help"]
 
     configured = SCRIPTED | {".qoslint.yaml": "context: [platform/quota.yaml]"}
+    assert "QOS008" not in history.commit(configured).run("check", "--since=HEAD~1").stdout
     assert list_severities(history, configured, {"apps/api.yaml": WORKLOAD % 3}) == ["error"]
 
 

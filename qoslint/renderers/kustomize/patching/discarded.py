@@ -52,7 +52,11 @@ def iter_discarding_keys(patch: Patch) -> Iterator[DiscardingPatchKey]:
     for index, operation in enumerate(as_list(patch.data)):
         for name, content in as_mapping(operation).items():
             if name not in _OPERATION_FIELDS:
-                values = _list_stray_settings(walk_fields({name: content}, (index,)))
+                fields = [*walk_fields({name: content}, (index,))]
+                if operation.get("op") in ("add", "replace") and "value" not in operation:
+                    # The path may end at the amount itself, which then becomes null.
+                    fields.append((tuple(str(operation.get("path")).split("/")), content))
+                values = _list_stray_settings(fields)
                 found.append(((index, name), LostValues(LossKind.UNKNOWN_FIELD, values)))
     for path, lost in found:
         if lost.values:

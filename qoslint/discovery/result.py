@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import chain, filterfalse
 from types import MappingProxyType
-from typing import NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from qoslint.core.fields import Fields
 from qoslint.core.findings import OBJECT, FieldRef, Location, LostValues, Notice, ObjectId, Remark
@@ -18,7 +18,6 @@ from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.left_out import LeftOut, report_left_out
 from qoslint.discovery.inference.other_tools import ToolFile
-from qoslint.discovery.inference.values_files import ValuesFile
 from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.gitops.handles import ObjectHandle
@@ -35,6 +34,9 @@ from qoslint.renderers.target import RenderResult, UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Route, SkippedDocument
 from qoslint.source.remote import RemoteSource, strip_mounts
 from qoslint.source.worktree import SkipReason
+
+if TYPE_CHECKING:  # A check of plain manifests does not import what renders charts.
+    from qoslint.discovery.inference.values_files import ValuesFile
 
 _FilesByReason: TypeAlias = Mapping[str, tuple[str, ...]]
 

@@ -24,6 +24,7 @@ from qoslint.engine.fixes import apply_fixes, resolve_edit
 from qoslint.fixing.project_sizes import ProjectSizes, Readmit
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_change_applied
+from qoslint.source.embedded import is_unmapped_entry
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet
@@ -100,6 +101,8 @@ def _propose_replacement(
     if not finding.location.exact or start.line != end.line or file not in texts:
         raise UnsafeEditError("the exact source of the value is unknown")
     line = LineIndex(texts[file]).line(start.line)
+    if is_unmapped_entry(line, start.column - 1, end.column - 1):
+        raise UnsafeEditError("the value is inside a string with escapes")
     literal = re.compile(rf"(?<![\w.-]){re.escape(old)}(?![\w.-])")
     matches = [*literal.finditer(line, start.column - 1, end.column - 1)]
     if len(matches) != 1:

@@ -22,7 +22,6 @@ from qoslint.config.loader import Config
 from qoslint.core.fields import as_mapping
 from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
-from qoslint.discovery.inference.values_files import add_likely_layers
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.result import Discovery
 from qoslint.renderers.records import ChartSpec
@@ -198,6 +197,8 @@ class Installations:
 
     def _describe_values(self, renders: Sequence[RenderTarget]) -> dict[str, Json]:
         """List the values files of one environment. Several may be named after it."""
+        from qoslint.discovery.inference.values_files import add_likely_layers
+
         chart, files = renders[0].directory, []
         guessed = self.discovery.values_files.get(chart, ())
         for render in renders:

@@ -32,6 +32,7 @@ MAX_NESTED_STRINGS = 3
 """The depth to which strings are searched for settings, such as the values in an inline patch."""
 
 _INDENT = re.compile(r"^( *+)\S", re.MULTILINE)
+_UNMAPPED_ENTRY = re.compile(r'[\w.-]++: ++(?:>|"[^"\\]*+\\)')
 _VERBATIM_QUOTED = re.compile(r"""'[^'\r\n]*+'|"[^"\\\r\n]*+\"""")
 
 
@@ -80,6 +81,11 @@ def find_string_content(text: str, node: YamlNode) -> TextRange | None:
     if _VERBATIM_QUOTED.fullmatch(text, node.start, node.end):
         return TextRange(node.start + 1, node.end - 1)
     return find_block(text, node.start, node.end)
+
+
+def is_unmapped_entry(text: str, start: int, end: int) -> bool:
+    """Return whether the text between two offsets is a key with a folded or escaped string."""
+    return _UNMAPPED_ENTRY.match(text, start, end) is not None
 
 
 @lru_cache(maxsize=8)  # Each field in a string asks.

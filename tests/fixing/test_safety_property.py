@@ -24,7 +24,7 @@ from qoslint.k8s.api.quantity import parse_quantity
 from tests.builders import deployment
 from tests.fixing.builders import argo_application, autoscaler, copy_resources, plugin_set
 from tests.gitops import flux_diff
-from tests.programs import require_program
+from tests.programs import require_variable
 from tests.remote.download.builders import chart_spec, flux_source, release
 from tests.usage.snapshot.builders import HISTORY, KILL, limit_range, snapshot
 
@@ -221,7 +221,7 @@ def draw_lone_overlay(rng):
     return (
         files,
         stage,
-        {stage: f"kustomize build overlays/{stage}", "prod": "kustomize build base"},
+        {stage: f"kustomize overlays/{stage}", "prod": "kustomize base"},
     )
 
 
@@ -234,7 +234,7 @@ def draw_unexpanded_set(rng):
     else:
         files |= draw_base(rng) | {"own/kustomization.yaml": "resources: [../base]\n"}
         source, shared = {"path": "own"}, "base"
-        commands = {"dev": "kustomize build own", "tenant": "kustomize build base"}
+        commands = {"dev": "kustomize own", "tenant": "kustomize base"}
     files["argo/dev.yaml"] = argo_application("dev", source)
     files["argo/set.yaml"] = plugin_set({"path": shared})
     return files, "dev", commands
@@ -245,7 +245,14 @@ def draw_replacements(rng):
         *rng.choice([NAMES, ("api", "web"), ("api", "jobs")])
     )
     files = draw_base(rng) | {"overlays/prod/kustomization.yaml": text}
-    return files, "prod", {"prod": "kustomize build overlays/prod"}
+    return files, "prod", {"prod": "kustomize overlays/prod"}
+
+
+def find_command(program):
+    renderers = require_variable("QOSLINT_TEST_RENDERERS")
+    if program == "helm":
+        return [f"{renderers}/helm-4"]
+    return [f"{renderers}/kubectl-1.34", "kustomize"]
 
 
 def render_memory(root, commands):
@@ -253,7 +260,7 @@ def render_memory(root, commands):
     sizes = {}
     for cluster, command in commands.items():
         program, *arguments = command.split()
-        for obj in flux_diff.load(flux_diff.run(require_program(program), *arguments, cwd=root)):
+        for obj in flux_diff.load(flux_diff.run(*find_command(program), *arguments, cwd=root)):
             resources = obj["spec"]["template"]["spec"]["containers"][0]["resources"]
             amounts = (resources[section]["memory"] for section in ("requests", "limits"))
             sizes[cluster, obj["metadata"]["name"]] = [parse_quantity(a).value() for a in amounts]

@@ -43,6 +43,16 @@ def test_unmapped_string_is_reported_at_its_key_and_not_edited(project, home, st
     assert fix_everything(project, home.root / "top.txt") == text
 
 
+def test_escaped_patch_is_reported_at_its_key_and_not_edited(project):
+    patch = layouts.MERGE_PATCH.replace("HERE", "resources: {requests: {memory: 200m}}")
+    files = layouts.build_overlay(nest("patches:", item(f"patch: {json.dumps(patch)}\n")))
+    start(project, files)
+    [(line, _)] = project.findings("QOS701")
+    assert line.startswith("- patch: ")
+    project.run("check", "--fix")
+    assert (project.root / layouts.OVERLAY).read_text() == files[layouts.OVERLAY]
+
+
 def test_old_error_in_a_folded_string_does_not_block_another_edit(project):
     values = nest("values: >", "{tag: 1,\nresources: {requests: {memory: 200m}}}\n")
     text = layouts.format_application(SOURCE + nest("helm:", values))

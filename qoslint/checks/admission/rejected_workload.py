@@ -16,7 +16,6 @@ from qoslint.core.text import join_truncated
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.pod import COMPUTE_RESOURCES
 from qoslint.plugin import FieldPath, Problem, RejectionReason, WorkloadView
-from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.paths import is_under_templates
 
 _QUOTA_HELP = "One pod alone exceeds the quota. Raise the quota, or make the pod smaller."
@@ -68,6 +67,8 @@ def _suggest_partial_apply(workload: Workload, path: FieldPath) -> str:
     """Name the annotation for a manifest that Flux may apply on top of an existing object."""
     if path[-1:] not in (("containers",), ("image",)) or not is_fragment(workload):
         return ""
+    from qoslint.rendering.field_sources import get_document_target
+
     target = get_document_target(workload.object.document)
     if target is None or target.deployer != "Kustomization":
         return ""

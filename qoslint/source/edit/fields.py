@@ -34,7 +34,13 @@ from qoslint.source.edit.changes import (
 )
 from qoslint.source.edit.replacements import apply_splices
 from qoslint.source.edit.splices import Splice, format_block, plan_splices
-from qoslint.source.embedded import Fragment, find_block, parse_fragment, split_string
+from qoslint.source.embedded import (
+    Fragment,
+    find_block,
+    is_unmapped_entry,
+    parse_fragment,
+    split_string,
+)
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.loader import YamlError
 from qoslint.source.nodes import YamlNode, get_effective_entries
@@ -214,6 +220,8 @@ class SourceFiles:
     def find_literal(self, location: Location, text: str) -> SourceField | None:
         """Return the only occurrence of a word at a location, or None."""
         start, end = map(self._index_lines(location.file).index, location.span)
+        if is_unmapped_entry(self.read_text(location.file), start, end):
+            return None
         pattern = re.compile(rf"(?<![\w.-]){re.escape(text)}(?![\w.-])")
         matches = list(pattern.finditer(self.read_text(location.file), start, end))
         return SourceField(location.file, *matches[0].span(), None) if len(matches) == 1 else None

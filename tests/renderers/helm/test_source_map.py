@@ -265,12 +265,12 @@ def test_inline_values_map_to_application_lines(tmp_path, embedded_helm):
     assert located == Location("app.yaml", find_span(APPLICATION, "memory: 3Gi", 5))
 
 
-def test_values_in_quoted_string_fall_back_to_template(tmp_path, embedded_helm):
+def test_values_in_an_escaped_string_map_to_that_string(tmp_path, embedded_helm):
     write_files(tmp_path, WEB)
     text = 'values: "resources:\\n  limits: {memory: 2Gi}\\n"\n'
     chart = CHART._replace(layers=(ValuesLayer("app.yaml", text, ("values",)),))
     [located] = render_and_locate(tmp_path, embedded_helm, chart, MEMORY)
-    assert located.file == "web/templates/a.yaml"
+    assert located.file == "app.yaml"
 
 
 def test_exhausted_render_budget_falls_back_to_guess(tmp_path, embedded_helm, monkeypatch):

@@ -253,7 +253,7 @@ def test_field_that_a_patch_sets_to_null_maps_to_that_patch(built, kubectl):
     assert "drops the resources that base/app.yaml sets" in location.cause
 
 
-def test_controller_additions_map_to_gitops_object(repository, kubectl):
+def test_patch_of_a_controller_maps_to_its_path_among_the_additions(repository, kubectl):
     repository.write(
         {
             "app/kustomization.yaml": "{resources: [web.yaml], namePrefix: a-}",
@@ -312,12 +312,12 @@ def test_controller_additions_map_to_gitops_object(repository, kubectl):
         ],
         kubectl,
     )
-    assert [format_source_line(location, repository.root) for location in locations] == [
-        "flux.yaml: targetNamespace: shop",
-        "flux.yaml: requests: {cpu: 100m}",
-        "app/web.yaml: replicas: 1",
-    ]
-    assert all(location.exact for location in locations)
+    namespace, cpu, replicas = locations
+    assert (namespace.file, namespace.exact) == ("app/kustomization.yaml", False)
+    # The source map of the target follows this path into the GitOps object.
+    assert cpu.values_key[:3] == ("patches", 0, "patch")
+    assert cpu.values_key[-3:] == ("resources", "requests", "cpu")
+    assert format_source_line(replicas, repository.root) == "app/web.yaml: replicas: 1"
 
 
 @pytest.mark.parametrize(

@@ -256,5 +256,5 @@ def test_the_comment_for_an_inline_patch_covers_only_that_patch(history):
 
     follow_way_out(history, history.run("check", "--since=HEAD~1").stdout)
 
-    assert "# qoslint" in (history.root / "kustomization.yaml").read_text().split("\n")[7]
+    assert "# qoslint" in (history.root / "kustomization.yaml").read_text().split("\n")[8]
     assert history.status("check", "--since=HEAD~2") == 0

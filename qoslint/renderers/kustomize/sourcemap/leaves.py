@@ -224,5 +224,8 @@ def _parse_patch_pointer(leaf: InputLeaf) -> FieldPath:
 
 def locate_input_field(source: InputDocument, path: FieldPath, part: FieldPart) -> Location:
     """Return the file location of a field, even in an embedded document."""
-    document, path = source.find_in_file(path)
-    return Location(document.source.path, *locate_field(document, path, part))
+    document, full_path = source.find_in_file(path)
+    span, exact = locate_field(document, full_path, part)
+    if source.parent and not exact:  # An escaped string stands for each field that it has.
+        exact = locate_field(source.document, path, part)[1]
+    return Location(document.source.path, span, exact)

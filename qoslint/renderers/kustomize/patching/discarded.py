@@ -49,8 +49,8 @@ def iter_discarding_keys(patch: Patch) -> Iterator[DiscardingPatchKey]:
     for key in repeated:
         discarded = select_settings(key.list_discarded(kept)) or _list_first_value(key, repeated)
         found.append((key.path, key.find_loss(discarded)))
-    for index, operation in enumerate(as_list(patch.data)):
-        for name, content in as_mapping(operation).items():
+    for index, operation in enumerate(map(as_mapping, as_list(patch.data))):
+        for name, content in operation.items():
             if name not in _OPERATION_FIELDS:
                 fields = [*walk_fields({name: content}, (index,))]
                 if operation.get("op") in ("add", "replace") and "value" not in operation:

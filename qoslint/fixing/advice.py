@@ -1,8 +1,7 @@
 """The places for the edits that `explain` advises, and what else those edits change.
 
-People paste advice, so it follows the rules of `--fix`, whose planner finds the narrowest source.
-Each source then gets a unique amount in memory, and the project is rendered again to see who else
-gets that amount. Suppose that web and worker read one Helm value, and have no limit:
+People paste advice, so it follows the rules of `--fix`, whose code finds the narrowest source and
+its sharers. Suppose that web and worker read one Helm value, and have no limit:
 
     measured peak of web   of worker   advice for web
     300Mi                  1800Mi      a limit that fits worker
@@ -16,32 +15,29 @@ from __future__ import annotations
 import os
 import posixpath
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import filterfalse
-from typing import NamedTuple
 
-from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
 from qoslint.analysis.side_effects import find_side_effects
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.engine.kinds import Extent
-from qoslint.fixing.project_sizes import ProjectSizes
+from qoslint.fixing.project_sizes import ProjectSizes, list_inputs
 from qoslint.fixing.resizing.bounds import SizeBounds
-from qoslint.fixing.resizing.patches import PatchField, PatchWriter
+from qoslint.fixing.resizing.patches import Destination, PatchField, PatchWriter
 from qoslint.fixing.resizing.planning import (
-    Destination,
     ResizePlanner,
     explain_computed,
     find_expression,
 )
-from qoslint.k8s.api.pod import CPU, MEMORY
+from qoslint.fixing.resizing.reach import PodField, Reach, SharerSearch
+from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import QuantityError, format_bytes, parse_quantity
 from qoslint.project.check import load_measured_requests
 from qoslint.project.helm_values import build_field_sources, describe_helm_value
@@ -58,31 +54,13 @@ from qoslint.reports.common.documents import (
 )
 from qoslint.reports.explain.document import ExplainDocument, index_edit_sets, iter_edits
 from qoslint.reports.explain.edits import EditJson, EditSetJson, SharerJson, list_edits_to_make
-from qoslint.source.document import Document, LocationQuery
-from qoslint.source.edit.changes import UnsafeEditError
+from qoslint.source.document import LocationQuery
 from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
 from qoslint.source.locations import locate_refs
 from qoslint.source.paths import PathSet, is_under_any, join_path
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import WorkTree
 from qoslint.usage.guards import is_generated
-
-_FIRST_SENTINEL = 70_001
-
-
-class _Field(NamedTuple):
-    """A request, limit or priority class of a workload, by its path in the PodSpec."""
-
-    evaluated: EvaluatedWorkload
-    path: FieldPath
-
-    @property
-    def container(self) -> str | None:
-        return get_str(get_at_path(self.evaluated.workload.pod_spec, self.path[:2]), "name") or None
-
-    @property
-    def ref(self) -> FieldRef:
-        return self.evaluated.workload.field_ref(self.path)
 
 
 @dataclass(eq=False)
@@ -99,7 +77,7 @@ class _Edit:
     place: Destination | None = None
     candidates: list[Destination | None] = field(default_factory=list)
     """The places to try next, if something overrides `place`."""
-    sharers: list[_Field] = field(default_factory=list)
+    sharers: list[PodField] = field(default_factory=list)
     """The fields of other containers that get the same value."""
     followers: list[SharerJson] = field(default_factory=list)
     """The other pods and objects that change in some other way."""
@@ -112,15 +90,7 @@ class _Edit:
     def file(self) -> str:
         return self.place.file if self.place else self.location.file
 
-    def is_unchanged(self, after: ProjectSizes) -> bool:
-        """Return whether the field still has its old value after a trial."""
-        old, path = self.query.document, self.query.path
-        new = after.documents.get((old.source.id, old.number))
-        if not isinstance(new, Document):
-            return False
-        return get_at_path(new.data, path) == get_at_path(self.query.data, path)
-
-    def is_own(self, other: _Field) -> bool:
+    def is_own(self, other: PodField) -> bool:
         """Return whether a field is in the edited container, or an operator copies it there."""
         is_same = other.container == self.json["container"] or other.ref == self.ref
         return is_same and _identify(other.evaluated) == _identify(self.evaluated)
@@ -155,7 +125,7 @@ def locate_advice(
             own = [edits[id(json)] for json in list_edits_to_make(edit_set) if id(json) in edits]
             advice.append((edit_set, own))
     for batch in _list_batches([edit for _, own in advice for edit in own]):
-        advisor.find_sharers(batch)
+        advisor.assign_sharers(batch, advisor.confirm_places(batch))
     for edit_set, own in advice:
         advisor.protect_sharers(edit_set, own)
     return located
@@ -172,10 +142,14 @@ class _Advisor:
         self._state = self._load({})
         self._sizes = ProjectSizes(self._state)
         self._files = SourceFiles(self._state.read_text)
-        self._planner = ResizePlanner(
+        self._sharers = SharerSearch(
             SizeBounds(self._sizes, load_measured_requests(self._state)[0], ()),
+            PatchWriter(self._sizes, self._files, self._explain_uneditable),
+            self._readmit,
+        )
+        self._planner = ResizePlanner(
+            self._sharers,
             build_field_sources(self._state, self._files, self._is_editable),
-            PatchWriter(self._sizes, self._files, self._explain_uneditable, self._readmit),
             self._explain_uneditable,
             self._files,
         )
@@ -290,41 +264,34 @@ class _Advisor:
             path[depth] = len(as_list(items))
         return replace(place, path=tuple(path)).keys
 
-    def find_sharers(self, edits: Sequence[_Edit]) -> None:
-        """Give each place a unique value, and record who else gets it."""
-        sentinels: dict[Destination | None, str] = {}
-        for edit in edits:
-            unit = "m" if edit.resource == CPU else "Mi"
-            sentinels.setdefault(edit.place, f"{_FIRST_SENTINEL + len(sentinels)}{unit}")
-        after = self._try_values(sentinels)
-        overridden = [edit for edit in edits if edit.candidates and edit.is_unchanged(after)]
-        if overridden and after is not self._sizes:
+    def confirm_places(self, edits: Sequence[_Edit]) -> Reach:
+        """Move each edit on while something overrides its place, and return what they reach."""
+        while True:
+            reach = self._sharers.trace({edit.place: edit.resource for edit in edits if edit.place})
+            movable = (edit for edit in edits if edit.candidates)
+            overridden = [edit for edit in movable if reach.is_overridden(edit.query)]
+            if not overridden:
+                return reach
             for edit in overridden:
                 self._move_to_next(edit)
-            self.find_sharers(edits)
-            return
-        changes = dict(self._iter_changes(after))
-        changed = {item.evaluated.workload.object.document for item in changes}
-        others = [
-            item
-            for item in self._planner.bounds.iter_other_changes(after)
-            if item.document not in changed and item.value in sentinels.values()
-        ]
+
+    def assign_sharers(self, edits: Sequence[_Edit], reach: Reach) -> None:
+        """Record for each edit which of the changes it causes."""
         clusters = {edit.evaluated.cluster for edit in edits}
         for edit in edits:
-            reached = [item for item in changes if changes[item] == sentinels[edit.place]]
+            reached = reach.list_pod_fields(edit.place)
             if not any(map(edit.is_own, reached)):
-                reached += self._iter_same_sources(edit)
-            edit.sharers = [item for item in reached if not edit.is_own(item)]
-            for item, value in changes.items():
+                setting, source = tuple(edit.json["field"].split(".")), edit.query.document.source
+                reached += self._sharers.iter_readers(edit.location, setting, edit.file, source)
+            edit.sharers = list(filterfalse(edit.is_own, reached))
+            for item in filterfalse(edit.is_own, reach.list_computed_fields()):
                 # A computed value does not show its source, so any edit of its cluster may be that.
                 cluster = item.evaluated.cluster
                 is_near = cluster == edit.evaluated.cluster or cluster not in clusters
-                is_computed = value not in sentinels.values() and not edit.is_own(item)
-                if is_computed and is_near and item.path[-1] == edit.resource:
+                if is_near and item.path[-1] == edit.resource:
                     edit.followers.append(_name_sharer(item, edit.evaluated))
-            for other in others:
-                if other.value == sentinels[edit.place] and other.document != edit.query.document:
+            for other in reach.list_other_objects(edit.place):
+                if other.document != edit.query.document:
                     edit.followers.append({"name": other.label, "cluster": None})
 
     def protect_sharers(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:
@@ -368,8 +335,9 @@ class _Advisor:
                 _withhold(own)
 
     def _try_amounts(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:
-        after = self._try_values({edit.place: edit.json["after"] or "" for edit in edits})
-        changes = dict(self._iter_changes(after))
+        amounts = {edit.place: edit.json["after"] or "" for edit in edits if edit.place}
+        reach = self._sharers.try_values(amounts)
+        after, changes = reach.after, reach.changes
         for item, value in changes.items():
             is_foreign = not any(edit.is_own(item) for edit in edits)
             if is_foreign and value and self._fit(item, value) != value:
@@ -384,7 +352,7 @@ class _Advisor:
             if is_foreign and edited.rejections and not item.evaluated.rejections:
                 _withhold(edit for edit in edits if edit.resource == item.path[-1])
 
-    def _fit(self, sharer: _Field, amount: str | None) -> str | None:
+    def _fit(self, sharer: PodField, amount: str | None) -> str | None:
         """Return `amount`, a larger one that a sharer needs, or None if its need is unknown."""
         if len(sharer.path) < 2 or sharer.path[-2] not in RESOURCE_LISTS:
             return amount
@@ -399,54 +367,6 @@ class _Advisor:
         measured = self._planner.bounds.measured.get(key) if resource == MEMORY else None
         size = measured and measured.fit_new_limit()
         return _find_largest([amount, format_bytes(size), str(old or 0)]) if size else None
-
-    def _iter_same_sources(self, edit: _Edit) -> Iterator[_Field]:
-        """Ask the source maps for the sharers of an edit that cannot be tried."""
-        own, source = edit.location, edit.query.document.source
-        if own.remote_file and not own.values_key:
-            return  # The advice is a patch.
-        fields = []
-        for evaluated in self._sizes.workloads.values():
-            is_reader = edit.file in _list_inputs(evaluated) and not own.remote_file
-            if is_reader or evaluated.workload.object.document.source.id == source.id:
-                paths = [path for path, _ in iter_authored_containers(evaluated.workload.pod_spec)]
-                steps = tuple(edit.json["field"].split("."))
-                if edit.json["container"] is None:
-                    fields.append(_Field(evaluated, steps))
-                else:
-                    fields += (_Field(evaluated, (*path, "resources", *steps)) for path in paths)
-        locations = locate_refs((item.ref for item in fields), self._state.documents)
-        for item in fields:
-            at = locations[item.ref]
-            if (at.file, at.span, at.values_key) == (own.file, own.span, own.values_key):
-                yield item
-
-    def _iter_changes(self, after: ProjectSizes) -> Iterator[tuple[_Field, str]]:
-        """Yield each field that differs, with its new value or "" if it has none."""
-        for key, evaluated in self._sizes.workloads.items():
-            is_copy = evaluated.workload.object.document in self._sizes.copies
-            if is_copy or key not in after.workloads:
-                continue
-            old, new = _index_settings(evaluated), _index_settings(after.workloads[key])
-            for path in old | new:
-                if old.get(path) != new.get(path):
-                    yield _Field(evaluated, path), new.get(path, "")
-
-    def _try_values(self, values: Mapping[Destination | None, str]) -> ProjectSizes:
-        """Load the project with those of the values that can be written."""
-        in_files, in_patches = {}, {}
-        for place, value in values.items():
-            if isinstance(place, PatchField):
-                in_patches[place] = value
-            elif isinstance(place, SourceField):
-                with suppress(UnsafeEditError):
-                    self._files.set_values({place: value})
-                    in_files[place] = value
-        try:
-            texts = self._planner.patches.add_patches(self._files.set_values(in_files), in_patches)
-        except UnsafeEditError:
-            return self._sizes
-        return self._readmit(texts) if texts else self._sizes
 
     def _readmit(self, texts: Mapping[str, str]) -> ProjectSizes:
         key = frozenset(texts.items())
@@ -478,20 +398,12 @@ def _identify(evaluated: EvaluatedWorkload) -> tuple[object, ...]:
     return evaluated.cluster, evaluated.workload.object.field_ref(()), evaluated.workload.spec_path
 
 
-def _list_inputs(evaluated: EvaluatedWorkload) -> set[str]:
-    source = evaluated.workload.object.document.source
-    if source.rendered is None:
-        return {source.path}
-    declaration = source.rendered.declared_at
-    return {*source.rendered.inputs, *([declaration.file] if declaration else [])}
-
-
 def _list_reachable_paths(state: ProjectState, edits: Collection[_Edit]) -> tuple[str, ...]:
     """Return the paths that select each target which reads a file that may be edited."""
     if state.config.directory is None:
         return state.selection.paths
     files = {edit.location.file for edit in edits}
-    files.update(*map(_list_inputs, {edit.evaluated for edit in edits}))
+    files.update(*map(list_inputs, {edit.evaluated for edit in edits}))
     resolve = state.loader.tree.resolve
     files = set(filterfalse(is_mounted, files))
     real = set(map(resolve, files))
@@ -515,23 +427,14 @@ def _list_batches(edits: Sequence[_Edit]) -> list[list[_Edit]]:
     by_pod = group_by(edits, lambda edit: edit.evaluated)
     for evaluated, own in by_pod.items():
         files = {edit.file for edit in own}
-        if all(files.isdisjoint(_list_inputs(other)) for other in by_pod if other is not evaluated):
+        if all(files.isdisjoint(list_inputs(other)) for other in by_pod if other is not evaluated):
             together += own
         else:
             batches.append(own)
     return [batch for batch in batches if batch]
 
 
-def _index_settings(evaluated: EvaluatedWorkload) -> dict[FieldPath, str]:
-    settings = {}
-    for path, value in walk_fields(evaluated.workload.pod_spec):
-        is_amount = len(path) > 2 and path[-3] == "resources" and path[-2] in RESOURCE_LISTS
-        if (is_amount and path[0] != "volumes") or path == PRIORITY_CLASS_PATH:
-            settings[path] = str(value or "")
-    return settings
-
-
-def _name_sharer(sharer: _Field, explained: EvaluatedWorkload) -> SharerJson:
+def _name_sharer(sharer: PodField, explained: EvaluatedWorkload) -> SharerJson:
     name = sharer.evaluated.label
     if sharer.container and _identify(sharer.evaluated) == _identify(explained):
         name = f"container {sharer.container} of {name}"

@@ -18,6 +18,7 @@ from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.bounds import SizeBounds
 from qoslint.fixing.resizing.patches import PatchWriter
 from qoslint.fixing.resizing.planning import ResizePlanner, merge_suggestions
+from qoslint.fixing.resizing.reach import SharerSearch
 from qoslint.fixing.resizing.snippets import build_snippets
 from qoslint.fixing.resizing.summary import ResizePass, ResizeSummary, summarize_resizes
 from qoslint.fixing.resizing.verification import ResizeTrials
@@ -212,10 +213,10 @@ def _run_resize_pass(draft: _Draft, remaining_passes: int, *, downsize: bool) ->
 
     proposals = merge_suggestions(chain.from_iterable(draft.run.baseline_match.new), requests)
     suppressed = merge_suggestions((item for item, _ in draft.run.filtered.suppressed), requests)
+    bounds = SizeBounds(before, requests, (proposal.measured for proposal in suppressed))
     planner = ResizePlanner(
-        SizeBounds(before, requests, (proposal.measured for proposal in suppressed)),
+        SharerSearch(bounds, PatchWriter(before, files, explain_uneditable), readmit),
         build_field_sources(draft.state, files, lambda file: not explain_uneditable(file)),
-        PatchWriter(before, files, explain_uneditable, readmit),
         explain_uneditable,
         files,
     )

@@ -163,3 +163,12 @@ def get_target_id(document: Document) -> str:
     """Return the id of the target that rendered a document, or "" for a plain manifest."""
     target = get_document_target(document)
     return target.id if target else ""
+
+
+def list_inputs(evaluated: EvaluatedWorkload) -> set[str]:
+    """Return the files that a workload comes from, including that of its GitOps object."""
+    source = evaluated.workload.object.document.source
+    if source.rendered is None:
+        return {source.path}
+    declaration = source.rendered.declared_at
+    return {*source.rendered.inputs, *([declaration.file] if declaration else [])}

@@ -20,14 +20,14 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
+from typing import TypeAlias
 
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.core.fields import as_list, as_mapping, get_str
 from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
-from qoslint.fixing.project_sizes import ProjectSizes, Readmit
-from qoslint.fixing.resizing.reach import count_reached
+from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.selectors import NewPatch, Selector, SelectorTrial
 from qoslint.renderers.kustomize.kustomization import (
     PATCH_FIELDS,
@@ -61,6 +61,12 @@ class PatchField:
     """If the patch goes into a GitOps object, its index in `file` and the path of its patches."""
 
 
+Destination: TypeAlias = SourceField | PatchField
+"""Where an amount is written."""
+
+_CountBlocks: TypeAlias = Callable[[Mapping[LocationQuery, SourceField]], dict[LocationQuery, int]]
+
+
 class PatchWriter:
     """The new patches for one state of the project."""
 
@@ -69,12 +75,10 @@ class PatchWriter:
         project: ProjectSizes,
         files: SourceFiles,
         explain_uneditable: Callable[[str], str],
-        readmit: Readmit,
     ) -> None:
         """Write only to the files for which `explain_uneditable` gives no reason."""
         self._files = files
         self._explain_uneditable = explain_uneditable
-        self._readmit = readmit
         self._unseen = project.unseen
         self._selectors: dict[Document, Selector] = {}
         self._is_shared = cache(lambda file, built: project.is_shared(file, _get_overlay(built)))
@@ -91,7 +95,8 @@ class PatchWriter:
         fields: Mapping[LocationQuery, SourceField],
         sources: FieldSources,
         lowered: Container[LocationQuery],
-    ) -> dict[LocationQuery, SourceField | PatchField]:
+        count_blocks: _CountBlocks,
+    ) -> dict[LocationQuery, Destination]:
         """Return a narrower place for each field that other containers of its overlay use too.
 
         That is the object's own patch if an edit there has an effect, and otherwise a new patch.
@@ -101,7 +106,7 @@ class PatchWriter:
         def is_in_stage_base(built: LocationQuery, field: SourceField) -> bool:
             return built in lowered and field.file in self._unseen.stage_bases
 
-        counts = count_reached(fields, self._files, self._readmit)
+        counts = count_blocks(fields)
         shared = [
             built
             for built, field in fields.items()
@@ -112,7 +117,7 @@ class PatchWriter:
             for field in sources.list_own_patches(built):  # The last one takes precedence.
                 if self._belongs_to_overlay(field, built) and not is_in_stage_base(built, field):
                     own[built] = field
-        counts = count_reached(own, self._files, self._readmit)
+        counts = count_blocks(own)
         return {
             built: own[built]
             if counts.get(built) == 1
@@ -164,14 +169,19 @@ class PatchWriter:
                 obstacles[patch.document] = f"no patch selects only this {kind} by its name"
         return obstacles
 
-    def add_patches(
-        self, texts: Mapping[str, str], values: Mapping[PatchField, str]
-    ) -> dict[str, str]:
-        """Return the edited `texts` by file, with one more patch for each object.
+    def write_values(self, values: Mapping[Destination, str]) -> dict[str, str]:
+        """Return the edited texts by file, with one more patch for each object that needs one.
 
         Raises:
-            UnsafeEditError: The list of patches cannot be edited.
+            UnsafeEditError: A field or a list of patches cannot be edited.
         """
+        in_files = {key: text for key, text in values.items() if isinstance(key, SourceField)}
+        in_patches = {key: text for key, text in values.items() if isinstance(key, PatchField)}
+        return self._add_patches(self._files.set_values(in_files), in_patches)
+
+    def _add_patches(
+        self, texts: Mapping[str, str], values: Mapping[PatchField, str]
+    ) -> dict[str, str]:
         files = SourceFiles(
             lambda file: _add_final_newline(texts.get(file) or self._files.read_text(file))
         )

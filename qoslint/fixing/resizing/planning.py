@@ -26,8 +26,8 @@ from qoslint.core.fields import as_mapping, as_str
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
-from qoslint.fixing.resizing.bounds import SizeBounds
-from qoslint.fixing.resizing.patches import PatchField, PatchWriter
+from qoslint.fixing.resizing.patches import Destination, PatchField
+from qoslint.fixing.resizing.reach import SharerSearch
 from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery
@@ -36,9 +36,6 @@ from qoslint.source.locations import locate_query
 from qoslint.source.paths import is_under_templates
 from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import MeasuredRequest
-
-Destination: TypeAlias = SourceField | PatchField
-"""Where an amount is written."""
 
 _EXPRESSION = re.compile(r"(?:\{\{|\$\{|<<).+")
 
@@ -123,21 +120,21 @@ class ResizePlanner:
 
     def __init__(
         self,
-        bounds: SizeBounds,
+        sharers: SharerSearch,
         sources: FieldSources,
-        patches: PatchWriter,
         explain_uneditable: Callable[[str], str],
         files: SourceFiles,
     ) -> None:
         """Edit only the files for which `explain_uneditable` gives no reason."""
-        self.bounds = bounds
-        self.patches = patches
+        self.bounds = sharers.bounds
+        self.patches = sharers.patches
         self.skipped: dict[Proposal, str] = {}
         """The reason why each proposal is not applied."""
         self.unplaced: list[Proposal] = []
         """The skipped proposals whose amounts are right, and only lack a place to be written."""
         self._obstacles: dict[Proposal, str] = {}
         """The reason why a proposal does not get the patch that it needs."""
+        self._sharers = sharers
         self._sources = sources
         self._files = files
         self._explain_uneditable = explain_uneditable
@@ -250,7 +247,9 @@ class ResizePlanner:
             if isinstance(best := next(editable, None), SourceField):
                 fields[built] = best
         built_lowered = {patchable[query] for query in lowered if query in patchable}
-        narrower = self.patches.replace_shared(fields, self._sources, built_lowered)
+        narrower = self.patches.replace_shared(
+            fields, self._sources, built_lowered, self._sharers.count_blocks
+        )
         for query, built in patchable.items():
             if built in narrower:
                 found[query].insert(0, narrower[built])

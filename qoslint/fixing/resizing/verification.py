@@ -14,14 +14,14 @@ from itertools import chain
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey, find_side_effects
 from qoslint.core.span import get_at_path
 from qoslint.fixing.project_sizes import ProjectSizes, Readmit
-from qoslint.fixing.resizing.patches import PatchField, explain_other_change
-from qoslint.fixing.resizing.planning import Destination, Proposal, Resize, ResizePlanner
+from qoslint.fixing.resizing.patches import Destination, PatchField, explain_other_change
+from qoslint.fixing.resizing.planning import Proposal, Resize, ResizePlanner
 from qoslint.k8s.api.pod import Resources
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
-from qoslint.source.edit.fields import SourceField, SourceFiles
+from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.locations import locate_query
 from qoslint.usage.sizing import get_amounts
 
@@ -157,10 +157,8 @@ class ResizeTrials:
                     if self._get_value(field) is None:
                         values.setdefault(field, str(get_at_path(neighbor.data, neighbor.path)))
             values.update(resize.values)
-        in_files = {key: text for key, text in values.items() if isinstance(key, SourceField)}
-        in_patches = {key: text for key, text in values.items() if isinstance(key, PatchField)}
         try:
-            return self._planner.patches.add_patches(self._files.set_values(in_files), in_patches)
+            return self._planner.patches.write_values(values)
         except UnsafeEditError:
             return None
 

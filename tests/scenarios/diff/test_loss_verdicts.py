@@ -152,6 +152,13 @@ SWITCHED_OFF = SHARED | {
     "web/templates/job.yaml": f"{{{{- if .Values.job.enabled }}}}\n{JOB_TEMPLATE}{{{{- end }}}}",
     "web/prod.yaml": f"job:\n  enabled: false\n{SIZED}",
 }
+BY_SECTION = HELM | {
+    "web/templates/web.yaml": TEMPLATE.replace(
+        "{{ toJson .Values.resources }}",
+        "{requests: {{ toJson .Values.resources.requests }}, "
+        "limits: {{ toJson .Values.resources.limits }} }",
+    )
+}
 OUTDENTED = POD[: POD.index("      resources")] + textwrap.indent(SIZED, "  ")
 STATEFUL_SET = """\
 apiVersion: apps/v1
@@ -373,6 +380,11 @@ ACCIDENTS = {
         SIDECAR_FIRST | {name: f"{text[:-1]} # a\n" for name, text in overlay(SMALLER).items()},
         "QOS011",
     ),
+    "line that leaves its section, although the default is equal": (
+        BY_SECTION | {"web/prod.yaml": SMALL},
+        {"web/prod.yaml": SMALL.replace("    memory: 256Mi", "    cpu: 1\n  memory: 256Mi")},
+        "QOS711",
+    ),
     "another container gets it": (INDEXED, SIDECAR_FIRST, "QOS011"),
     "patch without a setting drops it": (
         BASE | overlay(json_patch("0/image", "web:2")),
@@ -519,6 +531,10 @@ DELIBERATE = {
             "prod/kustomization.yaml": "resources: [../base]\n",
             "dev/kustomization.yaml": f"# Reviewed\n{REPEATED}",
         },
+    ),
+    "new heap size that no template reads": (
+        HELM,
+        {"web/prod.yaml": f"{SIZED}jvm: {{memory: 1Gi}}\n"},
     ),
     "new fallback": (
         HELM | {"web/templates/web.yaml": FALLBACK, "web/values.yaml": "all: {}\n"},

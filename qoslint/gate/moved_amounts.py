@@ -154,7 +154,9 @@ def _find_moved_copy(values: FileValues, old: WrittenValue) -> WrittenValue | No
     # A key that is still there was not renamed, but a line above a block can give it to another.
     if len(old.keys) == block_depth and old.keys[-2] not in RESOURCE_LISTS:
         # A single value, such as `web.cpuLimit`, is no block, unless a sibling moves with it.
-        before = _index_block(_list_block(values.removed, old, depth + 1), depth + 1)
+        kept_keys = {item.keys for item in values.head}
+        gone = [item for item in values.removed if item.keys not in kept_keys or item == old]
+        before = _index_block(_list_block(gone, old, depth + 1), depth + 1)
         after = _index_block(_list_block(values.added, new, depth + 1), depth + 1)
         return new if len(before.items() & after.items()) > 1 else None
     before = _index_block(old_block, block_depth)

@@ -258,7 +258,7 @@ class UnresolvedTarget(TargetDeclaration):
     """The dependency that the repository lacks; None for any other problem."""
     release: UnresolvedRelease = dataclasses.field(default_factory=UnresolvedRelease)
     patch_digest: str = ""
-    """The identity of the deployer's patches and variables. If it changes, `remote` is needed."""
+    """A digest of the deployer's patches and variables, so that editing them affects the target."""
     parent_file: str = ""
     """The file of the target that rendered the object, if different from `file`."""
     directory: str | None = None

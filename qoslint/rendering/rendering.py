@@ -107,9 +107,6 @@ def _prepare_overlay(
     try:
         helm = context.renderers.helm_command if inputs.charts else None
         files = _copy_overlay_inputs(inputs, context.checkout)
-        context.checkout.add(
-            source_map.file for source_map in target.spec.addition_origins.values()
-        )
     except (CopyLimitError, RendererUnavailableError) as error:
         return context.fail_at_declaration(target, error)
     missing = _find_missing_generator_files(inputs, context)

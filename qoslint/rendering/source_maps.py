@@ -96,7 +96,10 @@ class InlineSourceMap:
 
 @lru_cache(maxsize=8)
 def _list_kinds(document: Document, path: FieldPath) -> Sequence[str | None]:
-    """Return the kind of each document in a string that has several, or "" if it is not known."""
+    """Return the kind of each document in a string, or nothing if it has only one.
+
+    A kind that is not known is "" or None.
+    """
     text = get_at_path(document.data, path)
     count = len(split_string(text)) if isinstance(text, str) else 0
     if count > _MAX_TEMPLATE_DOCUMENTS:

@@ -59,6 +59,11 @@ def has_template_syntax(text: str) -> bool:
     return any(opening in text for opening in ("{{", "{%", "<#", "</#"))
 
 
+def has_control_flow(text: str) -> bool:
+    """Return whether a template has a condition or a loop, even in a YAML comment."""
+    return _CONTROL_FLOW.search(text) is not None
+
+
 def has_bare_variable(text: str) -> bool:
     """Return whether YAML has a field like `memory: $SIZE`, other than one that pods expand."""
     return _BARE_VARIABLE.search(text) is not None

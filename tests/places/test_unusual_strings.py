@@ -99,6 +99,18 @@ def test_template_patch_counts_only_where_its_condition_holds(project):
     ]
 
 
+@pytest.mark.parametrize(("separator", "status"), [("# {{ else }}", 0), ("# more", 1)])
+def test_branches_of_a_template_patch_do_not_repeat_a_key(project, separator, status):
+    values = f"{BLOCK % '200Mi'}{separator}\n{BLOCK % '300Mi'}"
+    if "else" in separator:
+        values = f'# {{{{ if eq .app "web" }}}}\n{values}# {{{{ end }}}}\n'
+    helm = nest("helm:", nest("valuesObject:", values))
+    patch = nest("templatePatch: |", nest("spec:", nest("source:", helm)))
+    start(project, {**CHART, FILE: layouts.format_set(SOURCE)})
+    project.write({FILE: layouts.format_set(SOURCE, patch)})
+    assert project.run("check", "--since", "HEAD").returncode == status
+
+
 def test_wrong_key_in_the_file_of_a_generator_is_blocked(project):
     text = layouts.format_set(SOURCE + "helm: {values: '{{ toYaml .helm }}'}\n")
     generator = f"git: {{repoURL: '{layouts.GIT_URL}', revision: HEAD, files: [{{path: a.yaml}}]}}"

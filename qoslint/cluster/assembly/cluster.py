@@ -244,6 +244,8 @@ class Cluster:
 
     def has_pod_starter(self, workload: KubeObject) -> bool:
         """Return whether an object such as a Rollout starts pods from a workload's template."""
+        if workload.group == "batch":
+            return False  # Jobs cannot be scaled, so the name is that of another workload.
         namespace = self.resolve_namespace(workload)
         for obj in self._finder.list_present(*POD_STARTERS):
             name = get_field(obj.data, "spec", POD_STARTERS[obj.group, obj.kind], "name")

@@ -165,8 +165,8 @@ class KindRegistry:
     def names(self) -> frozenset[str]:
         """The names of all kinds relevant to a cluster.
 
-        These are workloads, scope objects, Namespaces, PodDisruptionBudgets, autoscalers and
-        kubelet configurations.
+        These are workloads, scope objects, Namespaces, PodDisruptionBudgets, autoscalers, kubelet
+        configurations, and the objects that start another workload's pods.
         """
         workloads = frozenset(kind for _, kind in self.table)
         return workloads | CONTEXT_KINDS | {kind for _, kind in POD_STARTERS}

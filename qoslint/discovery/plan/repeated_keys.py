@@ -40,6 +40,7 @@ from qoslint.source.locations import find_repeated_keys, locate_field, locate_qu
 from qoslint.source.path_roles import is_vendored
 from qoslint.source.paths import join_path
 from qoslint.source.remote import is_mounted
+from qoslint.source.templates import has_control_flow
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _WORKLOAD_LISTS = (("resources",), ("bases",))
@@ -74,7 +75,8 @@ def _iter_template_patches(layers: Iterable[ValuesLayer]) -> Iterator[ValuesLaye
         for document, path, _ in layer.templates:
             if path[:2] == ("spec", "templatePatch") and isinstance(document, Document):
                 text = as_str(get_at_path(document.data, path[:2]))
-                yield ValuesLayer(layer.file, text, path[:2], document=document)
+                if not has_control_flow(text):  # Two branches may each set one key.
+                    yield ValuesLayer(layer.file, text, path[:2], document=document)
 
 
 def _list_declarations(

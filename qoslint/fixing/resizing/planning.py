@@ -301,7 +301,7 @@ class ResizePlanner:
 
     def _explain_no_source(self, query: LocationQuery) -> str:
         reason = explain_computed(locate_query(query), self._files)
-        return reason or "no Helm value, patch or manifest that qoslint can edit sets it"
+        return reason or "qoslint found no Helm value, patch or manifest to edit"
 
     def _explain_unlowerable(self, file: str) -> str:
         if overlay := self.bounds.sizes.unseen.stage_bases.get(file):

@@ -524,6 +524,14 @@ WITHOUT_CPU_LIMITS = TEMPLATE.replace(
     "{requests: {{ toJson .Values.resources.requests }}, "
     'limits: {{ toJson (omit .Values.resources.limits "cpu") }} }',
 )
+FLAT_TEMPLATE = TEMPLATE.replace(
+    "{{ toJson .Values.resources }}",
+    "{ {{- with .Values.web.cpuLimit }} limits: {cpu: {{ . }} } {{- end }} }",
+)
+FLAT = HELM | {
+    "web/values.yaml": "web: {}\njob: {enabled: false}\n",
+    "web/templates/web.yaml": FLAT_TEMPLATE,
+}
 DELIBERATE = {
     "dropped patch, beside a repeated key of another overlay": (
         KUSTOMIZE | {"dev/kustomization.yaml": REPEATED, "dev/size.yaml": PATCH},
@@ -535,6 +543,10 @@ DELIBERATE = {
     "new heap size that no template reads": (
         HELM,
         {"web/prod.yaml": f"{SIZED}jvm: {{memory: 1Gi}}\n"},
+    ),
+    "deleted limit that another component gains, with the former number of replicas": (
+        FLAT | {"web/prod.yaml": "web: {replicas: 2, cpuLimit: 500m}\njob: {replicas: 1}\n"},
+        {"web/prod.yaml": "web: {replicas: 3}\njob: {replicas: 2, cpuLimit: 500m}\n"},
     ),
     "new fallback": (
         HELM | {"web/templates/web.yaml": FALLBACK, "web/values.yaml": "all: {}\n"},

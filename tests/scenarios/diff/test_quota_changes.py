@@ -232,6 +232,16 @@ def test_another_object_can_start_the_pods(history, api_version, kind, field, na
     assert history.status("check", "api.yaml") == status
 
 
+def test_a_scaler_of_a_namesake_does_not_start_a_suspended_job(history):
+    target = {"scaleTargetRef": {"name": "migrate"}}
+    starter = builders.dump_object(
+        "http.keda.sh/v1alpha1", "HTTPScaledObject", "web", "shop", spec=target
+    )
+    quota = QUOTA.replace("1Gi", "1Mi")
+    history.commit({"api.yaml": SUSPENDED, "quota.yaml": quota, "starter.yaml": starter})
+    assert history.status("check") == 0
+
+
 def test_a_limit_range_fails_a_workload_without_replicas(history):
     history.commit({"api.yaml": WORKLOAD % 0, "limits.yaml": builders.limit_range("1Mi")})
     assert history.status("check") == 1

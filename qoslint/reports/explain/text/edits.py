@@ -46,7 +46,7 @@ def has_placeholder(edit_set: EditSetJson) -> bool:
 def describe_placeholder(edit_set: EditSetJson) -> str:
     """Say how to find the values that the user must choose."""
     is_shared = edit_set["sharers"] or edit_set["caution"]
-    peak = "highest peak of all the pods that get it" if is_shared else "real peak"
+    peak = "highest peak of all affected pods" if is_shared else "real peak"
     return f"For {_CHOSEN_BY_USER}, measure the {peak} with `qoslint snapshot`, and add headroom."
 
 

@@ -162,7 +162,7 @@ def _suggest_measuring(resize: EditSetJson, protection: ProtectionJson) -> str:
         sentences.append(describe_placeholder(resize))
     elif adds_limit(resize):
         is_shared = resize["sharers"]
-        peak = "highest peak of all the pods that get it" if is_shared else "peak in its history"
+        peak = "highest peak of all affected pods" if is_shared else "peak in its history"
         sentences.append(f"The new limit is the {peak}, plus headroom.")
     has_copied_limit = any(change["after"] for change in resize["changes"])
     if has_copied_limit and not protection["measured"]:

@@ -8,9 +8,8 @@ from qoslint.core.findings import BuiltinProblem, LossKind, LostValues
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.core.text import join_with_or
 from qoslint.discovery.result import UnreadValue
-from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.plugin import OBJECT, Problem
-from qoslint.renderers.helm.resource_settings import find_block, is_resources_key
+from qoslint.renderers.helm.resource_settings import find_meant_resource
 from qoslint.renderers.helm.value_use.suggestions import is_container_setting, is_volume_size
 from qoslint.renderers.records import UnreadKey
 
@@ -66,9 +65,8 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
 def _describe_loss(value: UnreadValue) -> LostValues | None:
     """Return the request, limit or priority. A null, a preset or a volume size is none of those."""
     unread = value.unread
-    # A line that slips out of `limits` is still meant as a limit.
-    is_stray = unread.key[-1] in (CPU, MEMORY) and is_resources_key(find_block(unread.key))
-    if value.value is None or not (is_container_setting(unread.key) or is_stray):
+    is_setting = is_container_setting(unread.key) or find_meant_resource(unread.key)
+    if value.value is None or not is_setting:
         return None
     if not unread.is_in_other_branch:
         kind = LossKind.UNREAD_VALUE

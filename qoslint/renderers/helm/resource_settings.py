@@ -64,10 +64,28 @@ def is_preset_key(key: FieldPath) -> bool:
 
 def is_amount_key(key: FieldPath) -> bool:
     """Return whether a key is named like an amount of CPU, memory or storage."""
-    if is_resources_key(key[:-2]) and key[-2] in RESOURCE_SECTIONS:
+    if (is_resources_key(key[:-2]) and key[-2] in RESOURCE_SECTIONS) or find_meant_resource(key):
         return True
     words = split_words(key[-2:])
     return not _RESOURCE_WORDS.isdisjoint(words) and words[-1] in _RESOURCE_WORDS | _AMOUNT_WORDS
+
+
+def find_meant_resource(key: FieldPath) -> str | None:
+    """Return `cpu` or `memory` for a key of that name in a `resources` block, or else None.
+
+    The key may have slipped out of `requests` or `limits`. If it has not, it may be misspelled.
+    """
+    if len(key) < 2 or not is_resources_key(find_block(key)):
+        return None
+    name = str(key[-1]).lower()
+    if name in ("cpu", "memory"):
+        return name
+    if key[-2] not in RESOURCE_SECTIONS:
+        return None
+    # In so short a name, another letter makes another resource, such as `gpu`.
+    if len(name) > 1 and set(name) <= set("cpu"):
+        return "cpu"
+    return correct_typo(name, ["memory"])
 
 
 def split_words(key: FieldPath) -> list[str]:

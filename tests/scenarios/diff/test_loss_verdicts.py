@@ -466,6 +466,33 @@ def test_an_old_baseline_entry_accepts_no_further_loss(check, history):
     assert history.status("check", "--since=HEAD~1") == 1
 
 
+@pytest.mark.parametrize("block", ["resources", "resources.web"])
+@pytest.mark.parametrize(
+    ("name", "meant"), [("memry", "memory"), ("Memory", "memory"), ("cup", "cpu"), ("gpu", "")]
+)
+def test_a_misspelled_resource_that_no_template_reads_is_an_error(check, block, name, meant):
+    def nest_limits(limits):
+        values = {"limits": limits}
+        for key in reversed(block.split(".")):
+            values = {key: values}
+        return json.dumps(values)
+
+    fields = ", ".join(
+        f"{key}: {{{{ .Values.{block}.limits.{key} }}}} " for key in ("cpu", "memory")
+    )
+    template = TEMPLATE.replace("{{ toJson .Values.resources }}", f"{{limits: {{ {fields} }} }}")
+    before = HELM | {
+        "web/templates/web.yaml": template,
+        "web/values.yaml": nest_limits({"cpu": 1, "memory": "1Gi"}),
+        "web/prod.yaml": "{}",
+    }
+    findings = check(before, {"web/prod.yaml": nest_limits({name: 2})})
+
+    errors = [item["message"] for item in findings if item["severity"] == "error"]
+    suggestions = [message.partition("did you mean ")[2] for message in errors]
+    assert suggestions == ([f"`{block}.limits.{meant}`?"] if meant else [])
+
+
 def test_a_block_at_the_pod_that_still_applies_is_a_warning(check):
     before, after, _ = ACCIDENTS["block at the pod, which the version drops"]
     assert summarize(check(before | {".qoslint.yaml": "{}"}, after)) == ["warning QOS011"]

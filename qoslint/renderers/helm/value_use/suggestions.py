@@ -13,6 +13,7 @@ from difflib import SequenceMatcher
 from qoslint.core.span import FieldPath
 from qoslint.renderers.helm.resource_settings import (
     find_block,
+    find_meant_resource,
     is_preset_key,
     is_priority_key,
     is_resources_key,
@@ -126,7 +127,8 @@ def _is_same_kind(key: FieldPath, other: FieldPath) -> bool:
 
 def _find_resource(key: FieldPath) -> str:
     words = split_words(key[-1:]) + split_words(key[-2:-1])
-    return next((_RESOURCES[word] for word in words if word in _RESOURCES), str(key[-1]))
+    resource = next((_RESOURCES[word] for word in words if word in _RESOURCES), None)
+    return resource or find_meant_resource(key) or str(key[-1])
 
 
 def is_volume_size(key: FieldPath) -> bool:

@@ -112,7 +112,7 @@ LAYOUTS = {
     ),
     "a key with an unmeasured reader": (
         chart(UNLIMITED) | measure("web"),
-        ["limits.memory: <value>", "highest peak of all the pods"],
+        ["limits.memory: <value>", "highest peak of all affected pods"],
     ),
     "a key that nothing sets": (chart("{}") | measure("web"), ["limits.memory: <value>"]),
     "a key of its own": (

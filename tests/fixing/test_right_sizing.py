@@ -686,7 +686,7 @@ class TestHelm:
     def test_chart_without_a_setting(self, resize):
         changed, output = resize(chart("{{ dict | toJson }}"), {"shop/web": PEAK})
         assert not changed
-        assert "because no Helm value" in output
+        assert "because qoslint found no Helm value" in output
 
     def test_preset_is_copied_when_a_value_replaces_it(self, resize):
         custom = "{{ with .Values.app.resources }}{{ toJson . }}"
@@ -822,7 +822,7 @@ class TestHelm:
         files = {".qoslint.yaml": "remotes: {'https://charts.example/web': web}\n", "a.yaml": app}
         changed, output = resize({**files, **chart(resources)}, {"shop/a": PEAK})
         assert not changed
-        assert "because no Helm value" in output
+        assert "because qoslint found no Helm value" in output
 
     def test_values_go_to_the_source_with_the_chart(self, resize):
         other = f"  - {{repoURL: '{URL}', ref: values}}"

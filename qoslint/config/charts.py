@@ -1,10 +1,12 @@
-"""The `charts` section: the environments that each Helm chart is rendered for."""
+"""The `charts` section: the releases of each Helm chart, by environment."""
 
 from __future__ import annotations
 
 import json
 import posixpath
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cache, partial
+from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.cluster.assembly.spec import ClusterSpec
@@ -20,11 +22,15 @@ from qoslint.config.paths import (
     resolve_file,
 )
 from qoslint.core.errors import format_suggestion
+from qoslint.core.fields import get_str
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.remote.references import parse_chart_url
-from qoslint.renderers.options import ChartEnvironment, RemoteRelease
+from qoslint.renderers.options import ChartEnvironment, RemoteRelease, derive_release_name
 from qoslint.renderers.records import HelmParameter
+from qoslint.source.document import parse_if_text
+from qoslint.source.encoding import read_text
+from qoslint.source.worktree import WorkTree
 
 _CHART_FILE = "Chart.yaml"
 _ENTRY_PATH_LENGTH = len(("charts", 0))
@@ -39,18 +45,20 @@ class ConfiguredCharts(NamedTuple):
     """The configured charts, keyed by directory; the root directory is ""."""
 
     environments: Mapping[str, tuple[ChartEnvironment, ...]]
-    """Each chart's environments, in declaration order."""
-    entries: Mapping[str, tuple[FieldPath, ...]]
-    """The `charts` entries that declare them."""
+    """Each chart's releases, in declaration order."""
+    fields: Mapping[str, tuple[FieldPath, ...]]
+    """The field that declares each of them: an environment, or a `valuesPattern`."""
     remote_releases: tuple[RemoteRelease, ...]
 
 
 def parse_charts(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> ConfiguredCharts:
     """Parse the `charts` section; raise ConfigError for an invalid entry."""
     declared = {spec.name: spec for spec in clusters if spec.declared}
-    by_chart: dict[str, dict[str, ChartEnvironment]] = {}
-    entries: dict[str, dict[FieldPath, None]] = {}
+    by_chart: dict[str, list[ChartEnvironment]] = {}
+    fields: dict[str, list[FieldPath]] = {}
     remote_releases = []
+    first_fields: dict[tuple[str, ...], FieldPath] = {}
+    read_chart_name = cache(partial(_read_chart_name, file.root))
     for count, (field, directory, parsed) in enumerate(_parse_environments(file)):
         if count == MAX_ENVIRONMENTS:
             raise file.field_error(field, f"expands to more than {MAX_ENVIRONMENTS} environments")
@@ -58,21 +66,35 @@ def parse_charts(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Configure
         environment = parsed._replace(kubernetes=cluster.kubernetes if cluster else None)
         entry = field[:_ENTRY_PATH_LENGTH]
         if "url" in file.get_value(entry):
-            remote_releases.append(_parse_remote_release(file, entry, environment, cluster))
-            continue
-        key = "" if directory == "." else directory
-        chart = by_chart.setdefault(key, {})
-        if environment.name in chart:
+            remote = _parse_remote_release(file, entry, environment, cluster)
+            remote_releases.append(remote)
+            source, name = remote.chart.url, remote.chart.name
+        else:
+            key = "" if directory == "." else directory
+            by_chart.setdefault(key, []).append(environment)
+            fields.setdefault(key, []).append(field)
+            # A change must not invalidate the configuration of its base by renaming a chart.
+            source, name = directory, "" if file.origin else read_chart_name(key)
+        release = environment.release or derive_release_name(name)
+        identity = source, name, environment.name, environment.namespace or "default", release
+        if identity in first_fields:
             raise file.field_error(
-                field, f"duplicates environment {environment.name!r} of {directory!r}"
+                field,
+                f"repeats the release that line {file.find_line(first_fields[identity])} declares "
+                f"for environment {environment.name!r}; if you install the chart more than once "
+                "there, set a different `release` or `namespace` for each",
             )
-        chart[environment.name] = environment
-        entries.setdefault(key, {})[entry] = None
+        first_fields[identity] = field
     return ConfiguredCharts(
-        {directory: tuple(chart.values()) for directory, chart in by_chart.items()},
-        {directory: tuple(paths) for directory, paths in entries.items()},
+        {directory: tuple(releases) for directory, releases in by_chart.items()},
+        {directory: tuple(paths) for directory, paths in fields.items()},
         tuple(remote_releases),
     )
+
+
+def _read_chart_name(root: Path, directory: str) -> str:
+    text = read_text(WorkTree(root), posixpath.join(directory, _CHART_FILE))
+    return get_str(parse_if_text(text), "name")
 
 
 def _parse_remote_release(
@@ -92,8 +114,8 @@ def assign_charts(
     """Add to each declared cluster the charts that have an environment of its name."""
     charts_by_environment: dict[str, list[str]] = {}
     for directory, environments in charts.items():
-        for environment in environments:
-            charts_by_environment.setdefault(environment.name, []).append(directory or ".")
+        for name in {environment.name for environment in environments}:
+            charts_by_environment.setdefault(name, []).append(directory or ".")
     assigned = []
     for spec in clusters:
         if spec.declared:

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import json
 import posixpath
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import zip_longest
 from typing import NamedTuple
 
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.config.loader import Config
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.fields import as_mapping
+from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.text import join_truncated
 from qoslint.remote.context import RemoteContext
 from qoslint.renderers.helm.strvals import typed_val
 from qoslint.renderers.options import ChartEnvironment
@@ -83,17 +86,7 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     if rendering.charts or rendering.remote_releases:
         yield AnnotatedLine("charts:", view.describe_origin("charts", ("charts",)))
         for directory, environments in rendering.charts.items():
-            origin = " and ".join(
-                view.describe_origin("", field) for field in config.chart_entries.get(directory, ())
-            ) or view.describe_origin("charts")
-            yield AnnotatedLine(f"  - path: {format_flow_value(directory or '.')}", origin)
-            by_name = {
-                environment.name: _dump_environment(environment) for environment in environments
-            }
-            yield AnnotatedLine(
-                f"    environments: {format_flow_value(by_name)}",
-                "paths from the root",
-            )
+            yield from _dump_chart(directory, environments, view)
         for chart, environment, *_ in rendering.remote_releases:
             entry = {
                 "url": f"{chart.url}/{chart.name}",
@@ -114,6 +107,21 @@ def _build_lines(view: _ConfigView) -> Iterator[AnnotatedLine]:
     for name in ("expect", "kinds"):
         if value := view.get_raw_value((name,)):
             yield _build_line(name, value, view)
+
+
+def _dump_chart(
+    directory: str, environments: Sequence[ChartEnvironment], view: _ConfigView
+) -> Iterator[AnnotatedLine]:
+    """Yield as many entries as the chart has releases in one environment."""
+    entries = dict.fromkeys(field[:2] for field in view.config.chart_fields.get(directory, ()))
+    origins = [view.describe_origin("", entry) for entry in entries]
+    origin = join_truncated(origins) if origins else view.describe_origin("charts")
+    for releases in zip_longest(*group_by(environments, lambda item: item.name).values()):
+        by_name = {item.name: _dump_environment(item) for item in releases if item}
+        yield AnnotatedLine(f"  - path: {format_flow_value(directory or '.')}", origin)
+        yield AnnotatedLine(
+            f"    environments: {format_flow_value(by_name)}", "paths from the root"
+        )
 
 
 def _build_line(name: str, value: Json, view: _ConfigView, *parents: str) -> AnnotatedLine:

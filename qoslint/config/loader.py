@@ -73,8 +73,8 @@ class Config(NamedTuple):
     """The paths of --context, with the names of those that are outside the project."""
     cluster_entries: tuple[FieldPath, ...] = ((),)
     """The config entry of each cluster; an empty path for the implicit cluster."""
-    chart_entries: Mapping[str, tuple[FieldPath, ...]] = MappingProxyType({})
-    """The `charts` entries of each chart directory."""
+    chart_fields: Mapping[str, tuple[FieldPath, ...]] = MappingProxyType({})
+    """See `ConfiguredCharts.fields`."""
     node_documents: tuple[Document, ...] = ()
     """The profiles that --node describes."""
     has_node_option: bool = False
@@ -174,7 +174,7 @@ def load_config(
         notices=tuple(notices),
         rendering=_build_render_options(file, project, clusters, cluster_entries, charts),
         cluster_entries=tuple(path for path, _ in cluster_entries),
-        chart_entries=charts.entries,
+        chart_fields=charts.fields,
         snapshots=snapshots.by_name,
         headroom=file.data.get("headroom", DEFAULT_HEADROOM),
     )
@@ -229,12 +229,14 @@ def _parse_expect_section(file: ConfigFile) -> tuple[ConfiguredExpectations, ...
         expectations = tuple(
             Expectation(condition, None, origin, pods.has_exact_name) for condition in conditions
         )
-        entries.append(ConfiguredExpectations(pods, expectations))
+        entries.append(ConfiguredExpectations(pods, expectations, tuple(entry.get("clusters", ()))))
     return tuple(entries)
 
 
 def _parse_expect_entry(file: ConfigFile, field: FieldPath) -> Iterator[ExpectedCondition]:
     entry = file.get_value(field)
+    if entry.keys() == {"pods", "clusters"}:
+        raise file.field_error(field, "needs `qos`, `priority`, `outlives` or `protected`")
     if "signals" in entry and "outlives" not in entry:
         raise file.field_error((*field, "signals"), "requires outlives")
     if "qos" in entry:

@@ -115,6 +115,7 @@ class GapCause(StrEnum):
         "QOS901",
     )
     EMPTY_CLUSTER = "empty cluster", "input", "Correct its name, or give it `paths`."
+    UNKNOWN_CLUSTER = "unknown cluster in `expect`", "input", "", "QOS911"
 
     # Missing context, which can change the result of any pod.
     BROKEN_CONTEXT = (
@@ -230,8 +231,8 @@ class GapCause(StrEnum):
     UNPAIRED = (
         "values whose chart is unclear",
         "file",
-        "To say which chart these values are for, copy the `charts` setting from "
-        "{verbose_report} to .qoslint.yaml" + OR_EXCLUDE,
+        "To say which chart these values are for, add them to an environment of that chart, under "
+        "`charts` in .qoslint.yaml" + OR_EXCLUDE,
     )
     STANDALONE = "does not render on its own", "target", f"{SEE_ERROR}."
     WITHHELD = (

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.diff.records import WorkloadChangeType
+from qoslint.rendering.field_sources import get_document_target
 
 _MAX_COMPARED_PAIRS = 10_000
 """If more clusters are renamed at once, they are paired in the order of their names."""
@@ -163,6 +164,12 @@ def _key_by_name(evaluated: EvaluatedWorkload) -> Hashable:
     return obj.group, obj.kind, evaluated.namespace, obj.name, evaluated.workload.spec_path
 
 
+def _key_by_release(evaluated: EvaluatedWorkload) -> Hashable:
+    """Tell apart the workloads of the same name that several configured releases have."""
+    target = get_document_target(evaluated.workload.object.document)
+    return (target.name, _key_by_name(evaluated)) if target and target.is_configured else None
+
+
 def _key_without_namespace(evaluated: EvaluatedWorkload) -> Hashable:
     obj = evaluated.workload.object
     return obj.group, obj.kind, obj.name, evaluated.workload.spec_path
@@ -207,6 +214,7 @@ def _key_by_file(evaluated: EvaluatedWorkload) -> Hashable:
 
 
 _KEYS: tuple[tuple[WorkloadChangeType, _Key], ...] = (
+    (WorkloadChangeType.RETAINED, _key_by_release),
     (WorkloadChangeType.RETAINED, _key_by_name),
     (WorkloadChangeType.MOVED, _key_without_namespace),
     (WorkloadChangeType.RENAMED, _key_by_pod),

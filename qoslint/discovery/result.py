@@ -36,7 +36,7 @@ from qoslint.source.remote import RemoteSource, strip_mounts
 from qoslint.source.worktree import SkipReason
 
 if TYPE_CHECKING:  # A check of plain manifests does not import what renders charts.
-    from qoslint.discovery.inference.values_files import ValuesFile
+    from qoslint.discovery.inference.values_names import ValuesFile
 
 _FilesByReason: TypeAlias = Mapping[str, tuple[str, ...]]
 
@@ -157,8 +157,6 @@ class RenderBatch(NamedTuple):
     """The values files of standalone charts, even of charts that never render."""
     values_files: Mapping[str, Sequence[ValuesFile]] = MappingProxyType({})
     """See `Discovery.values_files`."""
-    pairings: Mapping[str, Fields] = MappingProxyType({})
-    """See `Discovery.pairings`."""
     left_out: tuple[LeftOut, ...] = ()
     unevaluated_deployers: Mapping[str, str] = MappingProxyType({})
     """See `Discovery.unevaluated_deployers`."""
@@ -193,7 +191,7 @@ class Discovery(NamedTuple):
     values_files: Mapping[str, Sequence[ValuesFile]] = MappingProxyType({})
     """The guessed values files of each standalone chart, by its directory."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
-    """For each values file whose chart is unclear, the `charts` setting of the likeliest chart."""
+    """For values files whose chart is unclear, the setting that `project.chart_advice` adds."""
     advice: Mapping[str, str] = MappingProxyType({})
     """By file, a remedy that is more precise than the general remedy for its reason."""
     possible_values: Mapping[str, str | None] = MappingProxyType({})
@@ -301,7 +299,6 @@ def add_targets(files: Discovery, batch: RenderBatch) -> Discovery:
         releases=batch.releases,
         raw_inputs=frozenset(batch.raw_inputs),
         values_files=batch.values_files,
-        pairings=batch.pairings,
         left_out=(*batch.left_out, *files.left_out),
         unevaluated_deployers=batch.unevaluated_deployers,
         has_targets=bool(batch.results or batch.unresolved),

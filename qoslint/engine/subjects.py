@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -30,7 +30,9 @@ from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import Workload
 from qoslint.config.loader import Config
 from qoslint.core.findings import FieldRef, Location, ObjectId
+from qoslint.core.gaps import Gap
 from qoslint.core.grouping import group_by
+from qoslint.core.span import FieldPath
 from qoslint.discovery.result import (
     DiscardingKey,
     OverriddenValue,
@@ -113,6 +115,8 @@ class CheckInput:
     """The selected clusters, with only their selected objects."""
     whole_clusters: Sequence[EvaluatedCluster]
     """The same with all their objects, so that a selection cannot change a total or a ranking."""
+    unknown_clusters: Mapping[FieldPath, Gap]
+    """The names in `expect[].clusters` that the project lacks, by their field."""
     is_whole_project: bool
     values: Sequence[Document]
     """The Helm values that are not rendered."""
@@ -312,7 +316,9 @@ def collect_unmatched_expectations(run: CheckInput) -> Iterator[CheckSubject]:
         return
     config = ObjectId(document.source.id, document.number, ())
     entries = run.config.clusters[0].expectations
-    for entry in find_unmatched_expectations(entries, config, run.whole_clusters):
+    for entry in find_unmatched_expectations(
+        entries, config, run.whole_clusters, run.unknown_clusters
+    ):
         yield CheckSubject(entry, (AffectedObject(document.source.path, ""),))
 
 

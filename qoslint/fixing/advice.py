@@ -330,8 +330,9 @@ class _Advisor:
                 _withhold(item for item in edits if item.resource == edit.resource)
         for own in group_by(edits, lambda edit: edit.json["container"]).values():
             amounts = {edit.query: edit.json["after"] for edit in own if edit.json["after"]}
-            if reason := self._sizes.unseen.explain_layering(amounts):
-                edit_set["caution"] = reason
+            if layering := self._sizes.unseen.find_layering(amounts):
+                remedy = self._state.installations.describe_layerings([layering])
+                edit_set["caution"] = f"{layering.reason}. {remedy}".removesuffix(".")
                 _withhold(own)
 
     def _try_amounts(self, edit_set: EditSetJson, edits: Sequence[_Edit]) -> None:

@@ -31,7 +31,12 @@ from qoslint.source.availability import find_stand_in
 from qoslint.source.document import Document, InvalidDocument, parse_valid_documents
 from qoslint.source.locations import locate_field
 
-_CONTEXT_CAUSES = (GapCause.BROKEN_CONTEXT, GapCause.MISSING_CONTEXT, GapCause.INVALID_SNAPSHOT)
+_CONTEXT_CAUSES = (
+    GapCause.BROKEN_CONTEXT,
+    GapCause.MISSING_CONTEXT,
+    GapCause.INVALID_SNAPSHOT,
+    GapCause.UNKNOWN_CLUSTER,
+)
 
 
 def select_change_gaps(

@@ -208,13 +208,15 @@ class BaseEvidence:
         return self._find_namesake(name, route) or self._find_renamed(name, route)
 
     def _find_renamed(self, name: str, route: Route) -> TargetStatus | None:
-        """Find a deployer that is gone, and that deployed the same directory from the same file."""
+        """Find a removed deployer or configured release with the same directory and file."""
         new = self._head_targets.get((name, route))
-        if new is None or not new.deployer:
+        if new is None or not (new.deployer or new.is_configured):
             return None
         place = self.find_old_path(new.declared_at.file), new.directory, new.destination
         for old in self._removed_targets.get(place, ()):
-            if old.route.file == self.find_old_path(route.file):
+            was_configured = old.definition is not None and old.definition.is_configured
+            is_alike = new.deployer or (was_configured and old.route.variant == route.variant)
+            if is_alike and old.route.file == self.find_old_path(route.file):
                 return old
         return None
 

@@ -376,9 +376,13 @@ def _follow_moved_charts(head: RevisionInput, base: Config, tree: WorkTree) -> R
     for directory, environments in trusted.charts.items():
         charts[directory] = _update_environments(environments, own.charts.get(directory, ()), tree)
     releases = []
+    known = {(item.chart.name, item.environment.title) for item in trusted.remote_releases}
     for release in trusted.remote_releases:
         successors = []
         for own_release in own.remote_releases:
+            title = own_release.environment.title
+            if title != release.environment.title and (release.chart.name, title) in known:
+                continue  # It continues another release of the chart.
             is_same_chart = own_release.chart.name == release.chart.name
             if is_same_chart and own_release.environment.name == release.environment.name:
                 successors.append(own_release.environment)
@@ -393,10 +397,10 @@ def _update_environments(
     trusted: Sequence[ChartEnvironment], own: Sequence[ChartEnvironment], tree: WorkTree
 ) -> tuple[ChartEnvironment, ...]:
     """Return the trusted environments of a chart, with the change's files where one is gone."""
-    successors = {item.name: item for item in own}
+    successors = {item.title: item for item in own}
     updated, has_missing_file = [], False
     for environment in trusted:
-        successor = successors.pop(environment.name, None)
+        successor = successors.pop(environment.title, None)
         remaining = {file for file in environment.values if read_text(tree, file) is not None}
         if remaining.issuperset(environment.values):
             updated.append(environment)

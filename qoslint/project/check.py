@@ -195,6 +195,7 @@ def _build_check_input(
         whole_clusters=[
             item for item in state.all_clusters if selector.has_cluster(item.cluster.name)
         ],
+        unknown_clusters=state.unknown_clusters,
         is_whole_project=state.run_spec.has_all_paths and not state.selection.cluster,
         values=state.selected.values,
         chart_defaults=[item for item in defaults if selector.paths.contains(item.source.path)],

@@ -9,9 +9,10 @@ This module finds the workloads that lack them, and describes the setting to add
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import chain
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -19,13 +20,21 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.names import STANDALONE, describe_place, is_users_name
 from qoslint.config.loader import Config
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import Fields, as_mapping
+from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import TargetStatus
+from qoslint.project.chart_entries import (
+    GuessedRelease,
+    build_entries,
+    describe_guesses,
+    format_values_path,
+    guess_releases,
+)
 from qoslint.renderers.records import ChartSpec
-from qoslint.renderers.target import RenderTarget
+from qoslint.renderers.target import RenderResult, RenderTarget
 from qoslint.source.annotated_yaml import format_flow_value
 
 _FILE = ".qoslint.yaml"
@@ -46,6 +55,28 @@ class InstallationSetting(NamedTuple):
     namespace: str
     release: str = ""
 
+    @property
+    def has_new_release(self) -> bool:
+        """Whether the release name is another than the one that the chart is rendered with."""
+        chart = self.installation.chart
+        return chart is not None and self.release not in ("", chart.assumed_release)
+
+    @property
+    def needs_entry(self) -> bool:
+        """Whether it is for a chart that `charts` does not list yet."""
+        chart = self.installation.chart
+        return chart is not None and chart.is_standalone_chart
+
+
+class Layering(NamedTuple):
+    """Two values files of a chart that a script may pass together. Paths are from the root."""
+
+    chart: str
+    lower: str
+    upper: str
+    reason: str
+    """A clause that says why an edit of one of them is held back."""
+
 
 @dataclass(frozen=True)
 class Installations:
@@ -55,6 +86,7 @@ class Installations:
     discovery: Discovery
     clusters: Sequence[EvaluatedCluster]
     router: ClusterRouter
+    render_trial: Callable[[RenderTarget], RenderResult]
 
     def __iter__(self) -> Iterator[Installation]:
         """Yield the installations of all loaded clusters."""
@@ -89,63 +121,71 @@ class Installations:
     def describe_settings(self, settings: Sequence[InstallationSetting]) -> str:
         """Return sentences with the complete configuration for the settings, ready to paste."""
         config = self.config
-        if config.is_release and not any(item.release for item in settings):
+        if config.is_release and not any(item.has_new_release for item in settings):
             return f"Pass `--release-namespace {settings[0].namespace}`."
-        file = config.file.name if config.file else _FILE
-        sentences = []
-        new_entries: dict[str, list[Json]] = {}
+        sentences, clusters = [], []
+        charts: dict[str, list[GuessedRelease]] = {}
         for setting in settings:
             chart, name = setting.installation.chart, setting.installation.cluster
             if chart and chart.is_configured and not config.is_release:
-                environment = format_flow_value(self._build_environments([chart], [setting]))
-                sentences.append(
-                    f"In {file}, change the environment of the chart in {chart.directory or '.'}/ "
-                    f"to `{environment[1:-1]}`."
-                )
+                sentences.append(self._describe_environment(chart, setting))
             elif chart:
-                entry = self._build_chart_entry(chart, settings)
-                if entry not in new_entries.setdefault("charts", []):
-                    new_entries["charts"].append(entry)
+                releases = charts.get(chart.directory) or self.list_releases(chart.directory)
+                charts[chart.directory] = [
+                    _apply_setting(item, chart, setting) for item in releases
+                ]
             elif any(spec.declared and spec.name == name for spec in config.clusters):
                 namespace = format_flow_value(setting.namespace)
-                sentences.append(f"In {file}, add `namespace: {namespace}` to cluster {name}.")
+                sentences.append(
+                    f"In {self._file}, add `namespace: {namespace}` to cluster {name}."
+                )
             else:
                 # An entry is complete unless it says otherwise, which would reject unknown classes.
-                cluster = {"name": name, "namespace": setting.namespace, "complete": False}
-                new_entries.setdefault("clusters", []).append(cluster)
-        for key, entries in new_entries.items():
-            if config.file and key in config.file.data:
-                for entry in entries:
-                    sentences.append(f"In {file}, add `- {format_flow_value(entry)}` to `{key}`.")
-            else:
-                sentences.append(f"Add `{key}: {format_flow_value(entries)}` to {file}.")
+                clusters.append({"name": name, "namespace": setting.namespace, "complete": False})
+        sentences += self._describe_charts(charts)
+        sentences += self._describe_entries("clusters", clusters)
         for name in (item.installation.cluster for item in settings if not item.installation.chart):
             if not is_users_name(name):
                 sentences.append(f"In that setting, `{name}` means {describe_place(name)}.")
         return " ".join(dict.fromkeys(sentences))
 
-    def describe_layering(self, chart: RenderTarget, other: str) -> str:
-        """Return a clause with the `charts` entry that says which values files go together.
+    def describe_chart(self, chart: str) -> str:
+        """Return sentences with the `charts` entries of the unlisted chart in a directory."""
+        return " ".join(self._describe_charts({chart: self.list_releases(chart)}))
 
-        If the names suggest no file below the values of `chart`, the entry has the file `other`.
+    def describe_layerings(self, layerings: Iterable[Layering]) -> str:
+        """Return sentences with the `charts` entries that say which values files go together.
+
+        Where the names suggest no file below an upper one, the entries have that of its layering.
         """
-        entry = self._build_chart_entry(chart, ())
-        values = entry["environments"][chart.variant]["values"]
-        if len(values) == len(_list_layers(chart)):
-            values.insert(-1, format_values_path(other, chart.directory))
-        config = self.config.file
-        addition = f"`charts: {format_flow_value([entry])}` to {config.name if config else _FILE}"
-        if config and "charts" in config.data:
-            addition = f"`- {format_flow_value(entry)}` to `charts` in {config.name}"
-        return (
-            f"to say which files go together, add {addition}, and under {chart.variant} keep only "
-            "the files that you pass to Helm for that environment"
-        )
+        charts: dict[str, list[GuessedRelease]] = {}
+        for chart, own in group_by(layerings, lambda item: item.chart).items():
+            lower_files = {item.upper: item.lower for item in reversed(own)}
+            charts[chart] = []
+            for release in self.list_releases(chart):
+                if release.files and release.files[-1] in lower_files and not release.lower_files:
+                    release = replace(release, lower_files=(lower_files[release.files[-1]],))
+                charts[chart].append(release)
+        if not charts:
+            return ""
+        question = "qoslint needs to know which values files go together."
+        return " ".join([question, *self._describe_charts(charts)])
+
+    def build_pairing_setting(self, chart: str) -> Fields:
+        """Return a configuration that gives a chart the files that may be for another one too."""
+        files = self.discovery.values_files[chart]
+        releases = guess_releases(self._list_renders(chart), files, self._incomplete_renders)
+        return {"charts": build_entries(chart, releases, self._home)}
+
+    def list_releases(self, chart: str) -> list[GuessedRelease]:
+        """Return the releases that stand for the renders of the chart in a directory."""
+        files = [file for file in self.discovery.values_files.get(chart, ()) if file.is_certain]
+        return guess_releases(self._list_renders(chart), files, self._incomplete_renders)
 
     def describe_split(self, cluster: str, parts: Mapping[str, Sequence[str]]) -> str:
         """Return a sentence with the configuration that divides a cluster, given the new paths."""
         config = self.config
-        file, home = (config.file.name, config.file.directory) if config.file else (_FILE, "")
+        file, home = self._file, self._home
         entries: list[Json] = []
         for name, paths in parts.items():
             relative = [posixpath.relpath(path, home or ".") for path in paths]
@@ -170,59 +210,82 @@ class Installations:
         targets = filter(None, (status.definition for status in self.discovery.plan.targets))
         return [item for item in targets if isinstance(item.spec, ChartSpec) and not item.deployer]
 
-    def _build_chart_entry(
-        self, chart: RenderTarget, settings: Sequence[InstallationSetting]
-    ) -> Json:
-        """Return an entry of `charts`. It replaces the guessed environments, so it has them all."""
-        siblings = [item for item in self._standalone_charts if item.file == chart.file]
-        home = self.config.file.directory if self.config.file else ""
-        return {
-            "path": posixpath.relpath(chart.directory or ".", home or "."),
-            "environments": self._build_environments(siblings, settings),
-        }
+    @property
+    def _file(self) -> str:
+        return self.config.file.name if self.config.file else _FILE
 
-    def _build_environments(
-        self, renders: Sequence[RenderTarget], settings: Sequence[InstallationSetting]
-    ) -> dict[str, Json]:
-        """Return the `environments` of a `charts` entry that has these renders of one chart."""
-        environments: dict[str, Json] = {}
-        for name, own in group_by(renders, lambda item: item.variant or DEFAULT_VARIANT).items():
-            fields = dict(self._find_written_environment(own[0]) or self._describe_values(own))
-            for setting in settings:
-                if any(render is setting.installation.chart for render in own):
-                    stated = {"release": setting.release, "namespace": setting.namespace}
-                    fields.update({key: value for key, value in stated.items() if value})
-            environments[name] = fields
-        return environments
+    @property
+    def _home(self) -> str:
+        return self.config.file.directory if self.config.file else ""
 
-    def _describe_values(self, renders: Sequence[RenderTarget]) -> dict[str, Json]:
-        """List the values files of one environment. Several may be named after it."""
-        from qoslint.discovery.inference.values_files import add_likely_layers
+    @cached_property
+    def _incomplete_renders(self) -> set[str]:
+        sources = (item.source for item in self.discovery.invalid if item.layering_help)
+        return {source.rendered.target for source in sources if source.rendered}
 
-        chart, files = renders[0].directory, []
-        guessed = self.discovery.values_files.get(chart, ())
-        for render in renders:
-            files += add_likely_layers(_list_layers(render), guessed)
-        values = [format_values_path(file, chart) for file in dict.fromkeys(files)]
-        return {"values": values} if values else {}
+    def _list_renders(self, chart: str) -> list[TargetStatus]:
+        """Return the renders of a chart, each with its outcome even if it is not selected."""
+        names = {item.name for item in self._standalone_charts if item.directory == chart}
+        renders = []
+        for status in self.discovery.plan.targets:
+            target = status.definition
+            if not (target and target.name in names and isinstance(target.spec, ChartSpec)):
+                continue
+            if status.is_skipped:
+                result = self.render_trial(target)
+                reason = GapCause.RENDER_FAILED if result.errors else None
+                status = status._replace(reason=reason, missing_values=result.missing_values)
+            renders.append(status)
+        return renders
 
-    def _find_written_environment(self, render: RenderTarget) -> Mapping[str, Json]:
-        file = self.config.file
-        if file is None or not render.is_configured:
-            return {}
-        for field in self.config.chart_entries.get(render.directory, ()):
-            environments = file.get_value(field).get("environments", {})
-            if render.variant in environments:
-                return as_mapping(environments[render.variant])
-        return {}
+    def _describe_charts(self, charts: Mapping[str, Sequence[GuessedRelease]]) -> Iterator[str]:
+        entries = []
+        for chart, releases in charts.items():
+            entries += build_entries(chart, releases, self._home)
+        yield from self._describe_entries("charts", entries)
+        if not self.config.is_release:  # The user has named these values files.
+            yield from describe_guesses(list(chain(*charts.values())))
+
+    def _describe_entries(self, key: str, entries: Sequence[Json]) -> Iterator[str]:
+        if self.config.file and key in self.config.file.data:
+            for entry in entries:
+                yield f"In {self._file}, add `- {format_flow_value(entry)}` to `{key}`."
+        elif entries:
+            yield f"Add `{key}: {format_flow_value(entries)}` to {self._file}."
+
+    def _describe_environment(self, chart: RenderTarget, setting: InstallationSetting) -> str:
+        """Return a sentence that adds a setting to a release that `charts` already lists."""
+        values = [format_values_path(file, chart.directory) for file in _list_layers(chart)]
+        fields: dict[str, Json] = {"values": values} if values else {}
+        file, place = self.config.file, self._file
+        releases = self.config.rendering.charts.get(chart.directory, ())
+        declarations = self.config.chart_fields.get(chart.directory, ())
+        for release, field in zip(releases, declarations, strict=False):
+            if file and release.name_target(chart.directory) == chart.name:
+                fields = dict(as_mapping(file.get_value(field))) or fields
+                place = f"{file.name}:{file.find_line(field)}"
+        if setting.has_new_release:
+            fields["release"] = setting.release
+        if setting.namespace:
+            fields["namespace"] = setting.namespace
+        environment = format_flow_value({chart.variant: fields})
+        return (
+            f"In {place}, change the environment of the chart in {chart.directory or '.'}/ "
+            f"to `{environment[1:-1]}`."
+        )
 
 
-def _list_layers(render: RenderTarget) -> list[str]:
+def _apply_setting(
+    release: GuessedRelease, chart: RenderTarget, setting: InstallationSetting
+) -> GuessedRelease:
+    """Return a release with the setting if it is the render `chart`, or else unchanged."""
+    if release.files != _list_layers(chart):
+        return release
+    needs_name = setting.has_new_release or release.guessed_name
+    name = setting.release if needs_name else ""
+    return replace(release, release=name, namespace=setting.namespace)
+
+
+def _list_layers(render: RenderTarget) -> tuple[str, ...]:
     assert isinstance(render.spec, ChartSpec)
-    return [layer.file for layer in render.spec.layers]
-
-
-def format_values_path(file: str, chart: str) -> str:
-    """Return a values file as `charts` spells it. Both arguments are relative to the root."""
-    prefix = posixpath.join(chart, "")
-    return file.removeprefix(prefix) if file.startswith(prefix) else f"/{file}"
+    return tuple(layer.file for layer in render.spec.layers)

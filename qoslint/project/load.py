@@ -12,6 +12,7 @@ from qoslint.cluster.assembly.cluster import assemble_clusters
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
+from qoslint.project.chart_advice import add_chart_advice
 from qoslint.project.context_namespaces import assume_namespace, find_namespace_to_assume
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
@@ -41,7 +42,7 @@ def load_run(run_spec: RunSpec, shared: SharedRenders | None = None) -> ProjectS
         state = _load_state(assume_namespace(run_spec, namespace), shared)
     shared.save_plans()
     state.require_selected_cluster()
-    return _follow_cluster_rename(state)
+    return _follow_cluster_rename(add_chart_advice(state))
 
 
 def _load_state(run_spec: RunSpec, shared: SharedRenders) -> ProjectState:

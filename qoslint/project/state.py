@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
 
+from qoslint.analysis.expectations.unmatched import report_unknown_clusters
 from qoslint.cluster.admission.assumptions import report_assumptions
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restrict_cluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -19,6 +20,7 @@ from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_gaps, select_notices
 from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.span import FieldPath
 from qoslint.discovery.plan.skipped_values import read_chart_defaults
 from qoslint.discovery.result import Discovery, PatchAudit, UnreadValue
 from qoslint.project.context_namespaces import list_passed_context, report_unapplied_context
@@ -136,7 +138,8 @@ class ProjectState:
     @cached_property
     def installations(self) -> Installations:
         """The releases and manifests whose namespace or release name is only assumed."""
-        return Installations(self.config, self.discovery, self.all_clusters, self.selector.router)
+        router, render = self.selector.router, self.loader.scanner.render_trial
+        return Installations(self.config, self.discovery, self.all_clusters, router, render)
 
     @cached_property
     def passed_context(self) -> list[KubeObject]:
@@ -203,6 +206,7 @@ class ProjectState:
             *self.config.notices,
             *_report_unused_configs(self),
             *_report_missing_context(self),
+            *self.unknown_clusters.values(),
             *self.selected.notices,
             *filter(self.selector.has_cluster_notice, cluster_notices),
             *report_missing_namespaces(clusters),
@@ -224,8 +228,20 @@ class ProjectState:
     def require_selected_cluster(self) -> None:
         """Raise UsageError if the selection names a cluster that does not exist."""
         if not self.selector.has_cluster(""):
-            stated = map(self.selector.router.name_cluster, self.discovery.plan.graph.evidence)
-            require_known("cluster", self.selection.cluster, {*self.cluster_names, *stated})
+            require_known("cluster", self.selection.cluster, self._selectable_names)
+
+    @property
+    def _selectable_names(self) -> set[str]:
+        stated = map(self.selector.router.name_cluster, self.discovery.plan.graph.evidence)
+        return {*self.cluster_names, *stated}
+
+    @cached_property
+    def unknown_clusters(self) -> Mapping[FieldPath, Gap]:
+        """The gap for each name in `expect[].clusters` that the project lacks, by its field."""
+        file, entries = self.config.file, self.config.clusters[0].expectations
+        if file is None or self.config.is_release:  # With -f, the environments are not loaded.
+            return {}
+        return report_unknown_clusters(entries, self._selectable_names, file)
 
     def find_unread_values(self, evaluated: EvaluatedWorkload) -> list[UnreadValue]:
         """Return the Helm values without effect in a workload's release. This may render again."""

@@ -2,7 +2,8 @@
 
 A trial render shows what an edit does to the targets of the plan. It cannot show these:
 
-    argocd/set.yaml              an ApplicationSet that cannot be expanded deploys the same chart
+    argocd/set.yaml              an ApplicationSet that cannot be expanded deploys the same chart,
+                                 or one that is partly expanded has the amount in its template
     overlays/dev                 is the only overlay, so a script may apply its base to production
     chart/values-prod-eu.yaml    is rendered alone, but a script may layer it on values-prod.yaml
 
@@ -14,16 +15,17 @@ from __future__ import annotations
 import fnmatch
 import posixpath
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from functools import cached_property
 from itertools import filterfalse
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.span import FieldPath, get_at_path
-from qoslint.discovery.inference.values_files import add_likely_layers, is_partial_name
+from qoslint.discovery.inference.values_names import is_partial_name, list_likely_layers
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
+from qoslint.project.installations import Layering
 from qoslint.project.state import ProjectState
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.values import merge_layers
@@ -31,10 +33,15 @@ from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import LocationQuery, Route
+from qoslint.source.edit.fields import SourceField
 from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.locations import locate_queries
 from qoslint.source.paths import PathSet, is_under_any, iter_parents, join_path
 
+_MAY_OVERRIDE = "{own} may be used together with {other}, which sets other requests or limits"
+_MAY_BE_INHERITED = (
+    "{own} may be used together with {other}, which may need other requests or limits"
+)
 _REUSE = re.compile(r"[:\[,-] *\*\w|\binherit:|\btargetCustomizations:")
 """Matches what lets one release of a helmfile or Fleet bundle use the values of another."""
 
@@ -159,48 +166,68 @@ class UnseenDeployments:
                 return "" if is_production(name) else parent
         return ""
 
-    def explain_layering(self, amounts: Mapping[LocationQuery, str]) -> str:
-        """Return a clause if new amounts of one container may undercut another values file.
+    def explain_shared_template(self, query: LocationQuery, source: SourceField) -> str:
+        """Return a clause if a rendered field is in the template of a partly expanded set."""
+        target, rendered = get_document_target(query.document), query.document.source.rendered
+        if not (rendered and target and target.deployer == "ApplicationSet"):
+            return ""
+        if source.file in rendered.inputs or "generators" in (source.path or ()):
+            return ""
+        for other in self._plan.unrendered:
+            if other.declared_by == target.declared_by and not (other.definition or other.revision):
+                return (
+                    f"ApplicationSet {target.deployer_name} also gives this value to Applications "
+                    "that could not be rendered"
+                )
+        return ""
 
-        `amounts` has a quantity for some rendered requests and limits. The clause ends with the
-        `charts` entry that settles the question. It is "" if the amounts are safe in any layering.
+    def find_layering(
+        self, amounts: Mapping[LocationQuery, str], lowered: Container[LocationQuery] = ()
+    ) -> Layering | None:
+        """Return two values files if new amounts of one container do harm when both are used.
+
+        `amounts` has a quantity for some rendered requests and limits. The requests in `lowered`
+        get less than they have now.
         """
         chart = get_document_target(next(iter(amounts)).document) if amounts else None
         if not (chart and isinstance(chart.spec, ChartSpec) and chart.is_standalone_chart):
-            return ""
-        layers = [layer.file for layer in chart.spec.layers]
-        files = self._state.discovery.values_files.get(chart.directory, ())
-        pairs = []  # Another file, and the render that has the upper one of the two files.
-        if is_partial_name(chart.variant, chart.directory):
-            others = [file for file in files if file.path not in layers]
-            others.sort(key=lambda file: (not is_production(file.variant), len(file.variant)))
-            pairs = [(other.path, chart) for other in others]
-        for upper in filter(None, (target.definition for target in self._plan.targets)):
-            if upper.is_standalone_chart and isinstance(upper.spec, ChartSpec) and layers:
-                used = [layer.file for layer in upper.spec.layers]
-                if layers[-1] not in used and layers[-1] in add_likely_layers(used, files):
-                    pairs.append((used[-1], upper))
-        if not pairs:
-            return ""
+            return None
+        layerings = list(self._iter_layerings(chart.spec, chart.variant))
+        if not layerings:
+            return None
         limits = {query: _build_limit_query(query) for query in amounts}
         locations = locate_queries([*amounts, *limits.values()])
-        own = self._read_values(layers[-1])
-        for other, top in pairs:
-            values = self._read_values(other)
+        for layering in layerings:
+            lower, upper = self._read_values(layering.lower), self._read_values(layering.upper)
             for query, amount in amounts.items():
                 key, limit_key = locations[query].values_key, locations[limits[query]].values_key
-                if top is chart:
-                    is_harmful = _has_conflict(query, amount, key, limit_key, own, values)
+                if layering.upper == chart.spec.layers[-1].file:
+                    is_harmful = _has_conflict(query, amount, key, limit_key, upper, lower)
+                elif query in lowered:
+                    is_harmful = get_at_path(upper, key) is None
                 else:
-                    is_harmful = _harms_upper_file(query, amount, key, limit_key, values)
+                    is_harmful = _harms_upper_file(query, amount, key, limit_key, upper)
                 if key and is_harmful:
-                    remedy = self._state.installations.describe_layering(top, other)
-                    verb = "sets" if top is chart else "may need"
-                    return (
-                        f"{layers[-1]} may be used together with {other}, which {verb} other "
-                        f"requests or limits ({remedy})"
-                    )
-        return ""
+                    return layering
+        return None
+
+    def _iter_layerings(self, chart: ChartSpec, variant: str) -> Iterator[Layering]:
+        """Pair the last values file of a render with each file that may be below or above it."""
+        layers = [layer.file for layer in chart.layers]
+        if not layers:
+            return
+        own, files = layers[-1], self._state.discovery.values_files.get(chart.directory, ())
+        others = [file for file in files if file.path not in layers]
+        others.sort(key=lambda file: (not is_production(file.variant), len(file.variant)))
+        if is_partial_name(variant, chart.directory):
+            for lower in others:
+                reason = _MAY_OVERRIDE.format(own=own, other=lower.path)
+                yield Layering(chart.directory, lower.path, own, reason)
+        candidates = [file for file in files if file.path == own]
+        for upper in others:
+            if list_likely_layers(upper, candidates):
+                reason = _MAY_BE_INHERITED.format(own=own, other=upper.path)
+                yield Layering(chart.directory, own, upper.path, reason)
 
     def _read_values(self, file: str) -> object:
         try:

@@ -16,6 +16,7 @@ import posixpath
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -28,10 +29,12 @@ from qoslint.core.grouping import group_by
 from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.text import format_remainder, join_truncated, join_with_or
 from qoslint.discovery.inference.variants import split_variant
+from qoslint.project.chart_entries import split_path_words
 from qoslint.project.installations import Installation, InstallationSetting
 from qoslint.project.state import ProjectState
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget
+from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.paths import is_under_any
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 from qoslint.usage.attribution import RivalBuilds
@@ -81,6 +84,8 @@ class _Match(NamedTuple):
     usages: Sequence[MeasuredUsage]
     rivals: Sequence[str] = ()
     """The other releases or namespaces that match as well."""
+    unassigned_release: str = ""
+    """The measured release, if other values of the chart fit it as well. The setting lacks it."""
 
     @property
     def has_environment_name(self) -> bool:
@@ -89,9 +94,35 @@ class _Match(NamedTuple):
         return split_variant(installation.cluster) <= split_variant(f"{namespace}-{release}")
 
     @property
-    def score(self) -> tuple[int, bool, bool]:
-        """The sort key: the most workloads, then the cluster's name, then the assumed release."""
-        return len(self.usages), self.has_environment_name, not self.setting.release
+    def path_words(self) -> set[str]:
+        """The words in the path of a chart's last values file, without the chart's directory."""
+        chart = self.setting.installation.chart
+        if not (chart and isinstance(chart.spec, ChartSpec) and chart.spec.layers):
+            return set()
+        return split_path_words(chart.spec.layers[-1].file.removeprefix(f"{chart.directory}/"))
+
+    @property
+    def shared_words(self) -> set[str]:
+        """The `path_words` that the measured namespace or release has too."""
+        return self.path_words & split_path_words(
+            f"{self.setting.namespace} {self.setting.release}"
+        )
+
+    @property
+    def score(self) -> tuple[int, bool, int, bool]:
+        """The sort key: the most workloads, then the most fitting names."""
+        is_assumed = not self.setting.has_new_release
+        return len(self.usages), self.has_environment_name, len(self.shared_words), is_assumed
+
+    def fits_better_than(self, other: _Match) -> bool:
+        """Return whether the pods that two values files match are more likely those of this one.
+
+        The release `api` is that of `api/prod.yaml`, and not of `mail/prod.yaml`. The release `web`
+        is that of `prod.yaml`, and not of `canary/prod.yaml`.
+        """
+        if self.shared_words != other.shared_words:
+            return self.shared_words > other.shared_words
+        return self.path_words < other.path_words
 
 
 def load_project_usage(state: ProjectState, clusters: Sequence[EvaluatedCluster]) -> LoadedUsage:
@@ -101,12 +132,23 @@ def load_project_usage(state: ProjectState, clusters: Sequence[EvaluatedCluster]
         ConfigError: A file is unreadable or invalid.
     """
     usage = load_usage(state.config.usage, clusters, state.config.snapshots)
-    remarks: list[Remark] = []
-    for unmatched in usage.unmatched:
-        remarks += _suggest_settings(unmatched, usage, state)
+    found = [(item, _find_matches(item, usage, state)) for item in usage.unmatched]
+    settings = [match.setting for _, matches in found for match in _select_certain(matches)]
+    remarks = []
+    for unmatched, matches in found:
+        if matches:
+            remedy = _describe_remedy(unmatched, matches, settings, state)
+            remarks.append(_report_unmatched(unmatched, matches[0], remedy, usage))
     for (file, _), rivals in usage.ambiguous.items():
         remarks.append(_report_rivals(file, rivals, state))
     return usage._replace(notices=(*usage.notices, *remarks))
+
+
+def list_unmatched_installations(state: ProjectState) -> list[Installation]:
+    """Return the installations for which `load_project_usage` prints a setting."""
+    usage = load_usage(state.config.usage, state.all_clusters, state.config.snapshots)
+    matches = (_select_certain(_find_matches(item, usage, state)) for item in usage.unmatched)
+    return [match.setting.installation for match in chain.from_iterable(matches)]
 
 
 def _report_rivals(file: str, rivals: Sequence[RivalBuilds], state: ProjectState) -> Notice:
@@ -123,9 +165,20 @@ def _report_rivals(file: str, rivals: Sequence[RivalBuilds], state: ProjectState
             naming = "set `cluster: NAME` in the snapshot"
         split = state.installations.describe_split(first.cluster, clusters)
         remedy = f"{split} Then {naming}, where NAME is the one that you measured: {names}."
+    elif all(map(_is_installed_by_script, first.objects)):
+        remedy = (
+            "Under `charts` in .qoslint.yaml, give each the `release` and `namespace` that you "
+            "pass to Helm. If they run in different clusters, give each its own environment there, "
+            "and name the one that you measured as the cluster of the usage."
+        )
     else:
         remedy = "Delete the ones that do not run, or give each its own namespace or cluster."
     return Notice(f"{message} {remedy}", file, kind=NoticeKind.HINT)
+
+
+def _is_installed_by_script(obj: KubeObject) -> bool:
+    target = get_document_target(obj.document)
+    return target is not None and isinstance(target.spec, ChartSpec) and not target.deployer
 
 
 def _propose_clusters(rivals: Iterable[RivalBuilds]) -> dict[str, list[str]]:
@@ -155,10 +208,11 @@ def _shorten_entry_path(file: str, files: Iterable[str]) -> str:
     return directory if directory and is_marker and not has_other else file
 
 
-def _suggest_settings(
+def _find_matches(
     unmatched: UnmatchedUsage, usage: LoadedUsage, state: ProjectState
-) -> Iterator[Remark]:
-    matches = []
+) -> list[_Match]:
+    """Return the best match of each installation, in the clusters that a file may describe."""
+    candidates: list[_Match] = []
     for installation in state.installations:
         if installation.cluster not in unmatched.clusters:
             continue
@@ -170,36 +224,101 @@ def _suggest_settings(
         patterns = [
             item for item in _iter_patterns(installation, state) if item.owner not in measured
         ]
-        if match := _find_best_match(installation, patterns, unmatched.usages):
-            matches.append(match)
-    if not matches:
-        return
-
+        candidates += _iter_matches(installation, patterns, unmatched.usages)
+    by_installation = group_by(
+        _drop_contested(candidates), lambda item: id(item.setting.installation)
+    )
+    matches = list(map(_choose_best, by_installation.values()))
     by_cluster = group_by(matches, lambda match: match.setting.installation.cluster)
-    named = [name for name, own in by_cluster.items() if own[0].has_environment_name]
-    candidates = named or list(by_cluster)
-    first = by_cluster[candidates[0]][0]
-    message = _describe_match(first)
-    if len(candidates) > 1:
-        remedy = (
+    named = [own for own in by_cluster.values() if own[0].has_environment_name]
+    return list(chain.from_iterable(named)) or matches
+
+
+def _drop_contested(matches: Sequence[_Match]) -> Iterator[_Match]:
+    """Leave each measured release to the one values file of its chart that fits it best.
+
+    If none does, the files get only the namespace, so that the usage sizes none of them.
+    """
+
+    def identify(match: _Match) -> object:
+        installation, namespace, release = match.setting
+        chart = installation.chart and installation.chart.file
+        return installation.cluster, chart, namespace, release
+
+    namesakes = group_by(matches, identify)
+    for match in matches:
+        others = []
+        for other in namesakes[identify(match)]:
+            if other is not match and any(usage in match.usages for usage in other.usages):
+                others.append(other)
+        if all(map(match.fits_better_than, others)):
+            yield match
+        elif not any(other.fits_better_than(match) for other in others):
+            setting = match.setting._replace(release="")
+            yield match._replace(setting=setting, unassigned_release=match.setting.release)
+
+
+def _choose_best(matches: Sequence[_Match]) -> _Match:
+    """Return the match of one installation under which the most workloads have usage."""
+    best = max(
+        matches, key=lambda item: (len(item.usages), not item.unassigned_release, item.score)
+    )
+    rivals = []
+    for other in matches:
+        # Two release names can give the same pods.
+        if other.score == best.score and other.usages != best.usages:
+            release = other.setting.release if other.setting.has_new_release else ""
+            names = other.setting.namespace, release or other.unassigned_release
+            rivals.append("/".join(filter(None, names)))
+    return best._replace(rivals=rivals)
+
+
+def _select_certain(matches: Sequence[_Match]) -> Sequence[_Match]:
+    """Return the matches of a file if they are all in one cluster, or else none."""
+    return matches if len({match.setting.installation.cluster for match in matches}) == 1 else ()
+
+
+def _describe_remedy(
+    unmatched: UnmatchedUsage,
+    matches: Sequence[_Match],
+    all_settings: Sequence[InstallationSetting],
+    state: ProjectState,
+) -> str:
+    """Say how to make a file match. `all_settings` has those that any usage file needs."""
+    if not _select_certain(matches):
+        clusters = sorted({match.setting.installation.cluster for match in matches})
+        return (
             f"To get the setting that matches them, name their cluster with `--usage NAME="
-            f"{unmatched.file}`. For NAME, choose from {format_choices(sorted(candidates))}."
+            f"{unmatched.file}`. For NAME, choose from {format_choices(clusters)}."
         )
-    else:
-        settings = [match.setting for match in by_cluster[candidates[0]]]
-        remedy = state.installations.describe_settings(settings)
-        if first.rivals:
-            remedy += f" The pods of {join_truncated(first.rivals)} match too, so check the choice."
+    settings = [match.setting for match in matches]
+    if any(item.needs_entry for item in settings):  # An entry has all environments of its chart.
+        settings = [item for item in settings if not item.needs_entry]
+        settings += (item for item in all_settings if item.needs_entry)
+    sentences = [state.installations.describe_settings(settings)]
+    for release in dict.fromkeys(filter(None, (match.unassigned_release for match in matches))):
+        sentences.append(
+            f"qoslint cannot tell which values the measured release uses, so set `release: "
+            f"{release}` for the right ones."
+        )
+    if rivals := matches[0].rivals:
+        sentences.append(f"The pods of {join_truncated(rivals)} match too, so check the choice.")
+    return " ".join(sentences)
+
+
+def _report_unmatched(
+    unmatched: UnmatchedUsage, match: _Match, remedy: str, usage: LoadedUsage
+) -> Remark:
+    message, file = _describe_match(match), unmatched.file
     if any(usage.by_cluster[name].usages for name in unmatched.clusters):
         # These workloads may only have the names of another team's.
-        yield Notice(f"{message} {remedy}", unmatched.file, is_usage_mismatch=True)
-    else:
-        file = unmatched.file
-        yield Gap(GapCause.UNMATCHED_USAGE, file, file, message=message, remedy=remedy)
+        return Notice(f"{message} {remedy}", file, is_usage_mismatch=True)
+    return Gap(GapCause.UNMATCHED_USAGE, file, file, message=message, remedy=remedy)
 
 
 def _describe_match(match: _Match) -> str:
-    installation, namespace, release = match.setting
+    installation, namespace, _ = match.setting
+    release = match.setting.has_new_release or match.unassigned_release
     label = match.usages[0].label[:_MAX_NAME_LENGTH]
     if installation.chart is None:
         return f"The usage of {label} is not used, because its manifest names no namespace."
@@ -253,14 +372,15 @@ def _identify_template(obj: KubeObject) -> tuple[str, str]:
 def _render_with_sentinel(chart: RenderTarget, state: ProjectState) -> list[KubeObject]:
     assert isinstance(chart.spec, ChartSpec)
     trial = replace(chart, spec=chart.spec._replace(release=_SENTINEL))
-    documents = state.loader.scanner.render_trial(trial)
+    result = state.loader.scanner.render_trial(trial)
+    documents = chain.from_iterable(parsed.documents for parsed in result.parsed_files)
     return [obj for document in documents for obj in iter_objects(document)]
 
 
-def _find_best_match(
+def _iter_matches(
     installation: Installation, patterns: Sequence[_NamePattern], usages: Iterable[MeasuredUsage]
-) -> _Match | None:
-    """Return the namespace and release under which the most workloads have usage."""
+) -> Iterator[_Match]:
+    """Yield each namespace and release under which some workloads have usage."""
     found: dict[tuple[str, str], dict[PodOwner, MeasuredUsage]] = defaultdict(dict)
     for usage in usages:
         for pattern in patterns:
@@ -274,22 +394,10 @@ def _find_best_match(
         if release:
             matched.update(found.get((namespace, ""), {}))
 
-    assumed = installation.chart.assumed_release if installation.chart else ""
-    matches = []
     for (namespace, release), matched in found.items():
-        stated_release = "" if release == assumed else release
-        if namespace or stated_release:
-            setting = InstallationSetting(installation, namespace, stated_release)
-            matches.append(_Match(setting, list(matched.values())))
-    if not matches:
-        return None
-    best = max(matches, key=lambda match: match.score)
-    rivals = []
-    for other in matches:
-        # Two release names can give the same pods.
-        if other.score == best.score and other.usages != best.usages:
-            rivals.append("/".join(filter(None, (other.setting.namespace, other.setting.release))))
-    return best._replace(rivals=rivals)
+        setting = InstallationSetting(installation, namespace, release)
+        if namespace or setting.has_new_release:
+            yield _Match(setting, list(matched.values()))
 
 
 def _iter_releases(pattern: _NamePattern, usage: MeasuredUsage) -> Iterator[str]:

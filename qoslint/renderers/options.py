@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
+from itertools import chain
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
@@ -19,7 +21,7 @@ _DEFAULT_KUBERNETES = "1.36"
 
 
 class ChartEnvironment(NamedTuple):
-    """An environment that a chart is rendered for."""
+    """A release of a chart, with the `name` of its environment, which may have other releases."""
 
     name: str
     values: tuple[str, ...] = ()
@@ -34,6 +36,32 @@ class ChartEnvironment(NamedTuple):
     """The text of the `values` outside the root, which only the command line can name."""
     is_partial: bool = False
     """Whether it is only a trial of some values, to which a pipeline may add others."""
+
+    @property
+    def title(self) -> str:
+        """What tells it from the chart's other releases, as in `prod, release shop/api`.
+
+        Baselines and comparisons identify a release by this, so no other entry may affect it.
+        """
+        if self.release and self.namespace:
+            return f"{self.name}, release {self.namespace}/{self.release}"
+        if self.release:
+            return f"{self.name}, release {self.release}"
+        return f"{self.name}, namespace {self.namespace}" if self.namespace else self.name
+
+    def name_target(self, chart: str) -> str:
+        """Return the name of its target, given the directory of a local chart."""
+        return f"{chart or 'Chart.yaml'} ({self.title})"
+
+
+def format_pipeline_value(key: str) -> str:
+    """Return the value under `set` which says that a pipeline passes a key: its placeholder."""
+    return f"${{{key}}}"
+
+
+def derive_release_name(chart: str) -> str:
+    """Convert a chart name to a valid release name (Helm's chartutil.ValidateReleaseName)."""
+    return re.sub(r"[^a-z0-9]+", "-", chart.lower())[:53].strip("-") or "release-name"
 
 
 class RemoteRelease(NamedTuple):
@@ -96,6 +124,11 @@ class RenderOptions(NamedTuple):
     """The cache directory; None disables the cache."""
     fetch: FetchOptions = FetchOptions()
     mounts: Mounts = Mounts()
+
+    def list_values_files(self) -> set[str]:
+        """Return the values files of all local charts under `charts`."""
+        releases = chain.from_iterable(self.charts.values())
+        return {file for release in releases for file in release.values}
 
 
 DEFAULT_RENDER_OPTIONS = RenderOptions()

@@ -85,7 +85,7 @@ class ChartSpec(NamedTuple):
     has_placeholders: bool = False
     """Whether a `${...}` in its values stands for something that is secret or not in Git."""
     is_standalone: bool = False
-    """Whether nothing states how it is installed, so that a script may set further values."""
+    """Whether a script may set further values, as when nothing states how it is installed."""
     has_lookup: bool = True
     """Whether a cluster answers `lookup` when the chart is deployed."""
     refuses_repeated_keys: bool = False

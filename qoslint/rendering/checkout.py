@@ -82,8 +82,14 @@ class Checkout:
         tree: WorkTree,
         remotes: Mapping[str, str] = MappingProxyType({}),
         is_ignored: Callable[[str], bool] = lambda _: False,
+        values_files: Container[str] = (),
     ) -> None:
-        """Start with an empty checkout. `remotes` has local copies of dependencies, by URL."""
+        """Start with an empty checkout.
+
+        `remotes` has local copies of dependencies, by URL. `values_files` are known to hold the
+        values of a release, whatever their names are.
+        """
+        self._values_files = values_files
         self._remotes = remotes
         self._tree = tree
         self.is_ignored = is_ignored
@@ -193,10 +199,13 @@ class Checkout:
         candidates = frozenset(
             file
             for file in self.list_chart_inputs(chart.directory)
-            if _ENVIRONMENT_VALUES.search(file.removeprefix(f"{chart.directory}/"))
-            and not is_mounted(file)
+            if self._is_values_file(file, chart.directory) and not is_mounted(file)
         ).difference(self.list_chart_files(chart.directory))
         return candidates.difference(self.list_readable_inputs(chart)) if candidates else candidates
+
+    def _is_values_file(self, file: str, chart: str) -> bool:
+        has_usual_name = _ENVIRONMENT_VALUES.search(file.removeprefix(f"{chart}/")) is not None
+        return has_usual_name or file in self._values_files
 
     def list_readable_inputs(self, chart: ChartSpec) -> list[str]:
         """Return an upper bound for the files that a release reads."""

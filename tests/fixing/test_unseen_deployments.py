@@ -18,6 +18,7 @@ from tests.fixing.builders import (
     URL,
     argo_application,
     copy_resources,
+    parameter_set,
     plugin_set,
 )
 from tests.remote.download.builders import chart_spec, flux_source, release
@@ -120,12 +121,14 @@ def test_no_printed_entry_states_that_a_layer_stands_alone(resize, qoslint, comm
     assert "prod-eu: {values: [values-prod.yaml, values-prod-eu.yaml]" in qoslint(*command).stdout
 
 
-def test_printed_entry_has_a_chart_with_two_files_for_one_environment_once(resize):
+def test_printed_entries_keep_two_files_for_one_environment_apart(resize):
     files = build_layers(upper="web/values.prod.yaml", resources=SMALL)
     files["web/templates/web.yaml"] = deployment("web", "{{ toJson .Values.resources }}", '""')
     setting = read_setting(resize(files, USAGE, "--dry-run", cluster="prod")[1])
+    values = [entry["environments"]["prod"]["values"] for entry in setting["charts"]]
+    assert values == [["values-prod.yaml"], ["values.prod.yaml"]]
     changed, _ = resize(files | {CONFIG: json.dumps(setting)}, USAGE, cluster="prod")
-    assert list(changed) == [PROD]
+    assert not changed
 
 
 def build_overlay(directory, resources=LARGE, more=""):
@@ -326,12 +329,57 @@ def test_lower_file_gets_no_request_above_the_limit_of_the_upper_file(resize):
 
 def test_layering_that_cannot_be_loaded_is_commented_out(repository):
     state = api.load(repository.write(build_layers()).root).state
-    chart = ChartEntry("web/Chart.yaml", {"prod-eu": [EU]}, {"prod-eu": [PROD, EU]})
+    chart = ChartEntry("web/Chart.yaml", state.installations.list_releases("web"))
 
-    def load(_):
-        if not chart.doubt and PROD in chart.environments["prod-eu"]:
+    def load(proposal):
+        if chart in proposal.charts and not chart.doubt:
             raise ConfigError("invalid")
         return state
 
     comment_out_changes(Proposal([], [chart]), state, load)
     assert chart.doubt
+
+
+@pytest.mark.parametrize(("upper", "edited"), [("tier: b", []), (f"resources: {LARGE}", [PROD])])
+def test_request_that_an_upper_file_inherits_is_not_lowered(resize, upper, edited):
+    changed, output = resize(build_layers() | {EU: upper}, USAGE, "--downsize", cluster="prod")
+    assert list(changed) == edited
+    assert "merge this" not in output
+
+
+@pytest.mark.parametrize(
+    ("amount", "is_edited"), [("2000Mi", False), ("100Mi", True)], ids=["lowered", "raised"]
+)
+def test_template_of_a_partly_expanded_set_is_not_lowered(resize, amount, is_edited):
+    plugin = "    - plugin: {configMapRef: {name: tenants}}"
+    text = re.sub(r".*env: prod.*", plugin, parameter_set(amount)).replace(": chart", ": web")
+    files = build_chart("{}") | REMOTES | {"set.yaml": text}
+    changed, output = resize(files, USAGE, "--downsize", cluster="dev")
+    assert bool(changed) == is_edited
+    assert ("using a generator parameter" in output) != is_edited
+
+
+HELMFILE = "releases: [{name: web, namespace: shop, chart: ./web, values: [size.yaml]%s}]\n"
+ENVIRONMENTS = "environments: {dev: {}}\n---\nenvironments: {prod: {}}\n---\n"
+
+
+@pytest.mark.parametrize(
+    ("helmfile", "resources", "is_edited"),
+    [
+        (ENVIRONMENTS + HELMFILE % "", LARGE, False),
+        (ENVIRONMENTS + "helmfiles: [apps.yaml]", LARGE, False),
+        (ENVIRONMENTS + HELMFILE % "", SMALL, True),
+        (ENVIRONMENTS + HELMFILE % ", kubeContext: prod", LARGE, True),
+        ("environments: {prod: {}}\n---\n" + HELMFILE % "", LARGE, True),
+    ],
+    ids=["shared", "nested", "raised", "own context", "one environment"],
+)
+def test_release_of_several_helmfile_environments_is_not_lowered(
+    resize, helmfile, resources, is_edited
+):
+    files = {"helmfile.yaml": helmfile, "size.yaml": f"resources: {resources}\n"}
+    if "apps.yaml" in helmfile:
+        files["apps.yaml"] = HELMFILE % ""
+    changed, output = resize(build_chart("{}") | files, USAGE, "--downsize")
+    assert bool(changed) == is_edited
+    assert ("the environments dev and prod" in output) != is_edited

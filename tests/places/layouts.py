@@ -33,9 +33,8 @@ def format_deployment(name, fields=""):
 
 
 VALUES = "team: shop\nHERE\n"
-WORKER = format_deployment(
-    "worker", "resources: {requests: {memory: 48Mi}, limits: {memory: 96Mi}}\n"
-)
+WORKER_SIZE = "resources: {requests: {memory: 48Mi}, limits: {memory: 96Mi}}\n"
+WORKER = format_deployment("worker", WORKER_SIZE)
 SIZED = format_deployment("web", "HERE\n")
 FROM_VALUES = "resources:\n  {{- toYaml .Values.resources | nindent 12 }}\n"
 
@@ -47,6 +46,11 @@ def build_chart(directory, defaults="resources: {}\n", fields=FROM_VALUES):
         f"{directory}/templates/web.yaml": format_deployment("web", fields),
         f"{directory}/templates/worker.yaml": WORKER,
     }
+
+
+def format_chart_entry(release):
+    fields = f"release: {release}, namespace: shop, values: [/sizes/{release}.yaml]"
+    return item(f"path: chart\nenvironments:\n  prod: {{{fields}}}\n")
 
 
 # Kustomize
@@ -214,6 +218,14 @@ PLACES = {
     "environment values": {
         **build_chart("charts/web", "resources: {requests: {memory: 32Mi}}\n"),
         "charts/web/values-prod.yaml": VALUES,
+    },
+    "two configured releases": {
+        ".qoslint.yaml": "charts:\n" + "".join(map(format_chart_entry, ("web", "worker"))),
+        "chart/Chart.yaml": "apiVersion: v2\nname: service\nversion: 1.0.0\n",
+        "chart/values.yaml": "resources: {}\n",
+        "chart/templates/app.yaml": format_deployment("{{ .Release.Name }}", FROM_VALUES),
+        "sizes/web.yaml": VALUES,
+        "sizes/worker.yaml": WORKER_SIZE,
     },
     "umbrella of a local chart": {
         **build_chart("shop/charts/web"),

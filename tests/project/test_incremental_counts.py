@@ -168,6 +168,20 @@ def test_edit_to_values_renders_the_environments_that_can_read_them(repository, 
     assert variants == {f"values-{name}.yaml" for name in expected}
 
 
+def test_edit_renders_one_of_50_configured_releases(repository):
+    files, entries = builders.chart("web"), []
+    for name in list_names(50):
+        # The files are in the chart, and their names do not show that they hold values.
+        files[f"web/services/{name}.yaml"] = json.dumps(builders.size("256Mi"))
+        release = {"release": name, "values": [f"services/{name}.yaml"]}
+        entries.append({"path": "web", "environments": {"prod": release}})
+    files[".qoslint.yaml"] = json.dumps({"charts": entries})
+    edit = {"web/services/app002.yaml": json.dumps(builders.size("1Gi"))}
+    counts, report = check_edit(repository, files, edit)
+    assert counts["renders"] == ["web (prod, release app002)"]
+    assert [pod["name"] for pod in report["pods"]] == ["app002"]
+
+
 def test_yaml_comments_do_not_hide_a_template_in_the_values(repository):
     files = builders.chart("web") | {
         "web/values-dev.yaml": """# {{/*\nnote: '{{ index $ (print "Fi" "les") }}'\n# */}}""",

@@ -6,13 +6,19 @@ from collections.abc import Iterator
 
 from qoslint.analysis.expectations.unmatched import UnmatchedExpectation
 from qoslint.core.errors import find_closest_match
-from qoslint.core.findings import Problem
+from qoslint.core.findings import BuiltinProblem, Problem
 from qoslint.core.span import format_field_path
+from qoslint.core.text import join_truncated
 
 
 def check_unmatched_expectation(entry: UnmatchedExpectation) -> Iterator[Problem]:
-    """Report the entry, with the likely spelling of its namespace, kind or name."""
-    message = f"{format_field_path(entry.ref.path[:-1])} selects no pod, so it is not checked."
+    """Report the entry, with the likely spelling of its cluster, namespace, kind or name."""
+    if gap := entry.gap:
+        yield BuiltinProblem(entry.ref, gap.message, help=gap.remedy, gap=(gap.cause, gap.subject))
+        return
+    place = f" in {join_truncated(entry.clusters)}" if entry.clusters else ""
+    field = format_field_path(entry.ref.path[:-1])
+    message = f"{field} selects no pod{place}, so it is not checked."
     yield Problem(entry.ref, message, help=_suggest_spelling(entry))
 
 

@@ -538,7 +538,7 @@ def _build_cluster(
         ),
         webhooks=policies.webhooks,
         notices=(*members.notices, *policies.notices),
-        expectations=spec.expectations,
+        expectations=tuple(item for item in spec.expectations if item.applies_in(members.name)),
         workloads=(),
         context_paths=finder.context_paths,
         ownership=ownership,

@@ -85,6 +85,12 @@ class ConfiguredExpectations(NamedTuple):
 
     pods: PodSelector
     expectations: tuple[Expectation, ...]
+    clusters: tuple[str, ...] = ()
+    """The names of the clusters and variants that it is limited to; empty for all."""
+
+    def applies_in(self, cluster: str) -> bool:
+        """Return whether the entry is for the cluster or variant with a name."""
+        return not self.clusters or cluster in self.clusters
 
 
 ANNOTATION_PREFIX = "qoslint.dev/"

@@ -22,22 +22,20 @@ from functools import partial
 
 from qoslint.core.doubts import Doubt, DoubtKind
 from qoslint.core.fields import Fields
-from qoslint.core.grouping import group_by
 from qoslint.core.serialization import compute_digest
 from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
-from qoslint.discovery.inference.values_files import (
-    ChartMatcher,
+from qoslint.discovery.inference.values_files import ChartMatcher
+from qoslint.discovery.inference.values_names import (
     ValuesFile,
-    add_likely_layers,
+    find_lower_layer,
     name_variant,
 )
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT, ENVIRONMENT_WORD, is_production
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.renderers.options import RenderOptions
 from qoslint.renderers.records import ChartSpec, ValuesLayer
 from qoslint.renderers.target import RenderResult, RenderTarget, UnresolvedTarget
 from qoslint.rendering.checkout import Checkout
-from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.document import InvalidDocument
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.recorder import Recorder
@@ -47,7 +45,6 @@ _TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
 _IMAGE_TAG_KEY = re.compile(r"(?:(?<![^._])tag|Tag)$")
 _CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
 """The files that chart-testing installs a chart with."""
-_UNKNOWN_FILE = "OTHER_FILE"
 _PARTIAL_VALUES = Doubt(
     DoubtKind.GUESSED_VALUES,
     "qoslint guessed which values files are used together",
@@ -126,14 +123,12 @@ class StandaloneCharts:
             digests = [result.digest for result in (default, *alternatives)]
             default = _adopt_failure(default, alternatives)
             if sum(bool(result.target.variant) for result in alternatives) > 1:
-                advice = self._suggest_layers(default.target.directory, alternatives)
-                default = _add_help(default, f"No values file renders alone, so one {advice}")
+                advice = "No values file renders alone, so one may need another beneath it."
+                default = _add_help(default, advice)
             yield default._replace(digest=compute_digest(digests))
             yield from filter(_has_invalid_values, alternatives)
             return
-        checked = list(alternatives)
         if not (working and (is_blank or _is_base(default, alternatives, clusters))):
-            checked.insert(0, default)
             yield default
         elif not clusters:
             reason = "other values files seem to be layered on them"
@@ -145,49 +140,19 @@ class StandaloneCharts:
             elif _has_invalid_values(result):
                 yield result
             else:
-                advice = self._suggest_layers(default.target.directory, checked)
-                yield _add_help(_doubt_failures(result), f"This values file {advice}")
+                advice = "This values file may need another beneath it."
+                yield _add_help(_doubt_failures(result), advice)
 
     def _doubt_missing_values(self, result: RenderResult) -> RenderResult:
         """Record that `prod-resources.yaml` may get the values that it lacks from `prod.yaml`."""
         paths = [file.path for file in self.files[result.target.directory]]
-        if not (result.missing_values and _find_lower_layer(_get_layers(result)[-1].file, paths)):
+        if not (result.missing_values and find_lower_layer(_get_layers(result)[-1].file, paths)):
             return result
         missing = {
             key: replace(item, evidence=item.evidence.add_doubts(_PARTIAL_VALUES))
             for key, item in result.missing_values.items()
         }
         return result._replace(missing_values=missing)
-
-    def _suggest_layers(self, chart: str, results: Sequence[RenderResult]) -> str:
-        """Return a predicate and a `charts` entry, with a further file in each failed variant."""
-        paths = [file.path for file in self.files[chart]]
-        environments, has_blank = {}, False
-        for result in results:
-            files = [f"/{layer.file}" for layer in _get_layers(result)]
-            if result.errors and files:
-                lower = _find_lower_layer(_get_layers(result)[-1].file, paths)
-                has_blank |= not lower
-                files.insert(-1, f"/{lower}" if lower else _UNKNOWN_FILE)
-            environments[result.target.variant or DEFAULT_VARIANT] = {"values": files}
-        entry = {"path": self._get_config_path(chart), "environments": environments}
-        setting = format_flow_value([entry])
-        blank = f", with its path for {_UNKNOWN_FILE}" if has_blank else ""
-        return (
-            f"may need another beneath it. If so, add `charts: {setting}` to "
-            f".qoslint.yaml{blank}. Otherwise, fix the values or the template."
-        )
-
-    def _get_config_path(self, chart: str) -> str:
-        return posixpath.relpath(f"/{chart}", f"/{self._options.project_directory}")
-
-    def suggest_pairings(self) -> dict[str, Fields]:
-        """Return a `charts` setting for each values file that more than one chart may read."""
-        pairings: dict[str, Fields] = {}
-        for chart, files in self.files.items():
-            if unpaired := [file.path for file in files if not file.is_certain]:
-                pairings |= dict.fromkeys(unpaired, self._build_setting(chart))
-        return pairings
 
     def iter_paired_values(self) -> Iterator[str]:
         """Yield the values files that the last `render` call rendered a chart with."""
@@ -198,11 +163,7 @@ class StandaloneCharts:
         self, charts: Sequence[RenderTarget], unused_files: Iterable[str]
     ) -> Mapping[str, Sequence[ValuesFile]]:
         """Return the values files in and outside each chart, by the chart's directory."""
-        taken: set[str] = set()
-        for environments in self._options.charts.values():
-            for environment in environments:
-                taken.update(environment.values)
-
+        taken = self._options.list_values_files()
         by_chart: dict[str, list[ValuesFile]] = {}
         for chart in charts:
             key = "chart files", chart.directory
@@ -287,32 +248,6 @@ class StandaloneCharts:
         name = f"{chart.name} ({files[-1].removeprefix(f'{chart.directory}/')})"
         return replace(chart, name=name, spec=spec, variant=variant)
 
-    def _build_setting(self, chart: str) -> Fields:
-        """Build a `charts` entry. An entry replaces detection, so every values file is listed."""
-        files = self.files[chart]
-        variants = group_by((file for file in files if file.variant), lambda file: file.variant)
-        layers = {
-            name: [
-                file.path for file in (*(item for item in files if item.is_layer_of(own[0])), *own)
-            ]
-            for name, own in variants.items()
-        }
-        environments = {
-            name: {"values": [f"/{path}" for path in add_likely_layers(paths, files)]}
-            for name, paths in (layers or {DEFAULT_VARIANT: [file.path for file in files]}).items()
-        }
-        return {"charts": [{"path": self._get_config_path(chart), "environments": environments}]}
-
-
-def _find_lower_layer(file: str, others: Iterable[str]) -> str:
-    """Return `values-prod.yaml` for `values-prod-eu.yaml`, or "" if the names show no order."""
-    fitting = []
-    for other in others:
-        stem = posixpath.splitext(other)[0]
-        if other != file and file.startswith((f"{stem}-", f"{stem}.")):
-            fitting.append(other)
-    return max(fitting, key=len, default="")
-
 
 def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) -> RenderResult:
     """Give failed defaults the error of an environment that gets past the defaults' own error.
@@ -351,7 +286,7 @@ def _locate(failure: InvalidDocument) -> tuple[str, int, Fault]:
 
 
 def _add_help(result: RenderResult, advice: str) -> RenderResult:
-    """Add advice to the failures that other values may avoid."""
+    """Add advice to the failures that other values may avoid; see `project.chart_advice`."""
     failures = []
     for failure in result.failures:
         if failure.depends_on_values:

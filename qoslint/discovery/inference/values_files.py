@@ -18,17 +18,21 @@ import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 
 from qoslint.core.fields import Fields, as_mapping
-from qoslint.core.serialization import compute_digest, register_types
+from qoslint.core.serialization import compute_digest
+from qoslint.discovery.inference.values_names import (
+    BASE_NAMES,
+    VALUES_WORD,
+    YAML_SUFFIX,
+    ValuesFile,
+    name_variant,
+    remove_word,
+)
 from qoslint.discovery.inference.variants import (
     ENVIRONMENT_WORD,
-    SHARED_NAMES,
-    is_production,
-    split_variant,
 )
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.renderers.helm.charts import parse_dependencies
@@ -41,70 +45,13 @@ from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role, find_ex
 from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import Recorder
 
-_VALUES_WORD = re.compile(r"(?<![^._-])(?:values|overrides?)(?![^._-])")
 _VALUES_DIRECTORY = re.compile(
     r"(?:helm[-_])?(?:values?(?:[-_]files|\.d)?|vars|overrides|envs?|env\.d|environments?|stages)"
 )
 _OTHER_PURPOSE = re.compile(r"(?:^|/)(?:crds|\.github/workflows)/|(?:schema|secret)[^/]*$")
 _TEST_CASE = re.compile(r"(?:^|/)test/(?:[^/]+/){3}")
 """Matches a path so deep that `test` must be a test suite, and not an environment."""
-_SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
-_SEPARATORS = re.compile(r"([._-])[._-]+")
-_BASE_NAMES = SHARED_NAMES | {"default", "defaults", "global"}
 _KEY_LINE = re.compile(r"^([\w-]+):", re.MULTILINE)
-
-
-@dataclass(frozen=True)
-class ValuesFile:
-    """A file of Helm values, and the best matching chart."""
-
-    path: str
-    variant: str
-    """The environment; "" for values that all environments share."""
-    chart: str
-    is_certain: bool = True
-    """Whether no other chart can be meant."""
-    scope: str = ""
-    """For shared values, the directory whose environments share them; "" for all."""
-
-    def is_layer_of(self, other: ValuesFile) -> bool:
-        """Return whether these are shared values, on which the file of a variant is layered."""
-        return not self.variant and (not self.scope or other.path.startswith(f"{self.scope}/"))
-
-
-register_types(ValuesFile)
-
-
-def name_variant(name: str) -> str:
-    """Return the variant in a file name such as `values-prod.yaml`; "" for shared values."""
-    variant = _SEPARATORS.sub(r"\1", _VALUES_WORD.sub("", _SUFFIX.sub("", name))).strip("._-")
-    return "" if variant in _BASE_NAMES else variant
-
-
-def is_partial_name(variant: str, chart: str) -> bool:
-    """Return whether a variant says more than an environment, as `prod-eu` and `large` do."""
-    name = _remove_word(variant, posixpath.basename(chart)).strip("._-").lower()
-    return bool(name) and not ENVIRONMENT_WORD.fullmatch(name)
-
-
-def add_likely_layers(layers: Sequence[str], files: Sequence[ValuesFile]) -> list[str]:
-    """Put `values-prod.yaml` before a last layer `values-prod-eu.yaml`. `files` are the chart's.
-
-    Rendering does not rely on this guess. A `charts` entry that qoslint prints does, because an
-    entry that omitted the lower file would let an edit undercut that file.
-    """
-    top = next((file for file in files if file.path in layers[-1:]), None)
-    if top is None or not is_partial_name(top.variant, top.chart):
-        return list(layers)
-    lower = []
-    for file in files:
-        is_part = bool(file.variant) and split_variant(file.variant) < split_variant(top.variant)
-        # The words of `pre-prod-eu` include `prod`.
-        is_other_stage = is_production(file.variant) and not is_production(top.variant)
-        if is_part and file.is_certain and not is_other_stage:
-            lower.append(file)
-    lower.sort(key=lambda file: (is_partial_name(file.variant, file.chart), len(file.variant)))
-    return [*layers[:-1], *(file.path for file in lower), top.path]
 
 
 class ChartMatcher:
@@ -136,11 +83,11 @@ class ChartMatcher:
         """
         chart, relative = environments[0].chart, path.removeprefix(f"{self._find_home(path)}/")
         scope, name = posixpath.split(path)
-        if name_variant(_remove_word(name, posixpath.basename(chart))):
+        if name_variant(remove_word(name, posixpath.basename(chart))):
             return None
         if ENVIRONMENT_WORD.search(relative) or _has_other_purpose(relative):
             return None
-        if posixpath.basename(scope) in _BASE_NAMES:
+        if posixpath.basename(scope) in BASE_NAMES:
             scope = posixpath.dirname(scope)
         if not any(scope in islice(iter_parents(file.path), 2) for file in environments):
             return None
@@ -237,7 +184,7 @@ class ChartMatcher:
         return ValuesFile(path, variant, best, is_certain)
 
     def _is_top_level_sizing(self, path: str, relative: str) -> bool:
-        is_candidate = "/" not in relative and _SUFFIX.search(relative) is not None
+        is_candidate = "/" not in relative and YAML_SUFFIX.search(relative) is not None
         return is_candidate and not _has_other_purpose(relative) and self._has_pod_settings(path)
 
     def _find_named_charts(self, charts: Sequence[str], path: str) -> list[str]:
@@ -274,24 +221,20 @@ def _is_other_document(keys: set[str]) -> bool:
     return {"apiVersion", "kind"} <= keys or "sops" in keys
 
 
-def _remove_word(name: str, word: str) -> str:
-    return re.sub(rf"(?<![^._-]){re.escape(word)}(?![^._-])", "", name)
-
-
 def _has_other_purpose(path: str) -> bool:
     role = find_example_name(path) or find_directory_role(path, SAMPLE_ROLES)
     return bool(role or _OTHER_PURPOSE.search(path))
 
 
 def _is_values_path(path: str) -> bool:
-    if not _SUFFIX.search(path) or _has_other_purpose(path):
+    if not YAML_SUFFIX.search(path) or _has_other_purpose(path):
         return False
     return _has_values_word(path) or ENVIRONMENT_WORD.search(path) is not None
 
 
 def _has_values_word(path: str) -> bool:
     *directories, name = path.split("/")
-    return bool(_VALUES_WORD.search(name)) or any(map(_VALUES_DIRECTORY.fullmatch, directories))
+    return bool(VALUES_WORD.search(name)) or any(map(_VALUES_DIRECTORY.fullmatch, directories))
 
 
 def _find_variant(path: str, chart: str) -> tuple[str, bool]:
@@ -301,7 +244,7 @@ def _find_variant(path: str, chart: str) -> tuple[str, bool]:
     """
     *parents, name = path.split("/")
     directories = [step for step in parents if step != chart]
-    stem = name_variant(_remove_word(name, chart))
+    stem = name_variant(remove_word(name, chart))
     others = [step for step in directories if not _VALUES_DIRECTORY.fullmatch(step)]
     environments = [step for step in (*others, stem) if ENVIRONMENT_WORD.search(step)]
     if environments:

@@ -116,7 +116,9 @@ class FileAccounts:
             else:
                 gaps[file] = self._name_reason(file)
         # Other values than settings can add pods, and these files are meant for a local chart.
-        gaps |= dict.fromkeys(files.keys() & self.batch.pairings, GapCause.UNPAIRED)
+        for values in chain.from_iterable(self.batch.values_files.values()):
+            if values.path in files and not values.is_certain:
+                gaps[values.path] = GapCause.UNPAIRED
         return FileGaps(gaps, left_out)
 
     def find_excluded_inputs(

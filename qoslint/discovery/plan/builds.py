@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from typing import NamedTuple
 
 from qoslint.core.serialization import compute_digest, register_types
@@ -192,15 +192,19 @@ class Builds:
     def _get_build(self, target: RenderTarget) -> Build:
         build = self.by_id.get(target.id)
         if build is None or build.target != target:
-            inputs = self._recorder.get_row(
-                _identify_inputs(target), partial(self._find_inputs, target)
-            )
+            key = *_identify_inputs(target), self._values_files_digest
+            inputs = self._recorder.get_row(key, partial(self._find_inputs, target))
             build = self.by_id[target.id] = Build(target, inputs)
             for file, digest in inputs.digests:
                 part = BuildPart(build, file, digest)
                 part.contents = self._recorder.find_row(_identify_contents(part))
                 build.parts.append(part)
         return build
+
+    @cached_property
+    def _values_files_digest(self) -> str:
+        """The configured values files decide which files of a chart are inputs of each release."""
+        return compute_digest(sorted(self._options.list_values_files()))
 
     def _find_inputs(self, outline: RenderTarget) -> _Inputs:
         [target] = self._rows.complete([outline])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Container, Iterator, Mapping
 from dataclasses import replace
 
@@ -17,7 +16,13 @@ from qoslint.gitops.repository import (
     format_vendoring_advice,
     resolve_source_roots,
 )
-from qoslint.renderers.options import ChartEnvironment, RemoteRelease, RenderOptions
+from qoslint.renderers.options import (
+    ChartEnvironment,
+    RemoteRelease,
+    RenderOptions,
+    derive_release_name,
+    format_pipeline_value,
+)
 from qoslint.renderers.records import ChartSpec, ValuesLayer, build_chart_remote
 from qoslint.renderers.target import MissingPath, RenderTarget, UnresolvedRelease, UnresolvedTarget
 
@@ -27,7 +32,7 @@ def iter_root_charts(
     options: RenderOptions,
     read: ReadText,
 ) -> Iterator[RenderTarget | UnresolvedTarget]:
-    """Yield a target for each environment of each chart, except library charts.
+    """Yield a target for each configured release of each chart, except library charts.
 
     A chart without environments gets one target with its default values. A subchart gets none.
     """
@@ -38,12 +43,12 @@ def iter_root_charts(
         file, name = posixpath.join(directory, CHART_FILE), str(content["name"])
         chart = ChartSpec(
             directory,
-            _derive_release_name(name),
+            derive_release_name(name),
             options.release_namespace or "default",
             options.kubernetes(file),
         )
         for environment in environments:
-            title = f"{directory or file} ({environment.name})"
+            title = environment.name_target(directory)
             placed = _add_namespace(environment, options)
             yield _build_environment_target(title, placed, chart, file, read)
         if not environments and not _is_subchart(directory, charts):
@@ -68,7 +73,7 @@ def resolve_remote_releases(
     sources = resolve_source_roots(repository, ())
     for release in options.remote_releases:
         chart, environment, declaration, destination = release
-        name = f"{environment.release or chart.name} ({environment.name})"
+        name = f"{environment.release or chart.name} ({environment._replace(release=None).title})"
         file = release.file
         directory = find_vendored_chart(chart, repository, sources)
         may_fetch = options.mounts.install or options.fetch.locked
@@ -76,7 +81,7 @@ def resolve_remote_releases(
             raise UsageError(f"chart {chart.name} is not in the cache; pass --fetch")
         spec = ChartSpec(
             directory or "",
-            _derive_release_name(chart.name),
+            derive_release_name(chart.name),
             options.release_namespace or "default",
             options.kubernetes(file),
         )
@@ -112,11 +117,6 @@ def _describe_missing_chart(
     )
 
 
-def _derive_release_name(chart: str) -> str:
-    """Convert a chart name to a valid release name (Helm's chartutil.ValidateReleaseName)."""
-    return re.sub(r"[^a-z0-9]+", "-", chart.lower())[:53].strip("-") or "release-name"
-
-
 def _build_environment_target(
     name: str, environment: ChartEnvironment, chart: ChartSpec, file: str, read: ReadText
 ) -> RenderTarget | UnresolvedTarget:
@@ -130,13 +130,15 @@ def _build_environment_target(
                 name, values, message, missing_paths=paths, is_likely_mistake=True
             )
         layers.append(ValuesLayer(values, text))
+    parameters = environment.parameters
+    known = tuple(item for item in parameters if item.value != format_pipeline_value(item.name))
     spec = chart._replace(
         release=environment.release or chart.release,
         namespace=environment.namespace or chart.namespace,
         kubernetes=environment.kubernetes or chart.kubernetes,
         layers=tuple(layers),
-        parameters=environment.parameters,
-        is_standalone=environment.is_partial,
+        parameters=known,
+        is_standalone=environment.is_partial or known != parameters,
     )
     return RenderTarget(
         name,

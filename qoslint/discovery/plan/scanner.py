@@ -71,7 +71,7 @@ from qoslint.renderers.parsing import (
 )
 from qoslint.renderers.target import RenderResult, RenderTarget
 from qoslint.rendering.shared_renders import SharedRenders
-from qoslint.source.document import Document, Route
+from qoslint.source.document import Route
 from qoslint.source.encoding import read_text
 from qoslint.source.exclusion import build_exclude_filter, format_exclude_pattern
 from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
@@ -301,9 +301,9 @@ class Scanner:
             return []
         return self._work_list.find_overridden_values(discovery, is_edited)
 
-    def render_trial(self, target: RenderTarget) -> list[Document]:
-        """Return the documents of a changed target, or none if it does not render."""
-        return self._work_list.render_trial(target) if self._work_list else []
+    def render_trial(self, target: RenderTarget) -> RenderResult:
+        """Render a changed or skipped target, without adding its output to the plan."""
+        return self._work_list.render_trial(target) if self._work_list else RenderResult(target)
 
     def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets. This may build other targets."""

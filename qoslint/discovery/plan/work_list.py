@@ -171,7 +171,7 @@ class WorkList:
         is_ignored: Callable[[str], bool],
     ) -> None:
         """Find the root targets without rendering them."""
-        checkout = Checkout(tree, options.remotes, is_ignored)
+        checkout = Checkout(tree, options.remotes, is_ignored, options.list_values_files())
         renderers = Renderers(options, options.work_tree or tree.root)
         create_context = partial(
             RenderContext, tree, checkout, renderers, kind_filter, plain.alias_budget
@@ -437,7 +437,6 @@ class WorkList:
             resolved_helmfiles=self._releases.resolved_files,
             paired_values=frozenset(self._standalone.iter_paired_values()),
             values_files=self._standalone.files,
-            pairings=self._standalone.suggest_pairings(),
             left_out=(*graph.list_left_out(), *self._standalone.left_out),
             unevaluated_deployers=self._find_unevaluated_deployers(outlines),
         )
@@ -580,11 +579,11 @@ class WorkList:
                 found.append(overridden)
         return found
 
-    def render_trial(self, target: RenderTarget) -> list[Document]:
-        """Return the documents of a changed target, or none if it does not render."""
+    def render_trial(self, target: RenderTarget) -> RenderResult:
+        """Render a changed or skipped target, without adding its output to the plan."""
         # Its own name keeps the source map of the original target intact.
         [result] = self._runner.render([replace(target, name=f"trial of {target.name}")])
-        return [document for parsed in result.parsed_files for document in parsed.documents]
+        return result
 
     def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets. This may build other targets."""

@@ -10,7 +10,7 @@ Containers that are connected by shared fields form a `Resize`, applied whole or
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
@@ -28,6 +28,7 @@ from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.patches import Destination, PatchField
 from qoslint.fixing.resizing.reach import SharerSearch
+from qoslint.project.installations import Layering
 from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery
@@ -132,6 +133,8 @@ class ResizePlanner:
         """The reason why each proposal is not applied."""
         self.unplaced: list[Proposal] = []
         """The skipped proposals whose amounts are right, and only lack a place to be written."""
+        self.layerings: list[Layering] = []
+        """The values files because of which proposals are skipped."""
         self._obstacles: dict[Proposal, str] = {}
         """The reason why a proposal does not get the patch that it needs."""
         self._sharers = sharers
@@ -219,7 +222,18 @@ class ResizePlanner:
             return "lowering needs --downsize"
         amounts = proposal.list_amounts()
         texts = {query: measured.resource.format_amount(amounts[query]) for query in amounts}
-        return self.bounds.sizes.unseen.explain_layering(texts)
+        lowered = [next(iter(amounts))] if proposal.is_reduction else []  # The request comes first.
+        return self.explain_layering(texts, lowered)
+
+    def explain_layering(
+        self, amounts: Mapping[LocationQuery, str], lowered: Container[LocationQuery] = ()
+    ) -> str:
+        """Return a clause if new amounts may harm another values file, and add to `layerings`."""
+        layering = self.bounds.sizes.unseen.find_layering(amounts, lowered)
+        if layering is None:
+            return ""
+        self.layerings.append(layering)
+        return layering.reason
 
     def _find_destinations(
         self, queries: Iterable[LocationQuery]
@@ -286,10 +300,10 @@ class ResizePlanner:
                 sources = found[query]
                 if query in obstacles:
                     self._obstacles[proposal] = obstacles[query]
-                explain = (
-                    self._explain_unlowerable if query in lowered else self._explain_uneditable
-                )
-                reasons = [explain(source.file) for source in sources]
+                if query in lowered:
+                    reasons = [self._explain_unlowerable(query, source) for source in sources]
+                else:
+                    reasons = [self._explain_uneditable(source.file) for source in sources]
                 if "" in reasons:
                     by_query[query] = sources[reasons.index("")]
                 else:
@@ -303,10 +317,14 @@ class ResizePlanner:
         reason = explain_computed(locate_query(query), self._files)
         return reason or "qoslint found no Helm value, patch or manifest to edit"
 
-    def _explain_unlowerable(self, file: str) -> str:
-        if overlay := self.bounds.sizes.unseen.stage_bases.get(file):
+    def _explain_unlowerable(self, query: LocationQuery, source: Destination) -> str:
+        file, unseen = source.file, self.bounds.sizes.unseen
+        if overlay := unseen.stage_bases.get(file):
             return f"production may use {file} too (set the value in {overlay} instead)"
-        return self._explain_uneditable(file)
+        reason = self._explain_uneditable(file)
+        if isinstance(source, SourceField):
+            return reason or unseen.explain_shared_template(query, source)
+        return reason
 
     def _protect_sharers(self, fields: _ProposalFields, amounts: dict[Destination, int]) -> None:
         """Raise `amounts` to what every user of a field needs, and skip pointless reductions."""

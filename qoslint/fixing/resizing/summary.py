@@ -65,6 +65,8 @@ class ResizeSummary:
     snippets: Mapping[Proposal, Snippet]
     totals: Mapping[str, Mapping[UsageResource, int]]
     """By cluster, the change in the bytes and millicores that all replicas request."""
+    layering_remedy: str
+    """Sentences with the configuration that the refusals about values files need, or ""."""
 
     @property
     def container_count(self) -> int:
@@ -113,7 +115,8 @@ def summarize_resizes(
     others = tuple(bounds.iter_other_changes(after))
     refusals = {item: reason for item, reason in reasons.values() if reason}
     unmatched = dict(_iter_unmatched(last))
-    return ResizeSummary(tuple(changes), others, refusals, unmatched, last.snippets, totals)
+    remedy = last.state.installations.describe_layerings(last.planner.layerings)
+    return ResizeSummary(tuple(changes), others, refusals, unmatched, last.snippets, totals, remedy)
 
 
 def _collect_outcomes(

@@ -65,6 +65,9 @@ def _describe_refusals(summary: ResizeSummary, wrap: Callable[[str], list[str]])
         for line in sorted(set(lines)):
             yield from wrap(f"  {line}")
         yield ""
+    if summary.layering_remedy:
+        yield summary.layering_remedy
+        yield ""
 
 
 def _describe_request(item: MeasuredRequest) -> str:

@@ -128,7 +128,7 @@ class ResizeTrials:
             for field, query in resize.neighbors.items()
             if field not in resize.values
         }
-        if reason := self._before.unseen.explain_layering(texts):
+        if reason := self._planner.explain_layering(texts):
             self._planner.skipped.update(dict.fromkeys(resize.proposals, reason))
         return not reason
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 import json
 import posixpath
 import re
+from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
@@ -101,6 +102,8 @@ class HelmfileResolver:
         self._program = program
         self._repository = repository
         self._budget = ScanBudget()
+        self._environments: dict[str, set[str]] = defaultdict(set)
+        """The environments that each plain helmfile, or one that includes it, declares."""
         self.resolved_files: set[str] = set()
         """The helmfiles for which every release, or a syntax error, was yielded."""
         self.templated_charts: dict[str, str] = {}
@@ -165,10 +168,14 @@ class HelmfileResolver:
         # For each top-level key, the last part that sets it wins.
         owners = {key: part for part in parts for key in part.data}
         settings = {key: part.data[key] for key, part in owners.items()}
+        environments = self._environments[file]
         for part in parts:
+            environments.update(as_mapping(part.data.get("environments")))
             yield from _check_settings(part)
         for item in as_list(settings.get("helmfiles")):
             included = self._glob(file, get_str(item) or get_str(item, "path"))
+            for child in included:
+                self._environments[child] |= environments
             if included and not get_field(item, "selectors"):
                 pending += included
             else:
@@ -181,7 +188,7 @@ class HelmfileResolver:
                 self._record_charts(file)
                 yield replace(error.unresolved, name=f"helmfile {file}")
             else:
-                yield from self._resolve_entry(inherited, settings)
+                yield from self._resolve_entry(_mark_shared(inherited, environments), settings)
 
     def _resolve_with_program(
         self, file: str, program: HelmfileProgram
@@ -424,6 +431,18 @@ class HelmfileResolver:
                         part, get_str(item, "name"), value, field, index, "value"
                     )
                     yield parameter._replace(force_string=field == "setString", literal=bool(file))
+
+
+def _mark_shared(parts: Sequence[GitOpsObject], environments: set[str]) -> Sequence[GitOpsObject]:
+    """Record that a release goes to several environments, unless it names its own cluster."""
+    if len(environments) < 2 or get_str(merge_parts(parts).data, "kubeContext"):
+        return parts
+    *templates, entry = parts
+    reason = (
+        f"{entry.file} gives the same values to the environments "
+        f"{join_truncated(sorted(environments))}, and the usage is from only one cluster"
+    )
+    return [*templates, entry._replace(fleet_reason=reason)]
 
 
 def _check_settings(part: GitOpsObject) -> Iterator[TargetResolution]:

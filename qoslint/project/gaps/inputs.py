@@ -28,6 +28,10 @@ from qoslint.source.paths import PathSet, find_enclosing, iter_parents
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTree
 
 _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
+_PAIRING_REMEDY = (
+    "To say which chart these values are for, copy the `charts` setting from {verbose_report} to "
+    ".qoslint.yaml, and compare its guessed files and names with what you pass to Helm"
+)
 _VALUES_REMEDY = (
     "If it has Helm values, check them with `qoslint check {chart} -f {file}`, and list the file "
     "under `charts` in .qoslint.yaml"
@@ -275,6 +279,8 @@ def _refine_remedy(gap: Gap, discovery: Discovery) -> Gap:
     """Use what discovery knows about the content of a file."""
     file = gap.subject
     gap = replace(gap, setting=discovery.pairings.get(file, {}))
+    if gap.setting and gap.cause is GapCause.UNPAIRED:
+        gap = replace(gap, remedy=_PAIRING_REMEDY + OR_EXCLUDE)
     if advice := discovery.advice.get(file):
         return replace(gap, remedy=advice + OR_EXCLUDE)
     if file in discovery.possible_values:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.cluster.assembly.cluster import Cluster
@@ -14,10 +15,21 @@ from qoslint.core.errors import ConfigError
 from qoslint.core.escaping import sanitize_text
 from qoslint.discovery.inference.variants import split_variant
 from qoslint.k8s.api.features import DEFAULT_VERSION
+from qoslint.project.chart_entries import (
+    GuessedRelease,
+    describe_guesses,
+    format_chart_path,
+    group_into_entries,
+)
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
-from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal, build_proposal
+from qoslint.project.init.proposal import (
+    DOES_NOT_RENDER,
+    ChartEntry,
+    ClusterEntry,
+    Proposal,
+    build_proposal,
+)
 from qoslint.project.init.verification import comment_out_changes
-from qoslint.project.installations import format_values_path
 from qoslint.project.load import load_run
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
@@ -28,13 +40,15 @@ from qoslint.source.document import Route
 
 _INDENT = "    "
 _MAX_NODES = 8
+_COMMENT_WIDTH = 78
 
 
 def generate_config(defaults: Config, directory: str = ".") -> str:
     """Generate a `.qoslint.yaml` for a directory, relative to the root of `defaults`.
 
     The file states the guesses of a run without a configuration, except any that change a result.
-    It also layers `values-prod-eu.yaml` on `values-prod.yaml`, which such a run does not.
+    Unlike such a run, it layers `values-prod-eu.yaml` on `values-prod.yaml`, and names the releases
+    that share an environment.
     Clusters without pods, context or unchecked targets are left out.
     """
     shared = SharedRenders()
@@ -166,24 +180,34 @@ def _iter_path_lines(entry: ClusterEntry, directory: str) -> Iterator[AnnotatedL
 def _iter_chart_lines(charts: Sequence[ChartEntry], directory: str) -> Iterator[str]:
     if not charts:
         return
-    yield "\n# The values are guessed. An environment is deployed to the cluster of its name."
+    yield "\n# An environment is deployed to the cluster of its name."
     yield "# Only these environments are checked, so add each new one."
+    for sentence in describe_guesses([release for chart in charts for release in chart.releases]):
+        yield from _comment_out(textwrap.wrap(sentence, _COMMENT_WIDTH, break_on_hyphens=False), "")
     is_all_commented = all(chart.doubt for chart in charts)
     yield "# charts:" if is_all_commented else "charts:"
     for chart in charts:
-        home = posixpath.dirname(chart.file)
-        path = format_flow_value(posixpath.relpath(home or ".", directory))
-        lines = [f"  - path: {path}" + (f" # {chart.doubt}" if chart.doubt else "")]
-        lines.append(f"{_INDENT}environments:")
-        for name, files in chart.environments.items():
-            values = [format_values_path(file, home) for file in files]
-            line = f"{_INDENT}  {format_flow_value(name)}: {format_flow_value({'values': values})}"
-            if name in chart.omitted and not chart.doubt:
-                [line] = _comment_out([f"{line} # {chart.omitted[name]}"], f"{_INDENT}  ")
-            elif name in chart.layered:
-                line += " # a guess: remove any file that it does not use"
-            lines.append(line)
-        yield from _comment_out(lines, "  ") if chart.doubt else lines
+        for releases in group_into_entries(chart.releases):
+            yield from _format_chart_entry(chart, releases, directory)
+
+
+def _format_chart_entry(
+    chart: ChartEntry, releases: Sequence[GuessedRelease], directory: str
+) -> list[str]:
+    home, doubt = posixpath.dirname(chart.file), chart.doubt
+    if all(release.has_failed for release in releases):
+        doubt = DOES_NOT_RENDER
+    path = format_flow_value(format_chart_path(home, directory))
+    lines = [f"  - path: {path}" + (f" # {doubt}" if doubt else ""), f"{_INDENT}environments:"]
+    for release in releases:
+        fields = format_flow_value({"values": [], **release.to_fields(home)})
+        line = f"{_INDENT}  {format_flow_value(release.environment)}: {fields}"
+        if release.has_failed and not doubt:
+            [line] = _comment_out([f"{line} # {DOES_NOT_RENDER}"], f"{_INDENT}  ")
+        elif release.lower_files:
+            line += " # a guess: remove any file that it does not use"
+        lines.append(line)
+    return _comment_out(lines, "  ") if doubt else lines
 
 
 def _comment_out(lines: Iterable[str], indent: str) -> list[str]:

@@ -20,10 +20,10 @@ from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.standalone import lacks_namespace
 from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.core.gaps import GapCause
-from qoslint.discovery.inference.values_files import add_likely_layers
-from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
+from qoslint.discovery.inference.variants import split_variant
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.targets import TargetStatus
+from qoslint.project.chart_entries import GuessedRelease
 from qoslint.project.state import ProjectState
 from qoslint.source.annotated_yaml import is_yaml_safe
 from qoslint.source.document import Route
@@ -31,7 +31,7 @@ from qoslint.source.paths import find_enclosing, iter_parents
 
 _MAX_NAME_LENGTH = 253
 _FAILURES = (GapCause.RENDER_FAILED, GapCause.STANDALONE)
-_DOES_NOT_RENDER = "it does not render"
+DOES_NOT_RENDER = "it does not render"
 
 
 @dataclass(eq=False)
@@ -56,18 +56,19 @@ class ClusterEntry:
 
 @dataclass(eq=False)
 class ChartEntry:
-    """An entry of `charts`. Paths are relative to the root."""
+    """The entries of `charts` for one chart. Paths are relative to the root."""
 
     file: str
     """The Chart.yaml."""
-    environments: dict[str, list[str]] = field(default_factory=dict)
-    """The values files by environment."""
-    layered: dict[str, list[str]] = field(default_factory=dict)
-    """The environments whose names suggest further files, each with all of its files."""
-    omitted: dict[str, str] = field(default_factory=dict)
-    """The environments that are commented out, each with the reason."""
+    releases: Sequence[GuessedRelease]
+    """Those that have failed are commented out."""
     doubt: str = ""
-    """The reason why the whole entry is commented out, or ""."""
+    """The reason why all entries are commented out, or ""."""
+
+    @property
+    def has_new_guesses(self) -> bool:
+        """Whether it has files or release names that a run without a configuration lacks."""
+        return any(release.lower_files or release.guessed_name for release in self.releases)
 
 
 @dataclass(eq=False)
@@ -125,30 +126,12 @@ def _iter_chart_entries(state: ProjectState) -> Iterator[ChartEntry]:
         tests = posixpath.join(posixpath.dirname(file), CHART_TESTS)
         values = [layer.file for target in targets for layer in target.values_layers]
         if not all(path.startswith(tests) for path in values):
-            entry = _build_chart_entry(file, targets)
-            guessed = state.discovery.values_files.get(posixpath.dirname(file), ())
-            for name, layers in entry.environments.items():
-                if (likely := add_likely_layers(layers, guessed)) != layers:
-                    entry.layered[name] = likely
-            if file in rejected:
-                entry.doubt = entry.doubt or "these values give a pod that is rejected"
+            entry = ChartEntry(file, state.installations.list_releases(posixpath.dirname(file)))
+            if all(release.has_failed for release in entry.releases):
+                entry.doubt = DOES_NOT_RENDER
+            elif file in rejected:
+                entry.doubt = "these values give a pod that is rejected"
             yield entry
-
-
-def _build_chart_entry(file: str, targets: Iterable[TargetStatus]) -> ChartEntry:
-    entry = ChartEntry(file)
-    for target in targets:
-        name = target.route.variant or DEFAULT_VARIANT
-        if name in entry.environments:
-            entry.doubt = f"several values files are named after {name}"
-        entry.environments[name] = [layer.file for layer in target.values_layers]
-        if target.missing_values:
-            entry.doubt = f"add a value for {min(target.missing_values)} under `set`"
-        elif target.reason in _FAILURES:
-            entry.omitted[name] = _DOES_NOT_RENDER
-    if entry.omitted.keys() == entry.environments.keys():
-        entry.doubt = _DOES_NOT_RENDER
-    return entry
 
 
 def _add_paths(
@@ -203,7 +186,7 @@ def _find_omissions(routes: Iterable[Route], state: ProjectState) -> dict[str, s
             reasons[route.file] = "it seems to be an example"
     for target in plan.unrendered:
         if target.reason in _FAILURES and target.definition and not target.definition.deployer:
-            reasons[target.route.file] = _DOES_NOT_RENDER
+            reasons[target.route.file] = DOES_NOT_RENDER
     return reasons
 
 

@@ -5,8 +5,9 @@ its directory while the cluster is guessed, but applies to all of `default` in a
 Rather than predict such effects, the project is checked with the proposal. Entries that change the
 result are commented out, until the result is the same as without a configuration.
 
-The one exception is a values file whose name suggests that it is layered on another. Stated alone,
-an edit of it could undercut the other file. Layering may change pods, but must add no error.
+There are two exceptions. A values file whose name suggests that it is layered on another is stated
+that way, because an edit of it could otherwise undercut the other file. And several releases in one
+environment need names. Both may change pods, but must add no error.
 """
 
 from __future__ import annotations
@@ -65,15 +66,11 @@ def comment_out_changes(proposal: Proposal, baseline: ProjectState, load: LoadPr
             return [_Fact("the result")]
 
     # Charts come first, so that a change is attributed to the right kind of entry.
-    charts = {chart.file: chart for chart in proposal.charts}
-    _comment_out_entries(charts, partial(list_changes, Proposal([], proposal.charts)))
-    for chart in proposal.charts:
-        chart.environments |= chart.layered
-    if layered := {
-        file: chart for file, chart in charts.items() if chart.layered and not chart.doubt
-    }:
+    exact = {chart.file: chart for chart in proposal.charts if not chart.has_new_guesses}
+    _comment_out_entries(exact, partial(list_changes, Proposal([], list(exact.values()))))
+    if guessed := {chart.file: chart for chart in proposal.charts if chart.has_new_guesses}:
         trial = Proposal([], proposal.charts)
-        _comment_out_entries(layered, partial(list_changes, trial, _list_new_errors))
+        _comment_out_entries(guessed, partial(list_changes, trial, _list_new_errors))
         expected = _describe_outcome(load(trial))
     clusters = {entry.cluster.name: entry for entry in proposal.clusters if entry.paths}
     _comment_out_entries(clusters, partial(list_changes, proposal))

@@ -247,7 +247,9 @@ charts:
             "charts:\n"
             "- {path: charts/*, environments: {a: {}}}\n"
             "- {path: charts/web, environments: {a: {}}}\n",
-            "3: charts[1].environments.a duplicates environment 'a' of 'charts/web'",
+            "3: charts[1].environments.a repeats the release that line 2 declares for environment "
+            "'a'; if you install the chart more than once there, set a different `release` or "
+            "`namespace` for each",
         ),
     ],
 )

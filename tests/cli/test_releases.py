@@ -1,0 +1,198 @@
+"""A chart that a script installs several times in one environment."""
+
+import json
+import re
+
+import pytest
+
+from qoslint.source.document import load_yaml
+from tests.builders import deployment
+from tests.usage.snapshot.builders import PEAK, memory, snapshot
+
+CONFIG = ".qoslint.yaml"
+SERVICES = ("api", "api-gateway", "mail")
+FIX = ("check", "--fix", "--unsafe-fixes")
+REQUIRES_TAG = '{{ $_ := required "Pass the tag" .Values.image.tag }}\n'
+
+
+def build_chart(name="{{ .Release.Name }}", head=""):
+    template = deployment(name, "{{ toJson .Values.resources }}", "{{ .Release.Namespace }}")
+    return {
+        "chart/Chart.yaml": "apiVersion: v2\nname: service\nversion: 1.0.0\n",
+        "chart/values.yaml": "resources: {}\ntier: a\n",
+        "chart/templates/web.yaml": head + template,
+    }
+
+
+def format_values(request, limit=1000):
+    return f"resources: {memory(request, limit)}\n"
+
+
+def build_values(directories):
+    """Return values for prod and staging, whose requests tell the files apart."""
+    files = {}
+    for directory in directories:
+        for environment in ("prod", "staging"):
+            files[f"deploy/{directory}/values-{environment}.yaml"] = format_values(100 + len(files))
+    return files
+
+
+def format_config(*releases):
+    entries = []
+    for name in releases:
+        values = [f"/deploy/{name}/values-prod.yaml"]
+        environment = {"release": name, "namespace": "shop", "values": values}
+        entries.append({"path": "chart", "environments": {"prod": environment}})
+    return json.dumps({"charts": entries})
+
+
+def build_snapshot(*workloads, cluster="prod"):
+    text = snapshot(dict.fromkeys(workloads, PEAK), cluster=cluster)
+    return {f"qoslint-snapshot-{cluster}.yaml": text}
+
+
+@pytest.fixture
+def list_pods(qoslint):
+    """Return a function that gives the environment, name and memory request of each pod."""
+
+    def run():
+        return sorted(
+            (cluster["name"], pod["name"], int(pod["requests"]["memory"].removesuffix("Mi")))
+            for cluster in json.loads(qoslint("facts").stdout)["clusters"]
+            for pod in cluster["pods"]
+        )
+
+    return run
+
+
+@pytest.fixture
+def paste(qoslint, repository):
+    """Return a function that writes the only configuration of a report, and gives the report."""
+
+    def run(*arguments):
+        result = qoslint("check", *arguments)
+        output = " ".join((result.stdout + result.stderr).split())
+        [setting] = set(re.findall(r"`(charts: .*?)`", output))
+        repository.write({CONFIG: setting})
+        assert "qoslint guessed the values files" in output
+        return output
+
+    return run
+
+
+def test_pasted_entries_keep_each_service_and_size_only_the_measured(
+    qoslint, repository, paste, list_pods
+):
+    usage = build_snapshot("shop/api", "shop/shop-mail")
+    repository.write(build_chart() | build_values(SERVICES) | usage).commit()
+    paste()
+    qoslint(*FIX)
+    assert list_pods() == [
+        *(("prod", "api", 464), ("prod", "api-gateway", 102), ("prod", "shop-mail", 464)),
+        *(("staging", "api", 101), ("staging", "api-gateway", 103), ("staging", "mail", 105)),
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["web", "{{ .Release.Name }}"])
+@pytest.mark.parametrize(("namespace", "request_of_us"), [("shop", 102), ("shop-us", 464)])
+def test_region_is_sized_only_if_the_usage_names_it(
+    qoslint, repository, paste, list_pods, name, namespace, request_of_us
+):
+    usage = build_snapshot(f"{namespace}/web")
+    repository.write(build_chart(name) | build_values(["eu", "us"]) | usage).commit()
+    output = paste()
+    qoslint(*FIX)
+    assert {request for _, _, request in list_pods()} == {100, 101, request_of_us, 103}
+    assert ("set `release: web`" in output) == (name != "web" and namespace == "shop")
+
+
+@pytest.mark.slow
+def test_init_keeps_each_service_and_layers_only_its_own_files(qoslint, repository, list_pods):
+    files = build_values(["api", "mail"]) | {"deploy/api/values-prod-eu.yaml": "tier: b\n"}
+    repository.write(build_chart(head=REQUIRES_TAG) | files).commit()
+    qoslint("init", "--write")
+    assert list_pods() == [
+        *(("prod", "api", 100), ("prod", "mail", 102), ("prod-eu", "service", 100)),
+        *(("staging", "api", 101), ("staging", "mail", 103)),
+    ]
+
+
+@pytest.mark.slow
+def test_pasted_entry_keeps_an_unselected_release_that_needs_a_tag(repository, paste, list_pods):
+    files = {
+        "chart/values-dev.yaml": format_values(100) + "image: {tag: latest}\n",
+        "chart/values-prod.yaml": format_values(101),
+    }
+    usage = build_snapshot("shop/web", cluster="dev")
+    repository.write(build_chart(head=REQUIRES_TAG) | files | usage).commit()
+    paste("--cluster=dev")
+    assert list_pods() == [("dev", "web", 100), ("prod", "service", 101)]
+
+
+@pytest.mark.slow
+def test_report_has_one_configuration_for_a_chart(repository, paste):
+    chart = build_chart(head='{{ if eq .Values.tier "b" }}{{ fail "no" }}{{ end }}\n')
+    files = build_values(["web"]) | {"chart/values-branch.yaml": "tier: b\n"}
+    usage = build_snapshot("shop/web") | build_snapshot("test/web", cluster="staging")
+    repository.write(chart | files | usage).commit()
+    assert "Replace OTHER_FILE with" in paste("-v")
+    [entry] = load_yaml((repository.root / CONFIG).read_text())["charts"]
+    namespaces = {name: item.get("namespace") for name, item in entry["environments"].items()}
+    assert namespaces == {"branch": None, "prod": "shop", "staging": "test"}
+
+
+@pytest.mark.slow
+def test_edits_that_are_held_back_share_one_configuration(repository, paste, list_pods):
+    files = build_chart() | {
+        "chart/templates/web.yaml": deployment("web", "{{ toJson .Values.resources }}"),
+        "chart/values-prod.yaml": format_values(900),
+    }
+    for region in ("eu", "us"):
+        files[f"chart/values-{region}.yaml"] = "tier: b\n"
+        files |= build_snapshot("shop/web", cluster=region)
+    repository.write(files).commit()
+    paste("--fix", "--unsafe-fixes")
+    assert list_pods() == [("eu", "web", 900), ("prod", "web", 900), ("us", "web", 900)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["web", "{{ .Release.Name }}"])
+@pytest.mark.parametrize("old", [("mail",), ("mail", "api-gateway")])
+def test_adding_and_reordering_entries_makes_no_finding_new(qoslint, repository, gate, name, old):
+    files = build_values(SERVICES) | {
+        "deploy/mail/values-prod.yaml": format_values(1) + format_values(2000),
+        "deploy/api-gateway/values-prod.yaml": f"web: {{resources: {memory(1)}}}\n",
+    }
+    repository.write(build_chart(name) | files | {CONFIG: format_config(*old)}).commit()
+    assert qoslint("check").returncode == 1
+    qoslint("check", "--write-baseline=baseline.json")
+    status, output = gate({CONFIG: format_config("api", *reversed(old))}, "--fail-on=warning")
+    assert status == 0, output
+    assert qoslint("check", "--baseline=baseline.json", "--fail-on=warning").returncode == 0
+
+
+@pytest.mark.slow
+def test_renamed_values_file_stays_with_its_release(repository, gate):
+    config, old = format_config("api", "mail"), "deploy/api/values-prod.yaml"
+    repository.write(build_chart() | build_values(["api", "mail"]) | {CONFIG: config}).commit()
+    relaxed = json.loads(config.replace(old, "api.yaml")) | {"rules": {"ignore": ["QOS201"]}}
+    status, output = gate({old: None, "api.yaml": format_values(2000), CONFIG: json.dumps(relaxed)})
+    assert status == 1
+    assert re.search(r"api\.yaml:1.*QOS201.*shop/api", output)
+
+
+def test_shown_configuration_has_each_release(qoslint, repository):
+    repository.write(build_chart() | build_values(SERVICES) | {CONFIG: format_config(*SERVICES)})
+    shown = load_yaml(qoslint("check", "--show-config").stdout)
+    assert shown["charts"] == json.loads(format_config(*SERVICES))["charts"]
+
+
+@pytest.mark.parametrize("chart", ["path: chart", "url: https://charts.example/service"])
+@pytest.mark.parametrize("fields", ["", "release: service", "namespace: default"])
+def test_same_release_twice_is_an_error(qoslint, repository, chart, fields):
+    entries = [f"- {chart}\n  environments: {{prod: {{{text}}}}}\n" for text in ("", fields)]
+    repository.write(build_chart() | {CONFIG: "charts:\n" + "".join(entries)})
+    result = qoslint("check")
+    assert result.returncode == 2
+    assert re.search(r"(?s)yaml:5: .* line 3 .* `release` or `namespace`", result.stderr)

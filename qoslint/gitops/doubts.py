@@ -22,7 +22,7 @@ OTHER_REVISION = Doubt(
 IGNORED_FILE = Doubt(
     DoubtKind.IGNORED_FILE,
     "Git ignores the missing path, so a script may create it",
-    "take the path out of .gitignore",
+    "",  # The file may hold secrets, so do not suggest committing it.
 )
 ASSUMED_REPOSITORY = Doubt(
     DoubtKind.GUESSED_OPTIONS,

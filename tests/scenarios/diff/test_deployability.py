@@ -436,3 +436,11 @@ def test_installing_flux_creates_no_chart(check, history):
     user = USER.partition("spec:")[0] + "spec: {chartRef: {kind: HelmChart, name: flux-system}}"
     history.commit({"flux/source.yaml": chart, "flux/user.yaml": user})
     assert "QOS010 flux/user.yaml:4" in check({"flux/source.yaml": ""}, "--staged")
+
+
+@pytest.mark.slow
+def test_ignored_file_is_not_to_be_committed(history):
+    history.commit({"kustomization.yaml": "resources: [key.yaml]", ".gitignore": "key.yaml"})
+    output = history.run("check").stdout
+    assert "Git ignores the missing path" in output
+    assert "To make it an error" not in output

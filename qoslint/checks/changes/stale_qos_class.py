@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import is_hook
 from qoslint.core.findings import OBJECT, Problem
 from qoslint.diff.compare import ROLLING_KINDS, find_rollout_blocker
 from qoslint.diff.records import WorkloadChange, WorkloadChangeType
@@ -34,6 +35,8 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
         or not isinstance(difference.after, str)
     ):
         return
+    if is_hook(change.after):
+        return  # Helm or Argo CD creates it anew for each run.
     workload = change.after.workload
     if workload.built and change.before and change.before.workload.pod_spec != workload.pod_spec:
         return  # The operator decides when to replace its pods.

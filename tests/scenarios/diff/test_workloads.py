@@ -197,6 +197,15 @@ def test_blocked_rollout_leaves_stale_qos_class(history, kind, setting, advice):
     assert f"help: {advice}" in output if advice else "QOS006" not in output
 
 
+@pytest.mark.parametrize("hook", ["helm.sh/hook: test", "argocd.argoproj.io/hook: PreSync", ""])
+def test_hook_has_no_stale_qos_class(history, hook):
+    pod = f"apiVersion: v1\nkind: Pod\nmetadata: {{name: setup, annotations: {{{hook}}}}}\n"
+    pod += "spec: {containers: [{name: app, image: app, resources: {%s}}]}\n"
+    history.commit({"pod.yaml": pod % ""}).commit({"pod.yaml": pod % "requests: {cpu: 1}"})
+    output = history.run("check", "--since", "HEAD~1", "--select", "QOS006").stdout
+    assert ("Delete and recreate" in output) == (not hook)
+
+
 @pytest.mark.parametrize(
     ("api", "kind", "advice"),
     [

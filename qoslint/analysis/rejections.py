@@ -10,10 +10,11 @@ from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import format_container_clause, locate_defaults
 from qoslint.core.errors import correct_typo, find_closest_match
 from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
-from qoslint.core.span import get_at_path
+from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND, SYSTEM_PREFIX
+from qoslint.k8s.api.validation.resources import is_overcommit_allowed
 
 _CLASS_REFERENCES = {
     PRIORITY_CLASS_KIND: ("priorityClassName", "priority", RejectionReason.NO_PRIORITY_CLASS),
@@ -34,9 +35,20 @@ def report_rejection(
     return BuiltinProblem(
         evaluated.workload.data_ref(rejection.path),
         f"{rejection.rejecter} rejects {subject}{container}: {rejection.message.rstrip('.')}.",
+        help=_suggest_missing_limit(evaluated.workload.data, rejection.path),
         related=(*rejection.related, *locate_defaults(defaults)),
         doubts=rejection.doubts,
     )
+
+
+def _suggest_missing_limit(data: object, path: FieldPath) -> str:
+    """Name the resource that needs a limit, such as a GPU. The API server's message does not."""
+    if path[-2:-1] != ("limits",) or is_overcommit_allowed(str(path[-1])):
+        return ""
+    request = get_at_path(data, (*path[:-2], "requests", path[-1]))
+    if request is None or get_at_path(data, path) is not None:
+        return ""
+    return f"Set `{path[-1]}` under `limits` too, to the same value as its request."
 
 
 def drop_defaulted_request_rejections(evaluated: EvaluatedWorkload) -> Iterator[WorkloadRejection]:

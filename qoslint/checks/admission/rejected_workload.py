@@ -31,9 +31,10 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
             written = replace(rejection, path=_find_written_amount(workload, path))
             yield replace(workload.report_rejection(written), help=_QUOTA_HELP)
         else:
-            advice = _suggest_fix(workload, path)
+            problem = workload.report_rejection(rejection)
+            advice = problem.help or _suggest_fix(workload, path)
             advice = advice or _suggest_partial_apply(workload.evaluated.workload, path)
-            yield replace(workload.report_rejection(rejection), help=advice)
+            yield replace(problem, help=advice)
 
 
 def _find_written_amount(workload: WorkloadView, path: FieldPath) -> FieldPath:

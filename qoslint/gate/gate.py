@@ -63,7 +63,6 @@ from qoslint.project.check import (
 from qoslint.project.load import load_run
 from qoslint.project.run_spec import Needs
 from qoslint.project.selection.types import TargetName
-from qoslint.project.state import ProjectState
 from qoslint.rendering.shared_renders import SharedRenders
 
 
@@ -178,7 +177,7 @@ def _check_against(
     gated = report_new_suppressions(CheckResult(report, texts), audited)
     violations = dict(zip(map(_identify, findings), selected, strict=True))
     return ChangeCheckResult(
-        _add_causing_edits(gated, violations, finder, head), result.report, compared
+        _add_causing_edits(gated, violations, finder, compared), result.report, compared
     )
 
 
@@ -205,11 +204,13 @@ def _add_causing_edits(
     result: CheckResult,
     violations: Mapping[object, Sequence[Violation]],
     finder: EditFinder,
-    head: ProjectState,
+    compared: ComparedRevisions,
 ) -> CheckResult:
-    findings, texts = [], dict(result.texts)
+    head, findings, texts = compared.head, [], dict(result.texts)
     for finding in result.report.findings:
-        edit = finder.find(finding.location, violations.get(_identify(finding), ()))
+        group = violations.get(_identify(finding), ())
+        is_old_failure = bool(group) and all(map(compared.base_evidence.has_failure, group))
+        edit = None if is_old_failure else finder.find(finding.location, group)
         findings.append(replace(finding, causing_edit=edit))
         if edit and edit.line and edit.file not in texts and not head.is_secret(edit.file):
             texts[edit.file] = head.read_text(edit.file) or ""

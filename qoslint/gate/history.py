@@ -5,17 +5,20 @@ This only records evidence. `core.verdicts` decides what follows from it.
 
 from __future__ import annotations
 
+import posixpath
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from itertools import chain
 
 from qoslint.core.doubts import DoubtKind, Doubts, select_doubts
 from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
+from qoslint.core.span import FILE_START, LineIndex
 from qoslint.core.verdicts import DeploymentStatus, History
 from qoslint.discovery.targets import TargetStatus
+from qoslint.engine.kinds import DOCUMENT_CHECK
 from qoslint.engine.runner import Violation
 from qoslint.gate.broken_files import add_broken_files
 from qoslint.gate.files import ChangedFiles
@@ -26,6 +29,8 @@ from qoslint.renderers.parsing import get_resource_id
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Document, InvalidDocument, Route
 from qoslint.source.path_roles import find_directory_role
+
+_index_lines = lru_cache(maxsize=4)(LineIndex)  # One file can have many failures.
 
 
 def add_failure_history(
@@ -90,6 +95,18 @@ class BaseEvidence:
         return violation.with_evidence(
             violation.evidence._replace(history=history, base_doubts=_get_doubts(old))
         )
+
+    def has_failure(self, violation: Violation) -> bool:
+        """Return whether a violation is a failure that the base has too, at the same place."""
+        owner = violation.ref.object
+        failure = self._head.documents.get((owner.source, owner.document))
+        is_failure = violation.rule.check.kind is DOCUMENT_CHECK
+        if not (is_failure and isinstance(failure, InvalidDocument)):
+            return False
+        if failure.evidence.history is not History.UNCHANGED:
+            return False
+        file, *details = _locate_failure(failure)
+        return (self.find_old_path(file), *details) in self._old_failure_places
 
     def find_history(self, document: Document) -> History:
         """Return whether an object was accepted at the base, or a target rendered there."""
@@ -281,6 +298,10 @@ class BaseEvidence:
         return group_by(self._base.discovery.invalid, name_target)
 
     @cached_property
+    def _old_failure_places(self) -> set[tuple[str, ...]]:
+        return set(map(_locate_failure, self._base.discovery.invalid))
+
+    @cached_property
     def _accepted_objects(self) -> set[tuple[str, str]]:
         """The file and name of each accepted object. A change's mistake may be in the kind."""
         workloads = [item for cluster in self._base.all_clusters for item in cluster.workloads]
@@ -293,6 +314,14 @@ class BaseEvidence:
             for item in documents
             if id(item) not in rejected
         }
+
+
+def _locate_failure(failure: InvalidDocument) -> tuple[str, str, str]:
+    """Return a failure's file, the text of its line, and the name of the file that it lacks."""
+    line = ""
+    if failure.span != FILE_START:
+        line = _index_lines(failure.source.text).line(failure.span.start.line).strip()
+    return failure.file or failure.source.path, line, posixpath.basename(failure.missing_file)
 
 
 def _is_covered_by(failure: InvalidDocument, earlier: InvalidDocument) -> bool:

@@ -534,3 +534,16 @@ def test_a_broken_reference_is_found_at_what_it_named(history, new_name):
     history.commit(renamed | {"release.yaml": release.replace("1Gi", "2Gi")})
     edits = [item["edit"] for item in check(history) if item["rule"] == "QOS010"]
     assert edits == [{"file": "sizes.yaml", "line": 3 if new_name else None}]
+
+
+@slow
+def test_no_edit_causes_a_failure_that_the_base_has(history):
+    values = "team: shop\nresources: {}\nports: a: b\n"
+    history.commit(CHART | {"release.yaml": RELEASE, "web/values.yaml": values})
+    history.commit({"web/values.yaml": f"owner: me\n{values}"})
+    [finding] = check(history)
+    assert (finding["severity"], finding["edit"]) == ("error", None)
+
+    history.commit({"web/values.yaml": "resources: {}\n", "web/templates/_helpers.tpl": "\n"})
+    [other_failure] = check(history)
+    assert other_failure["edit"]

@@ -26,7 +26,8 @@ _CRD_SCHEMA = re.compile(
     """,
     re.MULTILINE | re.VERBOSE,
 )
-_API_TEST = re.compile(rb'APIVersions\.Has\s+\(?"([\w-]++\.[\w.-]++/v\w+(?:/\w+)?)"')
+_API = re.compile(r"[\w-]++\.[\w.-]++/v\w+(?:/\w+)?", re.ASCII)
+_API_TEST = re.compile(rf'APIVersions\.Has\s+\(?"({_API.pattern})"'.encode())
 _API_GROUP = re.compile(rb'"([\w-]++\.[\w.-]++)/v\d')
 _LOOKUP = re.compile(rb'(?:\{\{-?|[(=|]|\b(?:if|with|range))\s*+lookup\s+["`$.(]')
 _VERSION_TEST = re.compile(rb'semverCompare\s+"([^"\n]{1,256})"[^\n]{0,200}?KubeVersion')
@@ -78,12 +79,17 @@ def find_tested_groups(tree: ChartTree) -> frozenset[str]:
 def find_absent_apis(template: bytes, chart: ChartSpec) -> dict[str, int]:
     """Return the custom APIs that a template tests for in vain, with a byte offset for each."""
     tested = {match[1].decode(): match.start() for match in _API_TEST.finditer(template)}
+    return {api: tested[api] for api in select_absent_apis(tested, chart)}
+
+
+def select_absent_apis(names: Iterable[str], chart: ChartSpec) -> list[str]:
+    """Return the names that are custom APIs, and that a release is rendered without."""
     builtin_groups = {api.partition("/")[0] for api in list_builtin_apis(chart.kubernetes)}
-    return {
-        api: offset
-        for api, offset in tested.items()
+    return [
+        api
+        for api in filter(_API.fullmatch, names)
         if api not in chart.api_versions and api.partition("/")[0] not in builtin_groups
-    }
+    ]
 
 
 def report_cluster_assumptions(tree: ChartTree, chart: ChartSpec) -> Iterable[Notice]:

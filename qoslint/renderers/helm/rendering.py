@@ -19,7 +19,11 @@ from qoslint.core.text import truncate
 from qoslint.core.verdicts import Fault
 from qoslint.renderers.errors import LOOKUP, Blank, BrokenFileError, HelmCause, RenderError
 from qoslint.renderers.helm import renderers
-from qoslint.renderers.helm.capabilities import find_absent_apis, find_tested_groups
+from qoslint.renderers.helm.capabilities import (
+    find_absent_apis,
+    find_tested_groups,
+    select_absent_apis,
+)
 from qoslint.renderers.helm.charts import ChartTree, load_chart, walk_charts
 from qoslint.renderers.helm.missing_values import (
     build_schema_placeholders,
@@ -45,6 +49,8 @@ from qoslint.renderers.helm.schema_errors import (
     UnknownValues,
     parse_schema_error,
 )
+from qoslint.renderers.helm.templates.conditions import find_deciding_apis
+from qoslint.renderers.helm.templates.data_flow import trace_steps
 from qoslint.renderers.helm.templates.lookups import may_depend_on_lookup
 from qoslint.renderers.helm.values import coalesce_values, find_defaults_error, split_layers
 from qoslint.renderers.records import (
@@ -147,7 +153,8 @@ def _parse_template_error(prepared: PreparedChart, text: str) -> RenderError:
 
     cause = trace_cause(prepared, cause, stack[-1])
     error = RenderError(message, file, line, cause=cause)
-    if "execution error at" in text and (absent := find_absent_apis(preceding, prepared.chart)):
+    is_deliberate = "execution error at" in text  # The chart calls `fail` or `required`.
+    if is_deliberate and (absent := find_absent_apis(preceding, prepared.chart)):
         error = MissingApiError(message, file, line, cause=cause)
         error.apis = tuple(absent)
     elif placeholders := _find_placeholders(prepared, cause, stack[-1]):
@@ -155,6 +162,9 @@ def _parse_template_error(prepared: PreparedChart, text: str) -> RenderError:
             message, file, line, cause=cause._replace(concerns_unset_value=True)
         )
         error.placeholders = placeholders
+    elif is_deliberate and (apis := _find_apis_of_helpers(prepared, cause, stack[-1])):
+        error = MissingApiError(message, file, line, cause=cause)
+        error.apis = apis
     elif cause.is_invalid_output:
         error.fault = Fault.BROKEN_INPUT
     # Without a call stack, no action failed, but the YAML of the output is invalid.
@@ -176,6 +186,17 @@ def _find_placeholders(
     if not prepared.chart.may_get_more_values:
         return ()
     return find_missing_values(prepared, cause, position)
+
+
+def _find_apis_of_helpers(
+    prepared: PreparedChart, cause: HelmCause, position: FileLine
+) -> tuple[str, ...]:
+    """Return the absent APIs that decide a failure. Helm names only the caller of a helper."""
+    if not any(b"APIVersions" in text for text in _iter_template_texts(prepared.tree)):
+        return ()
+    steps = trace_steps(prepared.tree, coalesce_values(prepared.tree, prepared.values))
+    tested = sorted(find_deciding_apis(steps, position, cause.text))
+    return tuple(select_absent_apis(tested, prepared.chart))
 
 
 def _list_call_stack(error: str) -> list[FileLine]:

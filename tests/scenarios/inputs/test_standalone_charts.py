@@ -620,3 +620,32 @@ def test_help_explains_a_line_number_in_helms_output(
     for report in (repository.check(), repository.check()):
         [finding] = report.findings
         assert ("refers to that output" in finding.help) == is_output
+
+
+HAS_API = '.Capabilities.APIVersions.Has "a.example/v1"'
+STOP = '{{ fail "no routes" }}'
+HELPERS = """\
+{{ define "has" }}{{ if .root.Capabilities.APIVersions.Has .api }}true{{ end }}{{ end }}
+{{ define "route" }}{{ if .Capabilities.APIVersions.Has "b.example/v1" }}{{ end }}%s{{ end }}
+"""
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "{{ if " + HAS_API + " }}{{ else }}",
+        "{{ $has := " + HAS_API + " }}{{ if not $has }}",
+        '{{ if not (include "has" (dict "root" . "api" "a.example/v1")) }}',
+    ],
+    ids=["else", "variable", "argument"],
+)
+def test_only_the_api_that_a_library_requires_is_assumed(repository, condition):
+    library = "deploy/web/charts/lib"
+    files = {
+        f"{library}/Chart.yaml": "apiVersion: v2\nname: lib\nversion: 1.0.0\ntype: library\n",
+        f"{library}/templates/_route.tpl": HELPERS % (condition + STOP + "{{ end }}"),
+        "deploy/web/templates/route.yaml": '{{ include "route" . }}',
+    }
+    report = repository.write(chart() | files).check()
+    assert not report.findings
+    assert "assumed to serve a.example/v1, which" in join_notices(report)

@@ -42,6 +42,8 @@ class Fault(Enum):
     """A local file that the target refers to does not exist."""
     MISSING_SOURCE = auto()
     """A server answers that it does not have the chart or the revision."""
+    TOO_MANY_VALUES = auto()
+    """A chart lacks more values than qoslint makes up. A pipeline may pass them all."""
     RENDER = auto()
     """Any other failure to render."""
     UNAVAILABLE = auto()
@@ -80,6 +82,7 @@ RENDER_FAULTS = (
     Fault.BROKEN_CHART_FILE,
     Fault.MISSING_FILE,
     Fault.MISSING_SOURCE,
+    Fault.TOO_MANY_VALUES,
     Fault.RENDER,
 )
 """The failures that the deployer would have too."""
@@ -250,6 +253,8 @@ def decide(evidence: Evidence) -> Verdict:
     if evidence.fault is Fault.UNAVAILABLE:
         # No edit would remove a finding, unless a change takes a working target out of the check.
         return Verdict(_WARNING if evidence.history is History.BROKEN else _LISTED)
+    if evidence.fault is Fault.TOO_MANY_VALUES and evidence.history is not History.BROKEN:
+        return Verdict(_LISTED)  # Otherwise, the change introduces some of the missing values.
     if evidence.fault is Fault.NEEDS_ACTION:
         return Verdict(_MAXIMUMS[deployment_status].needs_action)
     maximum = _find_maximum(deployment_status, evidence)

@@ -64,6 +64,8 @@ class HelmCause(NamedTuple):
     """The keys that the chart's own schema rejects, whatever is set beside them."""
     blank: Blank | None = None
     """What is incomplete in the output, if Helm itself did not fail."""
+    made_up_keys: tuple[str, ...] = ()
+    """The missing values whose placeholders may be what makes the output invalid."""
 
     def __str__(self) -> str:
         """Join both for a message."""

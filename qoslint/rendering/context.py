@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import MappingProxyType
@@ -10,7 +11,7 @@ from typing import NamedTuple
 from qoslint.core.doubts import Doubt, DoubtKind, select_doubts
 from qoslint.core.findings import OBJECT, FieldPart, Location, Remark
 from qoslint.core.gaps import GapCause
-from qoslint.core.span import FileLine, format_field_path, get_at_path, get_line_span
+from qoslint.core.span import FieldPath, FileLine, format_field_path, get_at_path, get_line_span
 from qoslint.core.text import join_truncated
 from qoslint.core.verdicts import Evidence, Fault
 from qoslint.gitops.argocd.clusters import has_placeholder_word
@@ -27,7 +28,7 @@ from qoslint.renderers.errors import (
     RendererUnavailableError,
 )
 from qoslint.renderers.helm.error_keys import find_named_key
-from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers, parse_parameter_path
 from qoslint.renderers.helm.values import merge_layers
 from qoslint.renderers.parsing import INVALID_OUTPUT_HELP, SYNTAX_HELP, KindFilter
 from qoslint.renderers.records import ChartSpec, Overlay
@@ -71,6 +72,10 @@ _CAUSES = {
     Fault.CONSEQUENCE: GapCause.WITHHELD,
 }
 _LOOKUP_HELP = "To have the release checked, set the values that the chart would look up."
+_SET_HELP = (
+    "If your pipeline passes values with --set, give an example of each in this release's "
+    "environment under `charts` in .qoslint.yaml, as in `set: {image.tag: v1}`."
+)
 
 
 class RenderContext(NamedTuple):
@@ -151,7 +156,9 @@ class RenderContext(NamedTuple):
         error = RenderError(value.key, value.file, value.line, cause=cause, doubts=value.doubts)
         [invalid] = self._iter_failures(target, [error])
         message = f"{OBJECT} does not render without {value.key}, which no values file sets"
-        if not (value.line or invalid.help):
+        if isinstance(target.spec, ChartSpec) and target.spec.is_standalone and not value.doubts:
+            invalid = replace(invalid, help=_suggest_default(target.spec, value.key))
+        elif not (value.line or invalid.help):
             advice = f"Set `{value.key}`. If you have set it, check its spelling and indentation."
             invalid = replace(invalid, help=advice)
         return replace(invalid, message=message, inputs=inputs)
@@ -263,7 +270,7 @@ class RenderContext(NamedTuple):
             )
             yield replace(
                 invalid,
-                help=_choose_advice(error, key_advice),
+                help=_add_pipeline_advice(_choose_advice(error, key_advice), target, error),
                 wording=error.advice.wording if error.advice else "",
                 remote=remote,
                 depends_on_values=error.cause is not None,
@@ -387,6 +394,46 @@ def _choose_advice(error: RenderError, key_advice: str) -> str:
     if error.cause.is_invalid_output:
         return f"{INVALID_OUTPUT_HELP} A line number in the message refers to that output."
     return ""
+
+
+def _add_pipeline_advice(advice: str, target: RenderTarget, error: RenderError) -> str:
+    """Add what to do if a chart fails only for want of a value that a pipeline passes."""
+    spec, cause = target.spec, error.cause
+    if target.deployer or error.advice or not (cause and isinstance(spec, ChartSpec)):
+        return advice
+    if not spec.is_standalone:  # A release under `charts` gets no placeholders.
+        return f"{advice or 'Fix the template or its values.'} {_SET_HELP}"
+    if cause.made_up_keys:
+        return (
+            f"{advice} If the chart renders in your pipeline, the cause is a value that qoslint "
+            f"made up: give {join_truncated(cause.made_up_keys)} a valid default in values.yaml."
+        )
+    return advice
+
+
+def _suggest_default(chart: ChartSpec, key: str) -> str:
+    """Return the remedy for a value that a chart newly lacks, and that a pipeline may pass."""
+    path, file = parse_parameter_path(key), posixpath.join(chart.directory, "values.yaml")
+    for layer in chart.layers:
+        if _hides_default(merge_layers([layer]), path):
+            file = layer.file
+    return (
+        f"Set `{key}`, or check its spelling and indentation. "
+        f"If your pipeline passes it with --set, give it a default in {strip_mounts(file)}. "
+        'Use "" if the chart works with an empty value, and a valid example if it does not, '
+        "as with `required` or an image tag."
+    )
+
+
+def _hides_default(values: object, key: FieldPath) -> bool:
+    """Return whether values override the default of a key, as with "", null or a whole list."""
+    for step in key:
+        if not isinstance(values, dict):
+            break
+        if step not in values:
+            return False
+        values = values[step]
+    return True
 
 
 def _iter_doubts(target: RenderTarget, error: RenderError) -> Iterator[Doubt]:

@@ -6,8 +6,10 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from qoslint.core.findings import Notice, NoticeKind, Remark
+from qoslint.core.gaps import Advice
 from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FileLine
+from qoslint.core.verdicts import Fault
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
@@ -50,7 +52,13 @@ from qoslint.source.availability import explain_unavailable, find_stand_in
 from qoslint.source.locations import FileSourceMap
 
 _MAX_API_RETRIES = 4
-_MAX_VALUE_RETRIES = 12
+_MAX_MISSING_VALUES = 50
+_MAX_RETRY_SECONDS = 30
+_SUPPLY_VALUES = (
+    "Add the missing values to a values file. For those that your pipeline passes, put examples "
+    "in a separate file, and list it with the chart's other values files under `charts` in "
+    ".qoslint.yaml."
+)
 
 
 class _PreparedOverlay(NamedTuple):
@@ -207,6 +215,30 @@ class _PreparedChart(NamedTuple):
             rejected_keys=(*self.rejected_keys, *error.rejected_keys),
         )
 
+    def find_exceeded_limit(self, error: MissingValueError) -> RenderError | None:
+        """Return the reason not to render again with the placeholders of `error`, if any."""
+        errors = (*self.value_errors, error)
+        # The values that one render reveals count as one, as does a value that takes two renders.
+        keys = {item.placeholders[0].name for item in errors if item.placeholders}
+        if len(keys) > _MAX_MISSING_VALUES:
+            reason = f"more than {_MAX_MISSING_VALUES} values are not set, too many to make up"
+            fault, cacheable = Fault.TOO_MANY_VALUES, error.cacheable
+        elif sum(item.seconds for item in errors) > _MAX_RETRY_SECONDS:
+            reason = f"making up the values that are not set took over {_MAX_RETRY_SECONDS} seconds"
+            fault, cacheable = Fault.UNAVAILABLE, False
+        else:
+            return None
+        return RenderError(
+            reason,
+            error.file,
+            error.line,
+            cacheable=cacheable,
+            cause=error.cause,
+            fault=fault,
+            doubts=error.doubts,
+            advice=Advice(reason, _SUPPLY_VALUES),
+        )
+
     def find_culprit(self, text: str) -> RenderError | None:
         """Return an error about the value whose placeholder a message or an output mentions."""
         for error in reversed(self.value_errors):
@@ -227,16 +259,30 @@ class _PreparedChart(NamedTuple):
         return None
 
     def explain_failure(self, error: RenderError) -> RenderError:
-        """Return the error of the missing value whose placeholder caused `error`, or `error`."""
+        """Return the error to report, given that a placeholder may have caused `error`."""
         if error.remote or not self.value_errors:
             return error
-        if culprit := self.find_culprit(error.message):
-            return culprit
+        culprit = self.find_culprit(error.message)
         earlier = [item for item in self.value_errors if item.file == error.file]
-        # A placeholder can break the YAML of its template, at a line that only the output has.
         if error.cause and error.cause.is_invalid_output:
-            return (earlier or self.value_errors)[-1]
-        return next((item for item in reversed(earlier) if item.line == error.line), error)
+            return self.doubt_invalid_output(error, culprit or (earlier or self.value_errors)[-1])
+        on_line = (item for item in reversed(earlier) if item.line == error.line)
+        return culprit or next(on_line, error)
+
+    def doubt_invalid_output(self, error: RenderError, suspect: RenderError) -> RenderError:
+        """Return a YAML error with the evidence of `suspect`, the error of a missing value.
+
+        A placeholder can break the YAML, so the template is not known to be wrong.
+        """
+        assert suspect.cause is not None
+        nearest_first = sorted(self.value_errors, key=lambda item: item.file != error.file)
+        keys = dict.fromkeys(key.name for item in nearest_first for key in item.placeholders)
+        cause = suspect.cause._replace(
+            text="", expression="", is_invalid_output=True, made_up_keys=tuple(keys)
+        )
+        return RenderError(
+            error.message, error.file, cacheable=error.cacheable, cause=cause, doubts=suspect.doubts
+        )
 
     def assume_apis(self, error: MissingApiError) -> _PreparedChart:
         """Add the APIs that the chart insists on. Another chart usually has the CRDs."""
@@ -279,10 +325,11 @@ def render_chart_targets(
         for job, output in zip(jobs, outputs, strict=True):
             if isinstance(output, MissingApiError) and len(job.assumptions) < _MAX_API_RETRIES:
                 prepared.append(job.assume_apis(output))
-            elif (
-                isinstance(output, MissingValueError) and len(job.value_errors) < _MAX_VALUE_RETRIES
-            ):
-                prepared.append(job.add_placeholders(output))
+            elif isinstance(output, MissingValueError):
+                if exceeded := job.find_exceeded_limit(output):
+                    yield context.fail(job.target, exceeded)
+                else:
+                    prepared.append(job.add_placeholders(output))
             elif isinstance(output, RenderError):
                 cause = job.explain_failure(output)
                 yield context.fail(job.target, cause, *cause.siblings)
@@ -328,12 +375,27 @@ def _parse_chart_output(
         ),
     )
     result = post_render_and_parse(target, output, source_map, context)
-    # Placeholders can break the YAML, or invent a cluster for an Application.
-    for parsed, source in zip(result.parsed_files, result.sources, strict=True):
-        if prepared.value_errors and (parsed.invalid or has_any_kind(parsed, DEPLOYING_KINDS)):
-            culprit = prepared.find_culprit(source.text) or prepared.value_errors[-1]
-            return context.fail(target, culprit)
+    if prepared.value_errors and (error := _find_unusable_output(prepared, rendered, result)):
+        return context.fail(target, error)
     return result._replace(release=release)
+
+
+def _find_unusable_output(
+    prepared: _PreparedChart, rendered: RenderedChart, result: RenderResult
+) -> RenderError | None:
+    """Return an error if placeholders may break the YAML, or invent an Application's cluster."""
+    files = {template.name: template.file for template in rendered.templates}
+    for parsed, source in zip(result.parsed_files, result.sources, strict=True):
+        if not (parsed.invalid or has_any_kind(parsed, DEPLOYING_KINDS)):
+            continue
+        culprit = prepared.find_culprit(source.text) or prepared.value_errors[-1]
+        if not parsed.invalid:
+            return culprit
+        invalid = parsed.invalid[0]  # Unlike the helm program, the SDK does not parse its output.
+        message = f"invalid YAML at line {invalid.span.start.line} of the output: {invalid.message}"
+        error = RenderError(message, files.get(source.name, ""))
+        return prepared.doubt_invalid_output(error, culprit)
+    return None
 
 
 def render_directory_targets(

@@ -24,6 +24,10 @@ _OVERLAY_HELP = (
     "Correct this line, or add the file or object that it refers to. "
     "If you do not use the overlay, skip its kustomization file with `--exclude`."
 )
+_VALUES_HELP = (
+    "Fix the template or its values. If your pipeline passes a value with --set, give it a valid "
+    "default in values.yaml. If it passes a values file, list that under `charts` in .qoslint.yaml."
+)
 _HEADING = "qoslint cannot parse or render these files."
 
 
@@ -72,7 +76,7 @@ def _get_help(failure: InvalidDocument) -> str:
     if len(files) == 1 and is_under_templates(files[0]):
         if failure.source.rendered and failure.source.rendered.declared_by:
             return "Fix the template, or add the values that it needs to the release."
-        return "Fix the template, or supply the values that it needs with -f, --set or `charts`."
+        return _VALUES_HELP if failure.depends_on_values else "Fix the template."
     if failure.span == FILE_START:
         return "The error names no line. Look for the cause in this file and the files it reads."
     if failure.evidence.fault is Fault.BROKEN_INPUT and failure.file != failure.source.path:

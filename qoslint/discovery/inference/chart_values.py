@@ -253,7 +253,7 @@ def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) 
     """Give failed defaults the error of an environment that gets past the defaults' own error.
 
     The defaults of many charts never render, so their error says nothing about a new mistake.
-    The evidence stays that of the defaults, because the values of the environment are a guess.
+    The failure never counts as unavoidable, because the values of the environment are a guess.
     """
     own, others = default.failures[0], []
     for result in alternatives:
@@ -271,12 +271,13 @@ def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) 
     failure = chosen.failures[0]
     assert failure.source.rendered is not None
     rendered = failure.source.rendered._replace(target=default.target.name)
+    fault = Fault.RENDER if failure.evidence.fault.is_unavoidable else failure.evidence.fault
     failure = replace(
         failure,
         source=failure.source._replace(rendered=rendered),
         message=f"With {_get_layers(chosen)[-1].file}, {failure.message}",
         route=own.route,
-        evidence=own.evidence,
+        evidence=own.evidence._replace(fault=fault),
     )
     return default._replace(failures=(failure,), output=chosen.output)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import posixpath
 import re
+import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from itertools import chain
@@ -90,6 +91,8 @@ class MissingValueError(RenderError):
     """The parameters that stand in for the missing values."""
     rejected_keys: tuple[str, ...] = ()
     """The keys that already have a placeholder, which the schema rejects."""
+    seconds: float = 0
+    """The CPU time of the render, and of the search for the values."""
 
 
 def _parse_helm_error(prepared: PreparedChart, response: HelmResponse) -> RenderError:
@@ -336,7 +339,11 @@ def render_charts(
                 if isinstance(request, RenderError):
                     yield request
                 elif isinstance(item, PreparedChart):
-                    yield _build_render_result(item, next(responses))
+                    response, start = next(responses), time.thread_time()
+                    result = _build_render_result(item, response)
+                    if isinstance(result, MissingValueError):
+                        result.seconds = response.seconds + time.thread_time() - start
+                    yield result
 
 
 def _prepare_batches(

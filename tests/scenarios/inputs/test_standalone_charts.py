@@ -541,7 +541,7 @@ def test_assumption_of_a_template_has_its_line(repository):
 def test_missing_value_is_not_blamed_on_the_template_alone(repository):
     repository.write(chart(image='{{ fail "no tag" }}'))
     [finding] = repository.check().findings
-    assert "supply the values that it needs with -f" in finding.help
+    assert "give it a valid default in values.yaml" in finding.help
 
 
 def test_values_of_a_test_suite_are_no_environment(repository):
@@ -649,3 +649,84 @@ def test_only_the_api_that_a_library_requires_is_assumed(repository, condition):
     report = repository.write(chart() | files).check()
     assert not report.findings
     assert "assumed to serve a.example/v1, which" in join_notices(report)
+
+
+def check_change(history, files):
+    result = history.commit(files).run("check", "--since=HEAD~1", "--format=json")
+    return [item for item in json.loads(result.stdout)["findings"] if item["severity"] == "error"]
+
+
+@pytest.mark.parametrize("helm", ["embedded", "helm-4"])
+def test_broken_yaml_is_not_blamed_on_a_missing_value(history, tmp_path_factory, monkeypatch, helm):
+    if helm != "embedded":
+        programs, renderers = (
+            tmp_path_factory.mktemp("bin"),
+            require_variable("QOSLINT_TEST_RENDERERS"),
+        )
+        (programs / "helm").symlink_to(Path(renderers, helm).resolve())
+        monkeypatch.setenv("QOSLINT_RENDERER_PATH", str(programs))
+    history.commit(chart(image=TAGGED) | chart("deploy/api"))
+    file = "deploy/web/templates/worker.yaml"
+    [error] = check_change(history, {file: (POD % "worker").replace("  resources", "resources")})
+    assert error["at"]["file"] == file
+    assert "did not find expected" in error["message"]
+    assert "image.tag" in error["help"]
+    assert history.run("check").exit_code == 0  # Without the base, a placeholder may be the cause.
+
+
+def require_tokens(count):
+    lines = (f"# {{{{ .Values.token{number} | b64enc }}}}\n" for number in range(count))
+    return {"deploy/web/templates/tokens.yaml": "".join(lines)}
+
+
+def test_more_than_a_dozen_values_are_made_up(repository):
+    assert list_pods(repository.write(chart() | require_tokens(13))) == {"default web 1Gi"}
+
+
+@pytest.mark.parametrize(
+    ("limit", "reason"), [("_MAX_MISSING_VALUES", "0 values"), ("_MAX_RETRY_SECONDS", "0 seconds")]
+)
+def test_chart_beyond_a_limit_is_only_listed(repository, monkeypatch, limit, reason):
+    monkeypatch.setattr(f"qoslint.rendering.rendering.{limit}", 0)
+    report = repository.write(chart() | require_tokens(1)).check()
+    assert not report.findings
+    assert reason in report.coverage.gaps[0].wording
+
+
+def test_change_that_exceeds_the_limit_of_values_is_blocked(history, monkeypatch):
+    monkeypatch.setattr("qoslint.rendering.rendering._MAX_MISSING_VALUES", 1)
+    history.commit(chart() | require_tokens(1))
+    assert check_change(history, require_tokens(2))
+    assert not check_change(history, require_tokens(3))
+
+
+def test_defaults_beyond_the_limit_do_not_hide_a_broken_environment(repository, monkeypatch):
+    monkeypatch.setattr("qoslint.rendering.rendering._MAX_MISSING_VALUES", 0)
+    files = chart(image='{{ fail "broken" }}') | {"deploy/web/values-prod.yaml": "token0: a"}
+    [finding] = repository.write(files | require_tokens(1)).check().findings
+    assert "broken" in finding.message
+
+
+@pytest.mark.parametrize(
+    ("image", "production", "file", "default"),
+    [
+        ("web{{ .Values.image.tag }}", "a: b", "values.yaml", '""'),
+        ('{{ required "tag" .Values.image.tag }}', 'image: {tag: ""}', "values-prod.yaml", "v1"),
+    ],
+)
+def test_default_clears_a_newly_missing_value(history, image, production, file, default):
+    history.commit(chart() | {"deploy/web/values-prod.yaml": production})
+    [error] = check_change(history, chart(image=image))
+    assert f"give it a default in deploy/web/{file}" in error["help"]
+    history.git("reset", "--soft", "HEAD~1")
+    values = LIMIT % "1Gi" + f"image: {{tag: {default}}}"
+    assert not check_change(history, {f"deploy/web/{file}": values})
+
+
+def test_set_clears_a_missing_value_of_a_configured_chart(history):
+    config = "charts: [{path: deploy/web, environments: {prod: {%s}}}]"
+    history.commit(chart() | {".qoslint.yaml": config % ""})
+    [error] = check_change(history, chart(image=TAGGED))
+    [setting] = re.findall(r"`(set: .*?)`", error["help"])
+    history.git("reset", "--soft", "HEAD~1")
+    assert not check_change(history, {".qoslint.yaml": config % setting})

@@ -227,6 +227,13 @@ PLACES = {
         "sizes/web.yaml": VALUES,
         "sizes/worker.yaml": WORKER_SIZE,
     },
+    "environment values, required tag": {
+        **build_chart("charts/web"),
+        "charts/web/templates/web.yaml": format_deployment("web", FROM_VALUES).replace(
+            "web:1", 'web:{{ required "Pass the tag" .Values.tag }}'
+        ),
+        "charts/web/values-prod.yaml": VALUES,
+    },
     "umbrella of a local chart": {
         **build_chart("shop/charts/web"),
         "shop/Chart.yaml": UMBRELLA % "",

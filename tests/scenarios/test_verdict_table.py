@@ -213,7 +213,7 @@ def find_verdict(history, *arguments):
     ]
     if any(item["severity"] == "error" for item in findings):
         return "error", has_gaps
-    if any("To make it an error" in item["help"] for item in findings):
+    if any("only a warning because" in item["help"] for item in findings):
         return "warning", has_gaps
     return "listed" if has_gaps else "clean", has_gaps
 

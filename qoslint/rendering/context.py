@@ -417,9 +417,11 @@ def _suggest_default(chart: ChartSpec, key: str) -> str:
     for layer in chart.layers:
         if _hides_default(merge_layers([layer]), path):
             file = layer.file
+    if is_mounted(file):
+        return f"Set `{key}`, or check its spelling and indentation. {_SET_HELP}"
     return (
         f"Set `{key}`, or check its spelling and indentation. "
-        f"If your pipeline passes it with --set, give it a default in {strip_mounts(file)}. "
+        f"If your pipeline passes it with --set, give it a default in {file}. "
         'Use "" if the chart works with an empty value, and a valid example if it does not, '
         "as with `required` or an image tag."
     )

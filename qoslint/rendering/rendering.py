@@ -54,10 +54,11 @@ from qoslint.source.locations import FileSourceMap
 _MAX_API_RETRIES = 4
 _MAX_MISSING_VALUES = 50
 _MAX_RETRY_SECONDS = 30
-_SUPPLY_VALUES = (
+_SUPPLY_VALUES = Advice(
+    "too many missing values",
     "Add the missing values to a values file. For those that your pipeline passes, put examples "
     "in a separate file, and list it with the chart's other values files under `charts` in "
-    ".qoslint.yaml."
+    ".qoslint.yaml.",
 )
 
 
@@ -221,7 +222,7 @@ class _PreparedChart(NamedTuple):
         # The values that one render reveals count as one, as does a value that takes two renders.
         keys = {item.placeholders[0].name for item in errors if item.placeholders}
         if len(keys) > _MAX_MISSING_VALUES:
-            reason = f"more than {_MAX_MISSING_VALUES} values are not set, too many to make up"
+            reason = f"qoslint makes up at most {_MAX_MISSING_VALUES} values, and more are not set"
             fault, cacheable = Fault.TOO_MANY_VALUES, error.cacheable
         elif sum(item.seconds for item in errors) > _MAX_RETRY_SECONDS:
             reason = f"making up the values that are not set took over {_MAX_RETRY_SECONDS} seconds"
@@ -236,7 +237,7 @@ class _PreparedChart(NamedTuple):
             cause=error.cause,
             fault=fault,
             doubts=error.doubts,
-            advice=Advice(reason, _SUPPLY_VALUES),
+            advice=_SUPPLY_VALUES,
         )
 
     def find_culprit(self, text: str) -> RenderError | None:

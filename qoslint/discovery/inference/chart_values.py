@@ -257,8 +257,10 @@ def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) 
     """
     own, others = default.failures[0], []
     for result in alternatives:
-        failure = result.failures[0]
-        if failure.depends_on_values and _locate(failure) != _locate(own):
+        failure, cause = result.failures[0], result.errors[0].cause
+        # Invalid YAML has no line to compare, and the defaults need the most placeholders.
+        is_other = (cause and cause.made_up_keys) or _locate(failure) != _locate(own)
+        if failure.depends_on_values and is_other:
             others.append(result)
     if not (own.depends_on_values and others) or own.evidence.fault.is_unavoidable:
         return default

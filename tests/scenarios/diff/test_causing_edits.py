@@ -8,6 +8,7 @@ import textwrap
 import pytest
 
 from qoslint.gate.files import ChangedFiles
+from tests.places import layouts
 from tests.scenarios.builders import make_limit_range
 
 slow = pytest.mark.slow
@@ -539,7 +540,9 @@ def test_a_broken_reference_is_found_at_what_it_named(history, new_name):
 @slow
 def test_no_edit_causes_a_failure_that_the_base_has(history):
     values = "team: shop\nresources: {}\nports: a: b\n"
-    history.commit(CHART | {"release.yaml": RELEASE, "web/values.yaml": values})
+    root = layouts.format_application(layouts.format_git_source("web"))
+    history.git("remote", "add", "origin", layouts.GIT_URL)
+    history.commit(CHART | {"root.yaml": root, "web/values.yaml": values})
     history.commit({"web/values.yaml": f"owner: me\n{values}"})
     [finding] = check(history)
     assert (finding["severity"], finding["edit"]) == ("error", None)

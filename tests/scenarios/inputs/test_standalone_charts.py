@@ -665,11 +665,13 @@ def test_broken_yaml_is_not_blamed_on_a_missing_value(history, tmp_path_factory,
         )
         (programs / "helm").symlink_to(Path(renderers, helm).resolve())
         monkeypatch.setenv("QOSLINT_RENDERER_PATH", str(programs))
-    history.commit(chart(image=TAGGED) | chart("deploy/api"))
+    history.commit(
+        chart(image=TAGGED) | chart("deploy/api") | {"deploy/web/values-prod.yaml": "a: b"}
+    )
     file = "deploy/web/templates/worker.yaml"
     [error] = check_change(history, {file: (POD % "worker").replace("  resources", "resources")})
     assert error["at"]["file"] == file
-    assert "did not find expected" in error["message"]
+    assert re.match("With deploy/web/values-prod.yaml, .*did not find expected", error["message"])
     assert "image.tag" in error["help"]
     assert history.run("check").exit_code == 0  # Without the base, a placeholder may be the cause.
 
@@ -690,7 +692,7 @@ def test_chart_beyond_a_limit_is_only_listed(repository, monkeypatch, limit, rea
     monkeypatch.setattr(f"qoslint.rendering.rendering.{limit}", 0)
     report = repository.write(chart() | require_tokens(1)).check()
     assert not report.findings
-    assert reason in report.coverage.gaps[0].wording
+    assert reason in report.coverage.gaps[0].message
 
 
 def test_change_that_exceeds_the_limit_of_values_is_blocked(history, monkeypatch):

@@ -128,6 +128,8 @@ class BaseEvidence:
         peers = [old] if old else self._list_old_variants(target.route)
         peers = [peer for peer in peers if self._has_output(peer)]
         known = {key for peer in peers for key in (*peer.missing_values, *peer.waived)}
+        if target.definition:
+            known.update(target.definition.pipeline_keys)
         for key, failure in waived.items():
             old_key = self._files.translate_name(key, failure.file)
             if not peers or key in known or old_key in known:

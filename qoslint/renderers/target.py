@@ -136,6 +136,8 @@ class TargetDeclaration:
     destination: str = ""
     declared_by: DocumentKey | None = None
     """The GitOps object that deploys the target."""
+    pipeline_keys: tuple[str, ...] = ()
+    """The Helm values that a pipeline passes, according to the configuration."""
     is_configured: bool = False
     """Whether it is a chart environment or command that the user defined."""
     doubts: Doubts = ()

@@ -147,6 +147,7 @@ def _build_environment_target(
         namespace=environment.namespace,
         variant=environment.name,
         assumed_release="" if environment.release else chart.release,
+        pipeline_keys=tuple(item.name for item in parameters if item not in known),
         is_configured=True,
     )
 

@@ -732,3 +732,10 @@ def test_set_clears_a_missing_value_of_a_configured_chart(history):
     [setting] = re.findall(r"`(set: .*?)`", error["help"])
     history.git("reset", "--soft", "HEAD~1")
     assert not check_change(history, {".qoslint.yaml": config % setting})
+
+
+def test_key_that_the_configuration_leaves_to_the_pipeline_is_not_newly_missing(history):
+    config = "charts: [{path: deploy/web, environments: {prod: {set: {token0: '${token0}'}}}}]"
+    history.commit(chart() | {".qoslint.yaml": config})
+    [error] = check_change(history, require_tokens(2))
+    assert "without token1" in error["message"]

@@ -17,10 +17,12 @@ from qoslint.core.text import format_count
 from qoslint.fixing.draft import FixResult, fix
 from qoslint.fixing.resizing.text import describe_resizes
 from qoslint.project.check import CheckResult
+from qoslint.project.state import ProjectState
 from qoslint.reports.check.findings import format_location
 from qoslint.reports.common.unified_diff import format_unified_diff
 from qoslint.source.edit.rewrite import FileRewrite, apply_rewrite
 from qoslint.source.encoding import decode_text
+from qoslint.source.line_diff import iter_line_changes
 from qoslint.source.worktree import WorkTree
 
 
@@ -31,7 +33,7 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
     tree, shown = WorkTree(project.config.root), ShownPaths(project)
     for rewrite in result.rewrites:
         if options.dry_run:
-            _print_diff(rewrite._replace(path=shown.convert(rewrite.path)))
+            _print_diff(rewrite, shown.convert(rewrite.path), result.state)
         else:
             apply_rewrite(tree, rewrite)
     lines = list(_explain_unfixed(result, shown))
@@ -50,9 +52,16 @@ def run_fixes(project: Project, options: CheckOptions) -> CheckResult:
     return result.initial if options.dry_run else result.remaining
 
 
-def _print_diff(rewrite: FileRewrite) -> None:
+def _print_diff(rewrite: FileRewrite, name: str, state: ProjectState) -> None:
     before, after = decode_text(rewrite.before), decode_text(rewrite.after)
-    write_output("".join(f"{line}\n" for line in format_unified_diff(rewrite.path, before, after)))
+    diff = list(format_unified_diff(name, before, after))
+    masked = (state.mask_secret_data(rewrite.path, text) for text in (before, after))
+    if diff == list(format_unified_diff(name, *masked)):
+        write_output("".join(f"{line}\n" for line in diff))
+        return
+    for change in iter_line_changes(before.split("\n"), after.split("\n")):
+        print_stderr(f"would edit {name}:{change.old + 1}")
+    print_stderr(f"The diff leaves out {name}, because it would show the data of a Secret.")
 
 
 def _explain_unfixed(result: FixResult, shown: ShownPaths) -> Iterator[str]:

@@ -230,7 +230,7 @@ def _outline_kustomization(tree: WorkTree, path: str) -> _KustomizationOutline:
     if parsed is None or not parsed.documents:
         return _KustomizationOutline(is_kustomization=parsed is not None)
     content = as_mapping(normalize_fields(parsed.documents[0].data))
-    referenced = find_referenced_files(posixpath.dirname(path), content)
+    referenced = find_referenced_files(posixpath.dirname(path), content, partial(read_text, tree))
     return _KustomizationOutline(True, references.outline_kustomization(content), referenced)
 
 

@@ -26,6 +26,7 @@ from qoslint.fixing.source_fixes import plan_fixes
 from qoslint.project.check import (
     CheckResult,
     build_report,
+    collect_file_texts,
     keep_causes,
     load_measured_requests,
     run_rules,
@@ -61,6 +62,8 @@ class FixResult:
     """The reason for each proposed safe fix that was not applied."""
     resized: ResizeSummary | None
     """None unless right-sizing was requested."""
+    state: ProjectState
+    """The project after the fixes."""
 
 
 def fix(run_spec: RunSpec, *, resize: bool = False, downsize: bool = False) -> FixResult:
@@ -91,7 +94,9 @@ def fix(run_spec: RunSpec, *, resize: bool = False, downsize: bool = False) -> F
         for finding in draft.result.report.findings
     )
     remaining = replace(draft.result, report=replace(draft.result.report, findings=findings))
-    return FixResult(initial, fixed, draft.prepare_rewrites({}), remaining, skipped, resized)
+    return FixResult(
+        initial, fixed, draft.prepare_rewrites({}), remaining, skipped, resized, draft.state
+    )
 
 
 class _Draft:
@@ -127,7 +132,7 @@ class _Draft:
 
     def read_text(self, file: str) -> str | None:
         """Return the current text of a file, or None if it is unreadable."""
-        return self.result.texts.get(file) or self.state.read_text(file)
+        return self.texts.get(file) or self.state.read_text(file)
 
     def prepare_rewrites(self, texts: Mapping[str, str]) -> tuple[FileRewrite, ...]:
         """Return the changes to the files on disk, including the further `texts`."""
@@ -145,6 +150,7 @@ class _Draft:
             locate_queries(_iter_built_amounts(self.state))
         self.run = keep_causes(run_rules(self.state, self.state.run_spec.rules), self.state)
         self.result = build_report(self.run, self.state)
+        self.texts = collect_file_texts(self.result.report.findings, self.state)
 
 
 def _iter_built_amounts(state: ProjectState) -> Iterator[LocationQuery]:
@@ -166,11 +172,11 @@ def _apply_safe_fixes(draft: _Draft) -> tuple[tuple[Finding, ...], Mapping[Findi
         plan = plan_fixes(
             draft.result.report.findings,
             ProjectSizes(draft.state),
-            draft.result.texts,
+            draft.texts,
             draft.editable,
             lambda texts: ProjectSizes(draft.try_edits(texts)),
         )
-        changed, applied = apply_fixes(plan.fixable, draft.result.texts)
+        changed, applied = apply_fixes(plan.fixable, draft.texts)
         if not applied:
             break
         fixed += applied

@@ -54,7 +54,7 @@ from qoslint.project.check import (
     CheckResult,
     RuleRun,
     build_report,
-    collect_file_texts,
+    collect_shown_texts,
     finish_findings,
     keep_causes,
     run_rules,
@@ -173,7 +173,7 @@ def _check_against(
         head_run=run,
         touches=compared.files.is_near_edit_or_indent,
     )
-    texts = {**result.texts, **collect_file_texts(findings, head)}
+    texts = {**result.texts, **collect_shown_texts(findings, head)}
     gated = report_new_suppressions(CheckResult(report, texts), audited)
     violations = dict(zip(map(_identify, findings), selected, strict=True))
     return ChangeCheckResult(
@@ -213,7 +213,7 @@ def _add_causing_edits(
         edit = None if is_old_failure else finder.find(finding.location, group)
         findings.append(replace(finding, causing_edit=edit))
         if edit and edit.line and edit.file not in texts and not head.is_secret(edit.file):
-            texts[edit.file] = head.read_text(edit.file) or ""
+            texts[edit.file] = head.mask_secret_data(edit.file, head.read_text(edit.file) or "")
     return CheckResult(replace(result.report, findings=tuple(findings)), texts)
 
 

@@ -170,11 +170,11 @@ def _add_findings(
     run = run_checks((rule,), lambda _: subjects)
     violations = locate_problems(run.problems, locate)
     findings = build_findings(group_violations(violations), change.head_state.documents)
-    texts = dict(result.texts)
-    for finding in findings:
-        text = change.head_state.read_text(finding.location.file)
-        if text is not None and not change.head_state.is_secret(finding.location.file):
-            texts.setdefault(finding.location.file, text)
+    texts, head = dict(result.texts), change.head_state
+    for file in {finding.location.file for finding in findings} - texts.keys():
+        text = head.read_text(file)
+        if text is not None and not head.is_secret(file):
+            texts[file] = head.mask_secret_data(file, text)
     rules = {item.code: item for item in (rule.describe(), *result.report.rules)}
     report = replace(
         result.report,

@@ -62,7 +62,7 @@ _NO_CHANGE = ChangeInput()
 
 @dataclass(frozen=True, slots=True)
 class CheckResult:
-    """A report, and the text of each file in the report, keyed by path."""
+    """A report, and the text of each file in the report, with the data of Secrets masked."""
 
     report: Report
     texts: Mapping[str, str]
@@ -352,7 +352,7 @@ def build_report(rule_run: RuleRun, state: ProjectState) -> CheckResult:
         ),
         stale_baseline=stale,
     )
-    return CheckResult(report, collect_file_texts(report.findings, state))
+    return CheckResult(report, collect_shown_texts(report.findings, state))
 
 
 def finish_findings(groups: ViolationGroups, state: ProjectState) -> tuple[Finding, ...]:
@@ -360,6 +360,12 @@ def finish_findings(groups: ViolationGroups, state: ProjectState) -> tuple[Findi
     keyed = add_line_keys(build_findings(groups, state.documents), state.read_text)
     findings = tuple(_drop_secret_fixes(finding, state) for finding in keyed)
     return annotate_stdin_findings(findings, state.config.stdin)
+
+
+def collect_shown_texts(findings: Iterable[Finding], state: ProjectState) -> Mapping[str, str]:
+    """Like `collect_file_texts`, but with the data of Secrets masked, for an output format."""
+    texts = collect_file_texts(findings, state)
+    return {file: state.mask_secret_data(file, text) for file, text in texts.items()}
 
 
 def collect_file_texts(findings: Iterable[Finding], state: ProjectState) -> Mapping[str, str]:

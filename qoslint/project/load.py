@@ -16,6 +16,7 @@ from qoslint.project.chart_advice import add_chart_advice
 from qoslint.project.context_namespaces import assume_namespace, find_namespace_to_assume
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
+from qoslint.project.secret_data import SecretData
 from qoslint.project.selection.demand import load_needed_parts
 from qoslint.project.state import ProjectState
 from qoslint.rendering.shared_renders import SharedRenders
@@ -118,6 +119,7 @@ def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, RunSpec]]) -> 
     state: ProjectState | None = None
     for revision, run_spec in revisions:
         discovery, config = revision.use_trusted_context(), run_spec.config
+        discovery = SecretData(discovery, revision.tree).redact_failures()
         inventory = Inventory(discovery, config.plugins.kinds, partial(read_text, revision.tree))
         at_base = [item.cluster for item in state.all_clusters] if state else []
         clusters = assemble_clusters(config.clusters, inventory, config.context_paths, at_base)

@@ -40,6 +40,7 @@ from qoslint.project.gaps.objects import (
 from qoslint.project.installations import Installations
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
+from qoslint.project.secret_data import SecretData
 from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Selection, get_route, name_target
 from qoslint.renderers.parsing import UnreadReason
@@ -254,6 +255,14 @@ class ProjectState:
     def is_secret(self, file: str) -> bool:
         """Return whether git-crypt protects a file, so that it is neither shown nor edited."""
         return any(uses_git_crypt(state.loader.tree, file) for state in (self, self.base) if state)
+
+    @cached_property
+    def _secret_data(self) -> SecretData:
+        return SecretData(self.discovery, self.loader.tree)
+
+    def mask_secret_data(self, file: str, text: str) -> str:
+        """Return a text of a file as it may be shown, without the data of Secrets."""
+        return self._secret_data.mask_text(file, text)
 
     def read_text(self, file: str) -> str | None:
         """Return the text of a file, or None for an unreadable or binary file."""

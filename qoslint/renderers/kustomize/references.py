@@ -7,13 +7,16 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from qoslint.core.fields import get_str, iter_strings
+from qoslint.core.fields import as_list, get_str, iter_strings
+from qoslint.core.findings import SourceTextLookup
 from qoslint.renderers.kustomize.kustomization import (
     PLUGIN_FIELDS,
     InputRole,
     is_inline_config,
     iter_path_references,
 )
+from qoslint.renderers.kustomize.spelling import normalize_fields
+from qoslint.source.document import parse_valid_documents
 from qoslint.source.paths import join_path
 from qoslint.source.remote import redact_url
 
@@ -36,6 +39,8 @@ class ReferencedFiles(NamedTuple):
     """Files of complete objects. Other files next to a kustomization are not applied."""
     renamed: frozenset[str] = frozenset()
     """Files whose objects get a name prefix or suffix."""
+    secrets: frozenset[str] = frozenset()
+    """Inputs of Secret generators, whatever other role they have."""
 
 
 def is_kustomization(data: object) -> bool:
@@ -48,7 +53,9 @@ def is_kustomization(data: object) -> bool:
     return not get_str(data, "apiVersion").startswith(f"{_FLUX_GROUP}/")
 
 
-def find_referenced_files(directory: str, content: Mapping[str, object]) -> ReferencedFiles:
+def find_referenced_files(
+    directory: str, content: Mapping[str, object], read: SourceTextLookup
+) -> ReferencedFiles:
     """Classify the files that one kustomization references."""
     resources: set[str] = set()
     others: defaultdict[InputRole, set[str]] = defaultdict(set)
@@ -66,7 +73,22 @@ def find_referenced_files(directory: str, content: Mapping[str, object]) -> Refe
         values=frozenset(others[InputRole.VALUES]),
         applied=frozenset(resources),
         renamed=frozenset(resources if is_renaming else ()),
+        secrets=frozenset(_iter_secret_files(directory, content, read)),
     )
+
+
+def _iter_secret_files(
+    directory: str, content: Mapping[str, object], read: SourceTextLookup
+) -> Iterator[str]:
+    """Yield the inputs of `secretGenerator`, and of the same plugin under `generators`."""
+    generators = list(as_list(content.get("secretGenerator")))
+    for entry in set(iter_strings(content.get("generators"))):
+        text = entry if is_inline_config(entry) else read(join_path(directory, redact_url(entry)))
+        for document in parse_valid_documents("", text or ""):
+            if get_str(document.data, "kind") == "SecretGenerator":
+                generators.append(normalize_fields(document.data))
+    for reference in iter_path_references({"secretGenerator": generators}):
+        yield join_path(directory, redact_url(reference.value))
 
 
 def merge_referenced_files(items: Iterable[ReferencedFiles]) -> ReferencedFiles:
@@ -75,8 +97,12 @@ def merge_referenced_files(items: Iterable[ReferencedFiles]) -> ReferencedFiles:
     A file that is listed as a resource anywhere counts as one, even if it is also used as a patch.
     """
     columns = zip(ReferencedFiles(), *items, strict=True)
-    patches, data, values, applied, renamed = (frozenset[str]().union(*sets) for sets in columns)
-    return ReferencedFiles(patches - applied, data - applied, values - applied, applied, renamed)
+    patches, data, values, applied, renamed, secrets = (
+        frozenset[str]().union(*sets) for sets in columns
+    )
+    return ReferencedFiles(
+        patches - applied, data - applied, values - applied, applied, renamed, secrets
+    )
 
 
 Kustomizations = Mapping[str, Mapping[str, object]]

@@ -19,6 +19,7 @@ from qoslint.reports.check.findings import (
     prepare_findings,
     to_utf8_column,
 )
+from qoslint.source.secret_lines import is_masked
 
 _SEVERITIES = {Severity.ERROR: "ERROR", Severity.WARNING: "WARNING", Severity.NOTE: "INFO"}
 
@@ -75,6 +76,9 @@ def _build_suggestions(
     if files != {finding.location.file} or (text := texts(finding.location.file)) is None:
         return
     span = Span(fixes[0].span.start, fixes[-1].span.end)
+    spanned = map(lines(finding.location.file).line, range(span.start.line, span.end.line + 1))
+    if any(map(is_masked, spanned)):
+        return
     yield {
         "range": _build_range(Location(finding.location.file, span), lines),
         "text": _merge_replacements(fixes, text, lines),

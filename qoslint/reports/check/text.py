@@ -42,6 +42,7 @@ from qoslint.reports.check.summary import (
 from qoslint.reports.common import console
 from qoslint.reports.common.console import Block, Cell, Column, ListItem, Role, Table, join, styled
 from qoslint.reports.common.prose import label_places
+from qoslint.source.secret_lines import is_masked
 
 _TAB = "    "
 _ELLIPSIS = "…"
@@ -272,7 +273,8 @@ def _format_source(
     location: Location, lines: LineLookup, style: Style, role: Role, remark: str = ""
 ) -> Iterator[Block]:
     number = location.span.start.line
-    if location.span == FILE_START or not (line := lines(location.file).line(number)):
+    line = lines(location.file).line(number)
+    if location.span == FILE_START or not line or is_masked(line):
         return
     gutter = f"{number:>2} | "
     width = style.width - len(gutter) if style.is_terminal else _MAX_PIPED_EXCERPT_WIDTH
